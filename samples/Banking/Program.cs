@@ -42,15 +42,9 @@ root.Validators.Add(result =>
 root.SetAction(async (parsed, _) =>
 {
     BankHostKind kind = KindOf(parsed.GetValue(host))!.Value;
-    if (!Hosts.HasAkka && (kind != BankHostKind.Standalone || parsed.GetValue(compare) || parsed.GetValue(vault) is not null))
-    {
-        AnsiConsole.WriteLine(Hosts.WithoutAkka);
-        return 2;
-    }
-
     if (parsed.GetValue(vault) is { } single)
     {
-        await Hosts.RunVaultAsync(single, parsed.GetValue(keep) ?? ".", parsed.GetValue(ports) ?? []);
+        await AkkaVaults.RunAsync(single, parsed.GetValue(keep) ?? ".", parsed.GetValue(ports) ?? []);
         return 0;
     }
 
