@@ -17,16 +17,17 @@ internal static class MutantTable
             Each line is a bug that somebody shipped, or a rule of the design broken on purpose: a patch in `tests/mutants` that takes a guard out of
             the sources. The simulator must find each within its budget of seeds from every base seed, and the diagnosis must name its class from the consequences
             alone. `actorphysics simulate --mutants` writes this page; figures are medians over {baseSeeds} base seeds.
+            Origins refer to [Concepts](concepts.md) and [Pitfalls](pitfalls.md) by number.
 
             {reports.Count(report => report.Passes)} of {reports.Count} were killed each time and named rightly{(mostSeeds is { } most ? $", with at most {most} seeds tried from each base, also where the budget is larger" : "")}.
 
-            | mutant | origin | class | class named | killed | budget | seeds to kill | simulated time to kill |
-            |---|---|---|---|---|---|---|---|
+            | mutant | origin | class | class named | killed | budget | seeds to kill |
+            |---|---|---|---|---|---|---|
 
             """);
         foreach (MutantReport report in simulated.OrderBy(report => report.Mutant.Class).ThenBy(report => report.Mutant.Name, StringComparer.Ordinal))
         {
-            page.Append(CultureInfo.InvariantCulture, $"| `{report.Mutant.Name}` | {report.Mutant.Origin} | {Stated(report.Mutant)} | {Named(report)} | {report.Killed}/{report.Hunts.Count} | {report.Mutant.BudgetSeeds} | {Seeds(report)} | {Time(report)} |\n");
+            page.Append(CultureInfo.InvariantCulture, $"| `{report.Mutant.Name}` | {report.Mutant.Origin} | {Stated(report.Mutant)} | {Named(report)} | {report.Killed}/{report.Hunts.Count} | {report.Mutant.BudgetSeeds} | {Seeds(report)} |\n");
         }
 
         if (tested.Count > 0)
