@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Time;
@@ -9,15 +9,13 @@ namespace ActorPhysics.Akka.Loops;
 /// <summary>The machine's clocks. All loops of a process read the same monotonic one.</summary>
 internal sealed class ActorClock : IReplicaClock
 {
-    private static readonly long Start = Stopwatch.GetTimestamp();
-
     public static ActorClock Instance { get; } = new();
 
     public MonotonicTime Now => Read();
 
     public LogTime WallTime => new((ulong)Math.Max(0, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()));
 
-    public static MonotonicTime Read() => new(Stopwatch.GetElapsedTime(Start).Ticks / TimeSpan.TicksPerMicrosecond);
+    public static MonotonicTime Read() => BootClock.Read();
 }
 
 /// <summary>Random bits of a generator that the operating system seeded: no two systems draw the same time-outs. Used on one thread.</summary>

@@ -1,0 +1,43 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Actors.Platform;
+
+/// <summary>
+/// The monotonic clock of both hosts. It keeps counting while the machine is suspended, because the promises behind a lease expire
+/// on other machines meanwhile. <see cref="Stopwatch"/> does that on Windows, but not on Linux or macOS.
+/// </summary>
+internal static class BootClock
+{
+    private const int LinuxBootTime = 7;
+    private const int MacMonotonicRaw = 4;
+
+    private static readonly long StartMicroseconds = ReadMicroseconds();
+
+    /// <summary>The time since this process first used the clock.</summary>
+    public static MonotonicTime Read()
+    {
+        // The field is initialized lazily, so it has to be read before the clock.
+        long start = StartMicroseconds;
+        return new MonotonicTime(ReadMicroseconds() - start);
+    }
+
+    private static long ReadMicroseconds()
+    {
+        if (!OperatingSystem.IsLinux() && !OperatingSystem.IsMacOS())
+        {
+            return Stopwatch.GetElapsedTime(0).Ticks / TimeSpan.TicksPerMicrosecond;
+        }
+
+        return GetTime(OperatingSystem.IsLinux() ? LinuxBootTime : MacMonotonicRaw, out TimeSpec time) == 0
+            ? (time.Seconds * 1_000_000L) + (time.Nanoseconds / 1000)
+            : throw new PlatformNotSupportedException("The system has no clock that counts while it is suspended.");
+    }
+
+    [DllImport("libc", EntryPoint = "clock_gettime")]
+    private static extern int GetTime(int clock, out TimeSpec time);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct TimeSpec(nint Seconds, nint Nanoseconds);
+}
