@@ -46,6 +46,10 @@ public sealed partial class SourceRuleTests
             .Except([Path.Combine("src", "ActorPhysics.Hosting", "Nodes", "NodeStorage.cs")]));
     }
 
+    [Fact]
+    [Trait("Pitfall", "27")]
+    public void Nothing_relies_on_a_flush_that_hides_a_failed_fsync() => Assert.Empty(Offenders(UncheckedFlush(), "src", "samples"));
+
     private static IEnumerable<string> Offenders(Regex pattern, params string[] folders) => folders
         .SelectMany(Repository.Sources)
         .Where(path => Path.GetFileName(path) != $"{nameof(SourceRuleTests)}.cs" && pattern.IsMatch(File.ReadAllText(path)))
@@ -56,6 +60,9 @@ public sealed partial class SourceRuleTests
 
     [GeneratedRegex(@"catch\s*(\([^)]*\))?\s*\{\s*\}", RegexOptions.NonBacktracking)]
     private static partial Regex EmptyCatch();
+
+    [GeneratedRegex(@"[Ff]lushToDisk|\.Flush\(\s*true|FileOptions\.WriteThrough", RegexOptions.NonBacktracking)]
+    private static partial Regex UncheckedFlush();
 
     [GeneratedRegex(@"Thread\.Sleep\(", RegexOptions.NonBacktracking)]
     private static partial Regex Sleep();

@@ -265,6 +265,11 @@ internal sealed class LogWriter
 
     private JournalFault? Write()
     {
+        if (_shelf.SyncFailure is { } failure)
+        {
+            return Poison(failure, failure.Message);
+        }
+
         try
         {
             if (_ledger.NeedsBook)

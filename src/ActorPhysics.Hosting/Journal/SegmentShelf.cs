@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Storage;
 using Microsoft.Extensions.Logging;
@@ -50,6 +51,9 @@ internal sealed class SegmentShelf : IDisposable
 
     /// <summary>Why appends are refused for lack of room; null while there is room.</summary>
     public JournalFault? DiskFull => Volatile.Read(ref _full);
+
+    /// <summary>The fsync that failed on this thread, if any. No file is changed after it.</summary>
+    public FsyncException? SyncFailure => Volatile.Read(ref _failure) as FsyncException;
 
     /// <param name="isAwaited">Whether the log cannot begin without the segment that was requested.</param>
     public void Start(bool isAwaited)
@@ -194,6 +198,12 @@ internal sealed class SegmentShelf : IDisposable
     {
         while (WaitForWork(out Segment? retired, out Action? job))
         {
+            if (SyncFailure is not null)
+            {
+                retired?.Dispose();
+                continue;
+            }
+
             try
             {
                 if (retired is not null)

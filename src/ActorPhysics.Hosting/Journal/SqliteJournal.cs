@@ -50,7 +50,7 @@ public sealed class SqliteJournal : IJournal, IDisposable
     /// <summary>Opens the journal in a folder of its own, creating it when the folder is empty.</summary>
     /// <exception cref="StorageException">The journal is in use, its file is no sound SQLite file, or the disk refuses.</exception>
     public static SqliteJournal Open(string folder, ILogger? logger = null) =>
-        Open(PhysicalDisk.Instance, folder, logger ?? NullLogger.Instance);
+        Open(new PhysicalDisk(), folder, logger ?? NullLogger.Instance);
 
     public JournalReplay Replay(JournalStreamId stream)
     {
@@ -128,14 +128,14 @@ public sealed class SqliteJournal : IJournal, IDisposable
         {
             throw new StorageException(StorageFaultKind.InUse, $"The journal file in '{folder}' is in use: {fault.Message}", fault);
         }
+        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault) || SqliteStore.IsIoError(fault) || SqliteStore.IsFull(fault))
+        {
+            throw new StorageException(StorageFaultKind.Medium, $"The journal in '{folder}' cannot be opened: {fault.Message}", fault);
+        }
         catch (Exception fault) when (fault is SqliteException or InvalidCastException)
         {
             throw new StorageException(
                 StorageFaultKind.Damaged, $"The journal file in '{folder}' is damaged, or no SQLite file: {fault.Message}", fault);
-        }
-        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
-        {
-            throw new StorageException(StorageFaultKind.Medium, $"The journal in '{folder}' cannot be opened: {fault.Message}", fault);
         }
         finally
         {

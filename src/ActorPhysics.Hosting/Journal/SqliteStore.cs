@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Checksums;
@@ -17,6 +18,7 @@ internal sealed class SqliteStore : IDisposable
 {
     private const int FullError = 13;
     private const int BusyError = 5;
+    private const int IoError = 10;
     private const int CorruptError = 11;
     private const int NotADatabaseError = 26;
 
@@ -38,6 +40,7 @@ internal sealed class SqliteStore : IDisposable
         """;
 
     private readonly SqliteConnection _connection;
+    private readonly SqliteSync _sync;
     private readonly SqliteCommand _putRecord;
     private readonly SqliteCommand _putStream;
     private readonly SqliteCommand _putGuarded;
@@ -46,9 +49,10 @@ internal sealed class SqliteStore : IDisposable
     private readonly SqliteCommand _cutRecords;
     private SqliteTransaction? _transaction;
 
-    private SqliteStore(SqliteConnection connection)
+    private SqliteStore(SqliteConnection connection, SqliteSync sync)
     {
         _connection = connection;
+        _sync = sync;
         _putRecord = Prepare("INSERT INTO records VALUES ($group, $replica, $sequence, $guarded, $payload, $checksum)");
         _putStream = Prepare("INSERT OR REPLACE INTO streams VALUES ($group, $replica, $deleted, $last, $lost, $checksum)");
         _putGuarded = Prepare("INSERT OR REPLACE INTO guarded VALUES ($group, $replica, $sequence, $damaged, $payload, $checksum)");
@@ -70,14 +74,15 @@ internal sealed class SqliteStore : IDisposable
         try
         {
             connection.Open();
-            Execute(connection, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA foreign_keys = OFF;");
+            Execute(connection, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA foreign_keys = OFF;");
+            var sync = new SqliteSync(IsIoError);
+            sync.Prepare(connection);
             Execute(connection, Schema);
-            Execute(connection, "PRAGMA wal_checkpoint(TRUNCATE);");
             using SqliteCommand check = connection.CreateCommand();
             check.CommandText = "PRAGMA quick_check(1)";
             string? found = (string?)check.ExecuteScalar();
             damage = found == "ok" ? null : found ?? "the check gave no answer";
-            return new SqliteStore(connection);
+            return new SqliteStore(connection, sync);
         }
         catch
         {
@@ -88,6 +93,8 @@ internal sealed class SqliteStore : IDisposable
 
     public static bool IsFull(Exception fault) => fault is SqliteException { SqliteErrorCode: FullError };
 
+    public static bool IsIoError(Exception fault) => fault is SqliteException { SqliteErrorCode: IoError };
+
     public static bool IsBusy(Exception fault) => fault is SqliteException { SqliteErrorCode: BusyError };
 
     public void Begin() => _transaction = _connection.BeginTransaction(deferred: false);
@@ -97,6 +104,7 @@ internal sealed class SqliteStore : IDisposable
         _transaction!.Commit();
         _transaction.Dispose();
         _transaction = null;
+        _sync.CheckpointIfDue(_connection);
     }
 
     /// <summary>Undoes what was done since <see cref="Begin"/>.</summary>

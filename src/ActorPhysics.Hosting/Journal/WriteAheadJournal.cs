@@ -64,7 +64,7 @@ public sealed class WriteAheadJournal : IJournal, IDisposable
     /// <param name="logger">Hears of damage, a full disk, poisoning.</param>
     /// <exception cref="StorageException">The folder is in use, a segment is missing, a format is unknown, or the disk refuses.</exception>
     public static WriteAheadJournal Open(string folder, WriteAheadJournalOptions? options = null, ILogger? logger = null) =>
-        Open(PhysicalDisk.Instance, folder, options ?? new WriteAheadJournalOptions(), logger ?? NullLogger.Instance);
+        Open(new PhysicalDisk(), folder, options ?? new WriteAheadJournalOptions(), logger ?? NullLogger.Instance);
 
     /// <summary>
     /// Reads the journal of a stopped node and changes nothing; streams in ascending order.

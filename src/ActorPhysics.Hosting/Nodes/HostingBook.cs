@@ -103,6 +103,20 @@ internal sealed class HostingBook : IDisposable
         draft.Publish();
     }
 
+    /// <summary>Call before acting on what was read; see <see cref="TwoCopyLog.MakeDurable"/>.</summary>
+    /// <exception cref="StorageException">The disk refused.</exception>
+    public void MakeDurable()
+    {
+        try
+        {
+            _log.MakeDurable();
+        }
+        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
+        {
+            throw new StorageException(StorageFaultKind.Medium, $"The list of replicas in '{_folder}' cannot be made durable: {fault.Message}", fault);
+        }
+    }
+
     public void Dispose() => _log.Dispose();
 
     /// <summary>The book as it will be.</summary>

@@ -40,15 +40,16 @@ internal sealed class NodeStorage : IDisposable
     public static NodeStorage Open(NodeOptions options, ILogger logger, IDiskListener? listener)
     {
         var disk = new PhysicalDisk(listener);
-        DataFolder folder = DataFolder.Open(options.Node.DataDir, options.Cluster.Id, options.Node.Id);
+        DataFolder folder = DataFolder.Open(disk, options.Node.DataDir, options.Cluster.Id, options.Node.Id);
         try
         {
             HostingBook hosting = HostingBook.Open(disk, folder.Subfolder(HostingFolder), GroupPlan.ClusterOf(options.Cluster).Value);
+            hosting.MakeDurable();
             return options.Journal.Kind switch
             {
                 JournalKind.Memory => new NodeStorage(folder, hosting, new MemoryJournal(), new MemorySnapshotStore()),
                 JournalKind.Sqlite => new NodeStorage(
-                    folder, hosting, SqliteJournal.Open(folder.Subfolder(JournalFolder), logger: logger), NewSnapshots(disk, folder, logger)),
+                    folder, hosting, SqliteJournal.Open(disk, folder.Subfolder(JournalFolder), logger), NewSnapshots(disk, folder, logger)),
                 _ => new NodeStorage(
                     folder, hosting, WriteAheadJournal.Open(disk, folder.Subfolder(JournalFolder), OptionsOf(options.Journal), logger), NewSnapshots(disk, folder, logger)),
             };
@@ -102,7 +103,6 @@ internal sealed class NodeStorage : IDisposable
     /// </summary>
     public void NoteRuns(params IReadOnlyCollection<JournalStreamId> replicas)
     {
-        bool isNews = false;
         foreach (JournalStreamId replica in replicas)
         {
             string mark = MarkOf(replica);
@@ -110,14 +110,11 @@ internal sealed class NodeStorage : IDisposable
             {
                 // It is empty: its name is all that it says, and that is the folder's.
                 new FileStream(mark, FileMode.OpenOrCreate, FileAccess.Write).Dispose();
-                isNews = true;
             }
         }
 
-        if (isNews)
-        {
-            FolderSync.Sync(_folder.Subfolder(BirthFolder));
-        }
+        // A mark that exists already may never have been synced.
+        _folder.SyncSubfolder(BirthFolder);
     }
 
     /// <summary>Deletes what is kept of a replica that will never run again; that it promised something stays known. It blocks.</summary>

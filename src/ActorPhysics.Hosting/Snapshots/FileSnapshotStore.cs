@@ -52,7 +52,7 @@ public sealed class FileSnapshotStore : ISnapshotStore
     /// <param name="logger">Hears of damaged snapshots.</param>
     /// <exception cref="StorageException">The folder cannot be created.</exception>
     public FileSnapshotStore(string folder, int chunkBytes = DefaultChunkBytes, ILogger? logger = null)
-        : this(PhysicalDisk.Instance, folder, chunkBytes, logger ?? NullLogger.Instance)
+        : this(new PhysicalDisk(), folder, chunkBytes, logger ?? NullLogger.Instance)
     {
     }
 

@@ -16,10 +16,12 @@ public sealed class DataFolder : IDisposable
     private const string OwnerName = "folder.owner";
     private const string ProcessName = "folder.process";
 
+    private readonly IDisk _disk;
     private readonly IDisposable _lock;
 
-    private DataFolder(string path, IDisposable heldLock)
+    private DataFolder(IDisk disk, string path, IDisposable heldLock)
     {
+        _disk = disk;
         Path = path;
         _lock = heldLock;
         TakenAt = MonotonicClock.Read();
@@ -35,7 +37,7 @@ public sealed class DataFolder : IDisposable
     public string Subfolder(string name)
     {
         string path = System.IO.Path.Combine(Path, name);
-        PhysicalDisk.Instance.CreateFolder(path);
+        Create(_disk, path);
         return path;
     }
 
@@ -45,7 +47,9 @@ public sealed class DataFolder : IDisposable
     /// <param name="node">The node's id.</param>
     /// <exception cref="StorageException"><see cref="StorageFaultKind.InUse"/>, <see cref="StorageFaultKind.Foreign"/>,
     /// <see cref="StorageFaultKind.UnknownFormat"/> or <see cref="StorageFaultKind.Medium"/>.</exception>
-    public static DataFolder Open(string path, string cluster, NodeId node)
+    public static DataFolder Open(string path, string cluster, NodeId node) => Open(new PhysicalDisk(), path, cluster, node);
+
+    internal static DataFolder Open(IDisk disk, string path, string cluster, NodeId node)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);
         ArgumentException.ThrowIfNullOrWhiteSpace(cluster);
@@ -55,20 +59,13 @@ public sealed class DataFolder : IDisposable
         }
 
         path = System.IO.Path.GetFullPath(path);
-        try
-        {
-            PhysicalDisk.Instance.CreateFolder(path);
-        }
-        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
-        {
-            throw new StorageException(StorageFaultKind.Medium, $"The data folder '{path}' cannot be created: {fault.Message}", fault);
-        }
-
+        Create(disk, path);
         IDisposable heldLock = TakeLock(path);
         try
         {
-            ClaimFor(path, cluster, node);
-            return new DataFolder(path, heldLock);
+            ClaimFor(disk, path, cluster, node);
+            disk.SyncFolder(path);
+            return new DataFolder(disk, path, heldLock);
         }
         catch (Exception fault)
         {
@@ -82,7 +79,22 @@ public sealed class DataFolder : IDisposable
         }
     }
 
+    /// <summary>Makes the entries of a folder inside it durable.</summary>
+    internal void SyncSubfolder(string name) => _disk.SyncFolder(Subfolder(name));
+
     public void Dispose() => _lock.Dispose();
+
+    private static void Create(IDisk disk, string path)
+    {
+        try
+        {
+            disk.CreateFolder(path);
+        }
+        catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
+        {
+            throw new StorageException(StorageFaultKind.Medium, $"The data folder '{path}' cannot be created: {fault.Message}", fault);
+        }
+    }
 
     private static IDisposable TakeLock(string path)
     {
@@ -114,13 +126,13 @@ public sealed class DataFolder : IDisposable
         }
     }
 
-    private static void ClaimFor(string path, string cluster, NodeId node)
+    private static void ClaimFor(IDisk disk, string path, string cluster, NodeId node)
     {
         File.WriteAllText(System.IO.Path.Combine(path, ProcessName), Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
         string file = System.IO.Path.Combine(path, OwnerName);
         if (!File.Exists(file))
         {
-            WriteOwner(path, file, cluster, node);
+            WriteOwner(disk, file, cluster, node);
             return;
         }
 
@@ -141,18 +153,17 @@ public sealed class DataFolder : IDisposable
         }
     }
 
-    private static void WriteOwner(string path, string file, string cluster, NodeId node)
+    private static void WriteOwner(IDisk disk, string file, string cluster, NodeId node)
     {
         string aside = file + ".part";
         byte[] text = Encoding.UTF8.GetBytes(string.Create(
             CultureInfo.InvariantCulture, $"actorphysics data folder 1\ncluster {cluster}\nnode {node.Value}\n"));
-        using (IDiskFile written = PhysicalDisk.Instance.Open(aside, DiskAccess.Create))
+        using (IDiskFile written = disk.Open(aside, DiskAccess.Create))
         {
             written.Write(text, 0);
             written.Sync();
         }
 
-        PhysicalDisk.Instance.Rename(aside, file);
-        PhysicalDisk.Instance.SyncFolder(path);
+        disk.Rename(aside, file);
     }
 }

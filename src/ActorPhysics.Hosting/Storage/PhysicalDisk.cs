@@ -1,33 +1,46 @@
+using ActorPhysics.Actors.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace ActorPhysics.Hosting.Storage;
 
-/// <summary>The machine's file system.</summary>
+/// <summary>
+/// The machine's file system. After a failed fsync of a folder every later sync through this object fails too: a file can be written
+/// anew, but a folder's entries cannot. A node uses one instance for everything, so its journal stops.
+/// </summary>
 internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
 {
+    private readonly Lock _folderGate = new();
+    private readonly HashSet<string> _durableFolders = new(StringComparer.Ordinal);
+    private volatile FsyncException? _folderFailure;
+
+    /// <summary>For reading and locking. A writer has its own instance, so that its failure stays its own.</summary>
     public static PhysicalDisk Instance { get; } = new();
 
-    public IDiskFile Open(string path, DiskAccess access) => new PhysicalFile(path, access, listener);
+    public IDiskFile Open(string path, DiskAccess access) => new PhysicalFile(path, access, this);
 
     public bool Exists(string path) => File.Exists(path);
 
+    /// <summary>Makes the folder and its parents durable, also if they exist already.</summary>
     public void CreateFolder(string path)
     {
-        if (Directory.Exists(path))
+        lock (_durableFolders)
         {
-            return;
-        }
+            if (_durableFolders.Contains(path) && Directory.Exists(path))
+            {
+                return;
+            }
 
-        string? parent = Path.GetDirectoryName(Path.GetFullPath(path));
-        if (parent is not null)
-        {
-            CreateFolder(parent);
-        }
+            Directory.CreateDirectory(path);
+            foreach (string parent in FileSync.ParentsToSync(path))
+            {
+                SyncFolder(parent);
+                if (_durableFolders.Contains(parent))
+                {
+                    break;
+                }
+            }
 
-        Directory.CreateDirectory(path);
-        if (parent is not null)
-        {
-            SyncFolder(parent);
+            _durableFolders.Add(path);
         }
     }
 
@@ -42,7 +55,22 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
 
     public void Delete(string path) => File.Delete(path);
 
-    public void SyncFolder(string folder) => FolderSync.Sync(folder);
+    public void SyncFolder(string folder)
+    {
+        lock (_folderGate)
+        {
+            ThrowIfFolderSyncFailed();
+            try
+            {
+                FileSync.SyncFolder(folder);
+            }
+            catch (FsyncException fault)
+            {
+                _folderFailure = fault;
+                throw;
+            }
+        }
+    }
 
     public IDisposable Lock(string path)
     {
@@ -59,14 +87,30 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
 
     public long AvailableBytes(string folder) => new DriveInfo(Path.GetFullPath(folder)).AvailableFreeSpace;
 
+    private void SyncFile(SafeFileHandle file, string path)
+    {
+        ThrowIfFolderSyncFailed();
+        listener?.Syncing();
+        FileSync.SyncFile(file, path);
+    }
+
+    private void ThrowIfFolderSyncFailed()
+    {
+        if (_folderFailure is { } failure)
+        {
+            throw new FsyncException($"An earlier fsync failed. {failure.Message}", failure);
+        }
+    }
+
     private sealed class PhysicalFile : IDiskFile
     {
         private readonly SafeFileHandle _handle;
-        private readonly IDiskListener? _listener;
+        private readonly string _path;
+        private readonly PhysicalDisk _disk;
 
-        public PhysicalFile(string path, DiskAccess access, IDiskListener? listener)
+        public PhysicalFile(string path, DiskAccess access, PhysicalDisk disk)
         {
-            _listener = listener;
+            (_path, _disk) = (path, disk);
 
             // Other handles may read and rename the file: one process per folder is the folder lock's business.
             _handle = File.OpenHandle(
@@ -99,11 +143,7 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
 
         public void SetLength(long lengthBytes) => RandomAccess.SetLength(_handle, lengthBytes);
 
-        public void Sync()
-        {
-            _listener?.Syncing();
-            RandomAccess.FlushToDisk(_handle);
-        }
+        public void Sync() => _disk.SyncFile(_handle, _path);
 
         public void Dispose() => _handle.Dispose();
     }

@@ -127,6 +127,22 @@ internal sealed class TwoCopyLog : IDisposable
         NeedsRewrite = false;
     }
 
+    /// <summary>
+    /// Writes both files again in place and syncs them. After a failed fsync in an earlier process, what was read may exist only in the
+    /// page cache, where another fsync alone would leave it.
+    /// </summary>
+    public void MakeDurable()
+    {
+        foreach (string path in Enumerable.Range(0, Copies.Length).Select(PathOf).Where(_disk.Exists))
+        {
+            using IDiskFile file = _disk.Open(path, DiskAccess.ReadWrite);
+            file.Write(Copy.BytesOf(_disk, path), 0);
+            file.Sync();
+        }
+
+        _disk.SyncFolder(_folder);
+    }
+
     public void Dispose()
     {
         foreach (IDiskFile? file in _files)
@@ -291,7 +307,7 @@ internal sealed class TwoCopyLog : IDisposable
             return isWhole ? rest[RecordHeaderBytes..size].ToArray() : null;
         }
 
-        private static byte[] BytesOf(IDisk disk, string path)
+        public static byte[] BytesOf(IDisk disk, string path)
         {
             if (!disk.Exists(path))
             {
