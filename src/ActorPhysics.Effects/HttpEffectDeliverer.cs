@@ -9,7 +9,8 @@ namespace ActorPhysics.Effects;
 
 /// <summary>
 /// Posts effects to a web service. Every attempt carries the headers of <see cref="EffectHeaders"/>; <c>ActorPhysics.Receivers</c> reads them at the other end,
-/// and so can any service that knows what an idempotency key is. Success is any 2xx; what can never succeed is a 4xx but 408, 409, 412, 425 and 429.
+/// and so can any service that knows what an idempotency key is. Success is any 2xx; <see cref="EffectStatus.IsRetryable"/> tells what is tried again.
+/// A redirect is a failure, also if the client follows it.
 /// </summary>
 /// <param name="client">Whoever makes it decides about certificates, proxies and credentials.</param>
 /// <param name="address">Where to post.</param>
@@ -21,26 +22,52 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
     {
         ArgumentNullException.ThrowIfNull(delivery);
         using var request = new HttpRequestMessage(HttpMethod.Post, address);
-        request.Content = new ReadOnlyMemoryContent(delivery.Effect.Payload);
+        using var content = new SingleTargetContent(delivery.Effect.Payload, request);
+        request.Content = content;
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         request.Headers.Add(EffectHeaders.IdempotencyKey, delivery.IdempotencyKey.ToString());
         request.Headers.Add(EffectHeaders.FencingToken, delivery.Token.ToString());
         request.Headers.Add(EffectHeaders.EmittedAt, delivery.Effect.EmittedAt.UnixMilliseconds.ToString(CultureInfo.InvariantCulture));
         request.Headers.Add(EffectHeaders.Certificate, Convert.ToBase64String(ExternalizationProof.Encode(delivery.Certificate, delivery.Configuration)));
-        using HttpResponseMessage response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
+        try
+        {
+            using HttpResponseMessage response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
+
+            // A client that follows a 301, 302 or 303 changes the method, even if the target is the same URL.
+            return response.RequestMessage is { } answered && answered.Method != HttpMethod.Post
+                ? DeliveryResult.Failed(RedirectTo(answered.RequestUri))
+                : await ResultOfAsync(response, request.RequestUri, cancellation).ConfigureAwait(false) with { RetryAfter = RetryAfterOf(response) };
+        }
+        catch (HttpRequestException) when (request.Method != HttpMethod.Post || (content.IsRedirected && request.RequestUri != address))
+        {
+            return DeliveryResult.Failed(RedirectTo(request.RequestUri));
+        }
+    }
+
+    private static async Task<DeliveryResult> ResultOfAsync(HttpResponseMessage response, Uri? requested, CancellationToken cancellation)
+    {
         if (response.IsSuccessStatusCode)
         {
             return DeliveryResult.Delivered;
         }
 
-        string said = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
-        string reason = $"{(int)response.StatusCode} {response.ReasonPhrase}: {said[..Math.Min(said.Length, MostDetailCharacters)]}";
-        return response.StatusCode switch
-        {
-            HttpStatusCode.PreconditionFailed => DeliveryResult.Fenced(reason),
-            HttpStatusCode.RequestTimeout or HttpStatusCode.Conflict or HttpStatusCode.TooManyRequests or (HttpStatusCode)425 => DeliveryResult.Failed(reason),
-            >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError => DeliveryResult.Refused(reason),
-            _ => DeliveryResult.Failed(reason),
-        };
+        int status = (int)response.StatusCode;
+        string detail = status is >= 300 and < 400 && response.Headers.Location is { } location
+            ? RedirectTo(Uri.TryCreate(requested, location, out Uri? target) ? target : location)
+            : await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
+        string reason = $"{status} {response.ReasonPhrase}: {detail[..Math.Min(detail.Length, MostDetailCharacters)]}";
+        return response.StatusCode == HttpStatusCode.PreconditionFailed ? DeliveryResult.Fenced(reason)
+            : EffectStatus.IsRetryable(status) ? DeliveryResult.Failed(reason)
+            : DeliveryResult.Refused(reason);
+    }
+
+    private static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
+
+    /// <summary>A date is compared with the response's own, so that the two machines' clocks need not agree.</summary>
+    private static TimeSpan RetryAfterOf(HttpResponseMessage response)
+    {
+        RetryConditionHeaderValue? header = response.Headers.RetryAfter;
+        TimeSpan? pause = header?.Delta ?? (header?.Date - (response.Headers.Date ?? DateTimeOffset.UtcNow));
+        return !response.IsSuccessStatusCode && pause > TimeSpan.Zero ? pause.Value : TimeSpan.Zero;
     }
 }

@@ -65,7 +65,7 @@ public sealed class HttpDeliveryTests : IAsyncLifetime
         Assert.Equal(DeliveryOutcome.Failed, (await DeliverAsync(1, epoch: 2)).Outcome);
         Assert.Equal(0, await _database.CountAsync());
 
-        _status = StatusCodes.Status404NotFound;
+        _status = StatusCodes.Status402PaymentRequired;
         DeliveryResult refused = await DeliverAsync(1, epoch: 2);
         _status = StatusCodes.Status200OK;
         Assert.Equal((DeliveryOutcome.Refused, refused), (refused.Outcome, await DeliverAsync(1, epoch: 2)));

@@ -8,6 +8,7 @@ internal static class TlsWebClient
     /// <param name="credentials">Looked at for each connection, so that renewed certificates need no restart.</param>
     public static HttpClient Create(TlsCredentials credentials) => new(new SocketsHttpHandler
     {
+        AllowAutoRedirect = false,
         PooledConnectionLifetime = TimeSpan.FromMinutes(5),
 
         // The handshake is with whoever is connected to, which must be the service itself.

@@ -213,16 +213,17 @@ public sealed class OutboxDispatcher
         else
         {
             // Who is told that he is deposed goes on like this too: he will hear of it from his group, and until then his token is refused.
-            TryLater(errand, ended.Now);
+            TryLater(errand, ended.Now, ended.Result.RetryAfter);
         }
     }
 
-    private void TryLater(Errand errand, MonotonicTime now)
+    private void TryLater(Errand errand, MonotonicTime now, TimeSpan retryAfter = default)
     {
         // Half of the pause is chance, so that what failed together does not come back together.
         double doubled = _policy.MinBackoff.Ticks * Math.Pow(2, Math.Min(errand.Attempts, 30) - 1);
         var pause = TimeSpan.FromTicks((long)Math.Min(doubled, _policy.MaxBackoff.Ticks));
-        errand.Due = now + _random.Between(pause / 2, pause);
+        var requested = TimeSpan.FromTicks(Math.Clamp(retryAfter.Ticks, 0, _policy.MaxRetryAfter.Ticks));
+        errand.Due = MonotonicTime.Max(now + requested, now + _random.Between(pause / 2, pause));
         _due.Add(errand);
     }
 

@@ -11,6 +11,9 @@ public sealed record OutboxPolicy
 
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>The longest pause that a receiver can ask for, so that one wrong answer cannot block an ordering key for days.</summary>
+    public TimeSpan MaxRetryAfter { get; init; } = TimeSpan.FromHours(1);
+
     /// <summary>An effect is given up after so many attempts under one leader.</summary>
     public uint MostAttempts { get; init; } = 50;
 
@@ -38,6 +41,9 @@ public enum DeliveryOutcome
 /// <param name="Reason">One line for people; empty when delivered.</param>
 public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Reason)
 {
+    /// <summary>The least pause before the next attempt, if the receiver asked for one; at most <see cref="OutboxPolicy.MaxRetryAfter"/> counts.</summary>
+    public TimeSpan RetryAfter { get; init; }
+
     public static DeliveryResult Delivered => new(DeliveryOutcome.Delivered, "");
 
     public static DeliveryResult Failed(string reason) => new(DeliveryOutcome.Failed, reason);

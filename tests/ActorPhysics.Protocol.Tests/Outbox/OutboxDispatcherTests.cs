@@ -84,6 +84,27 @@ public sealed class OutboxDispatcherTests
         Assert.Equal((false, 3U, "busy"), (given.IsDelivered, given.Attempts, given.Reason));
     }
 
+    [Theory]
+    [InlineData(5, 5)]
+    [InlineData(120, 120)]
+    [InlineData(int.MaxValue, 3600)]
+    public void A_requested_pause_is_kept_up_to_an_hour_and_the_attempts_still_count(int requestedSeconds, int pauseSeconds)
+    {
+        DeliveryResult busy = DeliveryResult.Failed("busy") with { RetryAfter = TimeSpan.FromSeconds(requestedSeconds) };
+        Owe("a");
+        Step(new DeliveryTaken(_now, _state));
+        for (int attempt = 1; attempt < 3; attempt++)
+        {
+            Step(new DeliveryEnded(_now, 0, busy));
+            _now += TimeSpan.FromSeconds(pauseSeconds - 1);
+            Assert.Empty(Begun(Step(new DeliveryTimeCame(_now))));
+            _now += TimeSpan.FromSeconds(1);
+            Assert.Equal([0UL], Begun(Step(new DeliveryTimeCame(_now))));
+        }
+
+        Assert.False(Step(new DeliveryEnded(_now, 0, busy)).OfType<TellEnds>().Single().Order.Ended.Single().IsDelivered);
+    }
+
     [Fact]
     public void Ends_that_may_not_have_been_heard_are_told_again()
     {
