@@ -33,8 +33,13 @@ public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
     /// Carries the effect out, by the connection and transaction that it is given. What it does elsewhere is not undone when it throws, or when the process dies
     /// before the commit. A throw leaves no trace here, and the effect may come again; an answer that says "no" is an answer.
     /// </param>
-    public async Task<Receipt> ReceiveAsync(
-        IncomingEffect effect, Func<IReceiptTransaction, CancellationToken, Task<EffectAnswer>> work, CancellationToken cancellation = default)
+    public Task<Receipt> ReceiveAsync(
+        IncomingEffect effect, Func<IReceiptTransaction, CancellationToken, Task<EffectAnswer>> work, CancellationToken cancellation = default) =>
+        ReceiveOrRetryAsync(effect, work, isStale: static _ => false, cancellation);
+
+    /// <param name="isStale">Whether a stored answer is removed, and the work run again.</param>
+    internal async Task<Receipt> ReceiveOrRetryAsync(
+        IncomingEffect effect, Func<IReceiptTransaction, CancellationToken, Task<EffectAnswer>> work, Func<EffectAnswer, bool> isStale, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(effect);
         ArgumentNullException.ThrowIfNull(work);
@@ -56,9 +61,15 @@ public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
 
             if (await transaction.FindAsync(cancellation).ConfigureAwait(false) is { } kept)
             {
-                return kept.BodyHash.AsSpan().SequenceEqual(hash)
-                    ? new Receipt(ReceiptVerdict.Repeated, kept.Answer, "")
-                    : new Receipt(ReceiptVerdict.KeyReused, Answer: null, $"key '{effect.Key}' came with another body before");
+                if (!kept.BodyHash.AsSpan().SequenceEqual(hash))
+                {
+                    return new Receipt(ReceiptVerdict.KeyReused, Answer: null, $"key '{effect.Key}' came with another body before");
+                }
+
+                if (!isStale(kept.Answer) || !await transaction.TryRemoveAsync(cancellation).ConfigureAwait(false))
+                {
+                    return new Receipt(ReceiptVerdict.Repeated, kept.Answer, "");
+                }
             }
 
             LogTime forgotten = await transaction.ReadForgottenAsync(cancellation).ConfigureAwait(false);
@@ -67,7 +78,7 @@ public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
                 return new Receipt(ReceiptVerdict.TooOld, Answer: null, $"answers to effects of {effect.EmittedAt} may have been forgotten already");
             }
 
-            EffectAnswer answer = await work(transaction, cancellation).ConfigureAwait(false);
+            EffectAnswer answer = await transaction.RunWorkAsync(() => work(transaction, cancellation), cancellation).ConfigureAwait(false);
             await transaction.KeepAsync(new KeptAnswer(hash, effect.EmittedAt, answer), cancellation).ConfigureAwait(false);
             await ForgetAsync(transaction, effect, cancellation).ConfigureAwait(false);
             await transaction.CommitAsync(cancellation).ConfigureAwait(false);

@@ -37,6 +37,12 @@ public interface IReceiptTransaction : IAsyncDisposable
     /// <summary>Answers to effects that were emitted at or before this time may have been forgotten.</summary>
     Task<LogTime> ReadForgottenAsync(CancellationToken cancellation);
 
+    /// <summary>Removes the answer that <see cref="FindAsync"/> found. If a store cannot, it returns false and the answer is replayed.</summary>
+    Task<bool> TryRemoveAsync(CancellationToken cancellation) => Task.FromResult(false);
+
+    /// <summary>Runs the receiver's own work. A store overrides this to throw if the answer reports success for work that was rolled back.</summary>
+    Task<EffectAnswer> RunWorkAsync(Func<Task<EffectAnswer>> work, CancellationToken cancellation) => work();
+
     Task KeepAsync(KeptAnswer answer, CancellationToken cancellation);
 
     /// <summary>Forgets the answers to effects that were emitted at or before this time, and remembers the time.</summary>

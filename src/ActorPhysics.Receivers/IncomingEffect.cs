@@ -21,6 +21,9 @@ public sealed record IncomingEffect(string Source, string Key, FencingToken? Tok
 public sealed record EffectAnswer(int Status, string ContentType, ReadOnlyMemory<byte> Body)
 {
     public static EffectAnswer Done { get; } = new(200, "", default);
+
+    /// <summary>Response headers besides the content type, such as Location. A name may occur more than once.</summary>
+    public IReadOnlyList<KeyValuePair<string, string>> Headers { get; init; } = [];
 }
 
 /// <summary>How a receiver met an effect.</summary>

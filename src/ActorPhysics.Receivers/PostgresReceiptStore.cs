@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Data;
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using ActorPhysics.Actors.Platform;
 using Npgsql;
 
 namespace ActorPhysics.Receivers;
@@ -19,23 +19,26 @@ public sealed class PostgresReceiptStore(NpgsqlDataSource database) : IReceiptSt
 
     public async Task PrepareAsync(CancellationToken cancellation)
     {
-        NpgsqlCommand command = database.CreateCommand(string.Create(CultureInfo.InvariantCulture,
-            $"SELECT pg_advisory_xact_lock({TablesLock}); {string.Format(CultureInfo.InvariantCulture, SqlReceiptTransaction.Tables, "BYTEA")}"));
-        await using (command.ConfigureAwait(false))
+        SqlReceiptTransaction transaction = await OpenAsync("", "", TablesLock, cancellation).ConfigureAwait(false);
+        await using (transaction.ConfigureAwait(false))
         {
-            await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+            await transaction.CreateTablesAsync("BYTEA", cancellation).ConfigureAwait(false);
+            await transaction.CommitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    public async Task<IReceiptTransaction> BeginAsync(string source, string key, CancellationToken cancellation)
+    public async Task<IReceiptTransaction> BeginAsync(string source, string key, CancellationToken cancellation) =>
+        await OpenAsync(source, key, LockOf(source, key), cancellation).ConfigureAwait(false);
+
+    private async Task<SqlReceiptTransaction> OpenAsync(string source, string key, long advisoryLock, CancellationToken cancellation)
     {
         NpgsqlConnection connection = await database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         try
         {
             // Read committed: what the first of a key wrote is seen by whoever waited for it.
             NpgsqlTransaction transaction = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
-            var receipts = new SqlReceiptTransaction(connection, transaction, source, key, holdFence: " FOR SHARE");
-            await receipts.RunAsync("SELECT pg_advisory_xact_lock(@lock)", cancellation, ("lock", LockOf(source, key))).ConfigureAwait(false);
+            var receipts = new PostgresReceiptTransaction(connection, transaction, source, key);
+            await receipts.RunAsync($"{PostgresSync.ForTransaction}; SELECT pg_advisory_xact_lock(@lock)", cancellation, ("lock", advisoryLock)).ConfigureAwait(false);
             return receipts;
         }
         catch

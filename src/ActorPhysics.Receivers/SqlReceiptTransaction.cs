@@ -6,9 +6,9 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Receivers;
 
 /// <summary>The tables that every store has, in SQL that SQLite and PostgreSQL both understand. Unsigned numbers are kept as signed ones of the same bits.</summary>
-internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransaction transaction, string source, string key, string holdFence) : IReceiptTransaction
+internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransaction transaction, string source, string key, string holdFence) : IReceiptTransaction
 {
-    public const string Tables = """
+    private const string Tables = """
         CREATE TABLE IF NOT EXISTS effect_fences (source TEXT NOT NULL, group_id BIGINT NOT NULL, generation BIGINT NOT NULL, epoch BIGINT NOT NULL, PRIMARY KEY (source, group_id));
         CREATE TABLE IF NOT EXISTS effect_answers (source TEXT NOT NULL, effect_key TEXT NOT NULL, body_hash {0} NOT NULL, emitted_ms BIGINT NOT NULL, status INTEGER NOT NULL,
           content_type TEXT NOT NULL, body {0} NOT NULL, PRIMARY KEY (source, effect_key));
@@ -16,9 +16,29 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
         CREATE TABLE IF NOT EXISTS effects_forgotten (source TEXT PRIMARY KEY, emitted_ms BIGINT NOT NULL);
         """;
 
+    // Rows without headers were written by version 0.1.0, which stored a quoted key with its quotes.
+    private const string WhereKey = "WHERE source = @source AND effect_key IN (@key, @quoted) AND (effect_key = @key OR headers IS NULL)";
+
+    private (string, object)[] KeyParameters => [("source", source), ("key", key), ("quoted", QuotedKey.Quote(key))];
+
     public DbConnection Connection => connection;
 
     public DbTransaction Transaction => transaction;
+
+    /// <summary>A query that returns a row if <c>effect_answers</c> has the column <c>headers</c>.</summary>
+    protected abstract string FindHeadersColumn { get; }
+
+    /// <summary>Creates the tables, and adds the column that those of version 0.1.0 lack. That version can still use them.</summary>
+    public async Task CreateTablesAsync(string blobType, CancellationToken cancellation)
+    {
+        await RunAsync(string.Format(CultureInfo.InvariantCulture, Tables, blobType), cancellation).ConfigureAwait(false);
+        if (await QueryAsync(FindHeadersColumn, cancellation).ConfigureAwait(false) is null)
+        {
+            await RunAsync("ALTER TABLE effect_answers ADD COLUMN headers TEXT", cancellation).ConfigureAwait(false);
+        }
+    }
+
+    public abstract Task<EffectAnswer> RunWorkAsync(Func<Task<EffectAnswer>> work, CancellationToken cancellation);
 
     public async Task<FencingToken?> ReadFenceAsync(GroupId group, bool isHeld, CancellationToken cancellation)
     {
@@ -49,7 +69,7 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
     public async Task<KeptAnswer?> FindAsync(CancellationToken cancellation)
     {
         DbCommand command = Command(
-            "SELECT body_hash, emitted_ms, status, content_type, body FROM effect_answers WHERE source = @source AND effect_key = @key", ("source", source), ("key", key));
+            $"SELECT body_hash, emitted_ms, status, content_type, body, COALESCE(headers, '') FROM effect_answers {WhereKey} ORDER BY status", KeyParameters);
         await using (command.ConfigureAwait(false))
         {
             DbDataReader rows = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
@@ -59,7 +79,10 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
                     ? new KeptAnswer(
                         await rows.GetFieldValueAsync<byte[]>(0, cancellation).ConfigureAwait(false),
                         new LogTime((ulong)rows.GetInt64(1)),
-                        new EffectAnswer(rows.GetInt32(2), rows.GetString(3), await rows.GetFieldValueAsync<byte[]>(4, cancellation).ConfigureAwait(false)))
+                        new EffectAnswer(rows.GetInt32(2), rows.GetString(3), await rows.GetFieldValueAsync<byte[]>(4, cancellation).ConfigureAwait(false))
+                        {
+                            Headers = DecodeHeaders(rows.GetString(5)),
+                        })
                     : null;
             }
         }
@@ -67,18 +90,20 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
 
     public async Task<LogTime> ReadForgottenAsync(CancellationToken cancellation)
     {
-        DbCommand command = Command("SELECT emitted_ms FROM effects_forgotten WHERE source = @source", ("source", source));
-        await using (command.ConfigureAwait(false))
-        {
-            object? through = await command.ExecuteScalarAsync(cancellation).ConfigureAwait(false);
-            return through is null or DBNull ? default : new LogTime((ulong)Convert.ToInt64(through, CultureInfo.InvariantCulture));
-        }
+        object? through = await QueryAsync("SELECT emitted_ms FROM effects_forgotten WHERE source = @source", cancellation, ("source", source)).ConfigureAwait(false);
+        return through is null or DBNull ? default : new LogTime((ulong)Convert.ToInt64(through, CultureInfo.InvariantCulture));
+    }
+
+    public async Task<bool> TryRemoveAsync(CancellationToken cancellation)
+    {
+        await RunAsync($"DELETE FROM effect_answers {WhereKey}", cancellation, KeyParameters).ConfigureAwait(false);
+        return true;
     }
 
     public Task KeepAsync(KeptAnswer answer, CancellationToken cancellation) => RunAsync(
         """
-        INSERT INTO effect_answers (source, effect_key, body_hash, emitted_ms, status, content_type, body)
-        VALUES (@source, @key, @hash, @emitted, @status, @type, @body)
+        INSERT INTO effect_answers (source, effect_key, body_hash, emitted_ms, status, content_type, body, headers)
+        VALUES (@source, @key, @hash, @emitted, @status, @type, @body, @headers)
         """,
         cancellation,
         ("source", source),
@@ -87,7 +112,8 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
         ("emitted", (long)answer.EmittedAt.UnixMilliseconds),
         ("status", answer.Answer.Status),
         ("type", answer.Answer.ContentType),
-        ("body", answer.Answer.Body.ToArray()));
+        ("body", answer.Answer.Body.ToArray()),
+        ("headers", EncodeHeaders(answer.Answer.Headers)));
 
     public async Task ForgetAsync(LogTime through, CancellationToken cancellation)
     {
@@ -103,10 +129,12 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
 
     public Task CommitAsync(CancellationToken cancellation) => transaction.CommitAsync(cancellation);
 
-    public async ValueTask DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
-        await transaction.DisposeAsync().ConfigureAwait(false);
-        await connection.DisposeAsync().ConfigureAwait(false);
+        await using (connection.ConfigureAwait(false))
+        {
+            await transaction.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     internal async Task RunAsync(string sql, CancellationToken cancellation, params (string Name, object Value)[] values)
@@ -117,6 +145,28 @@ internal sealed class SqlReceiptTransaction(DbConnection connection, DbTransacti
             await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
         }
     }
+
+    private async Task<object?> QueryAsync(string sql, CancellationToken cancellation, params (string Name, object Value)[] values)
+    {
+        DbCommand command = Command(sql, values);
+        await using (command.ConfigureAwait(false))
+        {
+            return await command.ExecuteScalarAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    protected static InvalidOperationException WorkRolledBack(EffectAnswer answer, Exception cause) => new(
+        $"The handler answered {answer.Status}, but its transaction has failed or ended, so the answer is not stored. "
+        + "To go on after an SQL error, roll back to a savepoint of your own, and leave the transaction open.",
+        cause);
+
+    private static string EncodeHeaders(IEnumerable<KeyValuePair<string, string>> headers) =>
+        string.Join('&', headers.Select(header => $"{Uri.EscapeDataString(header.Key)}={Uri.EscapeDataString(header.Value)}"));
+
+    private static KeyValuePair<string, string>[] DecodeHeaders(string text) => [.. text
+        .Split('&', StringSplitOptions.RemoveEmptyEntries)
+        .Select(header => header.Split('='))
+        .Select(parts => KeyValuePair.Create(Uri.UnescapeDataString(parts[0]), Uri.UnescapeDataString(parts[1])))];
 
     private DbCommand Command(string sql, params (string Name, object Value)[] values)
     {

@@ -1,8 +1,5 @@
 using System.Data;
-using System.Data.Common;
-using System.Globalization;
-using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Time;
+using ActorPhysics.Actors.Platform;
 using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Receivers;
@@ -18,30 +15,37 @@ public sealed class SqliteReceiptStore(string path) : IReceiptStore, IDisposable
 
     // Waiting here is fair and sleeps; waiting for SQLite's lock is neither.
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly SqliteSync _sync = new(static fault => fault is SqliteException { SqliteErrorCode: SQLitePCL.raw.SQLITE_IOERR });
     private readonly string _connection = new SqliteConnectionStringBuilder { DataSource = path, DefaultTimeout = PatienceSeconds }.ToString();
 
     public async Task PrepareAsync(CancellationToken cancellation)
     {
-        SqliteConnection connection = await OpenAsync(cancellation).ConfigureAwait(false);
-        await using (connection.ConfigureAwait(false))
+        SqlReceiptTransaction transaction = await OpenAsync("", "", cancellation).ConfigureAwait(false);
+        await using (transaction.ConfigureAwait(false))
         {
-            using SqliteCommand command = connection.CreateCommand();
-            command.CommandText = "PRAGMA journal_mode = WAL; " + string.Format(CultureInfo.InvariantCulture, SqlReceiptTransaction.Tables, "BLOB");
-            await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+            await transaction.CreateTablesAsync("BLOB", cancellation).ConfigureAwait(false);
+            await transaction.CommitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    public async Task<IReceiptTransaction> BeginAsync(string source, string key, CancellationToken cancellation)
+    public async Task<IReceiptTransaction> BeginAsync(string source, string key, CancellationToken cancellation) =>
+        await OpenAsync(source, key, cancellation).ConfigureAwait(false);
+
+    public void Dispose() => _turn.Dispose();
+
+    private async Task<SqlReceiptTransaction> OpenAsync(string source, string key, CancellationToken cancellation)
     {
         await _turn.WaitAsync(cancellation).ConfigureAwait(false);
         SqliteConnection? connection = null;
         try
         {
-            connection = await OpenAsync(cancellation).ConfigureAwait(false);
+            connection = new SqliteConnection(_connection);
+            await connection.OpenAsync(cancellation).ConfigureAwait(false);
+            _sync.Prepare(connection);
 
             // Immediate: a transaction that reads first and writes later could be told too late that another was faster.
             SqliteTransaction transaction = connection.BeginTransaction(IsolationLevel.Serializable, deferred: false);
-            return new Turn(new SqlReceiptTransaction(connection, transaction, source, key, holdFence: ""), _turn);
+            return new Turn(connection, transaction, source, key, _turn);
         }
         catch
         {
@@ -55,37 +59,33 @@ public sealed class SqliteReceiptStore(string path) : IReceiptStore, IDisposable
         }
     }
 
-    public void Dispose() => _turn.Dispose();
-
-    private async Task<SqliteConnection> OpenAsync(CancellationToken cancellation)
-    {
-        var connection = new SqliteConnection(_connection);
-        await connection.OpenAsync(cancellation).ConfigureAwait(false);
-        using SqliteCommand command = connection.CreateCommand();
-        command.CommandText = "PRAGMA synchronous = FULL";
-        await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
-        return connection;
-    }
-
     /// <summary>A transaction that lets the next one begin when it is over.</summary>
-    private sealed class Turn(SqlReceiptTransaction inner, SemaphoreSlim turn) : IReceiptTransaction
+    private sealed class Turn(SqliteConnection connection, SqliteTransaction transaction, string source, string key, SemaphoreSlim turn)
+        : SqlReceiptTransaction(connection, transaction, source, key, holdFence: "")
     {
-        public DbConnection Connection => inner.Connection;
-        public DbTransaction Transaction => inner.Transaction;
+        protected override string FindHeadersColumn => "SELECT 1 FROM pragma_table_info('effect_answers') WHERE name = 'headers'";
 
-        public Task<FencingToken?> ReadFenceAsync(GroupId group, bool isHeld, CancellationToken cancellation) => inner.ReadFenceAsync(group, isHeld, cancellation);
-        public Task RaiseFenceAsync(FencingToken token, CancellationToken cancellation) => inner.RaiseFenceAsync(token, cancellation);
-        public Task<KeptAnswer?> FindAsync(CancellationToken cancellation) => inner.FindAsync(cancellation);
-        public Task<LogTime> ReadForgottenAsync(CancellationToken cancellation) => inner.ReadForgottenAsync(cancellation);
-        public Task KeepAsync(KeptAnswer answer, CancellationToken cancellation) => inner.KeepAsync(answer, cancellation);
-        public Task ForgetAsync(LogTime through, CancellationToken cancellation) => inner.ForgetAsync(through, cancellation);
-        public Task CommitAsync(CancellationToken cancellation) => inner.CommitAsync(cancellation);
+        /// <summary>Most errors undo only their statement. Those that undo the transaction take the savepoint with them.</summary>
+        public override async Task<EffectAnswer> RunWorkAsync(Func<Task<EffectAnswer>> work, CancellationToken cancellation)
+        {
+            await RunAsync("SAVEPOINT effect_work", cancellation).ConfigureAwait(false);
+            EffectAnswer answer = await work().ConfigureAwait(false);
+            try
+            {
+                await RunAsync("RELEASE effect_work", cancellation).ConfigureAwait(false);
+                return answer;
+            }
+            catch (Exception fault) when (fault is SqliteException or InvalidOperationException)
+            {
+                throw WorkRolledBack(answer, fault);
+            }
+        }
 
-        public async ValueTask DisposeAsync()
+        public override async ValueTask DisposeAsync()
         {
             try
             {
-                await inner.DisposeAsync().ConfigureAwait(false);
+                await base.DisposeAsync().ConfigureAwait(false);
             }
             finally
             {

@@ -20,15 +20,13 @@ public sealed record FencedReceiverMiddlewareOptions
 
 /// <summary>
 /// Puts a <see cref="FencedReceiver"/> around the endpoints behind it. An endpoint runs at most once for each idempotency key; its work belongs into the
-/// transaction that <see cref="FencedReceiverExtensions.GetReceiptTransaction"/> gives it, and its answer is kept with it. What it answers with 500 or above, or
-/// throws, is undone and may come again.
+/// transaction that <see cref="FencedReceiverExtensions.GetReceiptTransaction"/> gives it, and its answer is kept with it. If it throws, or gives an answer
+/// that the sender retries (<see cref="EffectStatus.IsRetryable"/>), its work is rolled back and nothing is stored.
 /// <para>Refusals: 400 without a key, 403 without a proof, 410 when nobody can tell any more, 412 for a deposed sender, 413 for a large body, 422 for a key that was
 /// used for something else.</para>
 /// </summary>
 internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedReceiver receiver, FencedReceiverMiddlewareOptions options)
 {
-    private const int FirstFailure = 500;
-
     public async Task InvokeAsync(HttpContext context)
     {
         ReadOnlyMemory<byte>? body = await ReadBodyAsync(context.Request, context.RequestAborted).ConfigureAwait(false);
@@ -44,51 +42,49 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
             return;
         }
 
-        Stream response = context.Response.Body;
         Receipt receipt;
         try
         {
-            receipt = await receiver.ReceiveAsync(effect, (transaction, _) => RunAsync(context, whole, transaction), context.RequestAborted).ConfigureAwait(false);
+            receipt = await receiver.ReceiveOrRetryAsync(effect, (transaction, _) => RunAsync(context, whole, transaction), IsStale, context.RequestAborted)
+                .ConfigureAwait(false);
         }
         catch (EndpointFailedException failed)
         {
-            context.Response.Body = response;
-            await context.Response.Body.WriteAsync(failed.Body, context.RequestAborted).ConfigureAwait(false);
+            await RecordedResponse.WriteAsync(context, failed.Answer).ConfigureAwait(false);
             return;
         }
-        finally
+        catch when (!context.Response.HasStarted)
         {
-            context.Response.Body = response;
+            // An outer error handler must not send the status of work that was rolled back.
+            context.Response.StatusCode = StatusCodes.Status500InternalServerError;
+            throw;
         }
 
         await AnswerAsync(context, receipt).ConfigureAwait(false);
     }
+
+    /// <summary>Version 0.1.0 stored retryable answers. Its redirects are still replayed, because a 303 usually follows finished work.</summary>
+    private static bool IsStale(EffectAnswer stored) => stored.Status >= StatusCodes.Status400BadRequest && EffectStatus.IsRetryable(stored.Status);
 
     /// <summary>Runs the endpoint with its response held back until the transaction has committed.</summary>
     private async Task<EffectAnswer> RunAsync(HttpContext context, ReadOnlyMemory<byte> body, IReceiptTransaction transaction)
     {
         context.Features.Set(transaction);
         context.Request.Body = new MemoryStream(body.ToArray(), writable: false);
-        using var held = new MemoryStream();
-        context.Response.Body = held;
-        await next(context).ConfigureAwait(false);
-        return context.Response.StatusCode < FirstFailure
-            ? new EffectAnswer(context.Response.StatusCode, context.Response.ContentType ?? "", held.ToArray())
-            : throw new EndpointFailedException(held.ToArray());
+        EffectAnswer answer = await RecordedResponse.RecordAsync(context, next).ConfigureAwait(false);
+        return EffectStatus.IsRetryable(answer.Status) ? throw new EndpointFailedException(answer) : answer;
     }
 
     private static async Task AnswerAsync(HttpContext context, Receipt receipt)
     {
         if (receipt.Answer is { } answer)
         {
-            context.Response.StatusCode = answer.Status;
-            context.Response.ContentType = answer.ContentType.Length == 0 ? null : answer.ContentType;
             if (receipt.Verdict == ReceiptVerdict.Repeated)
             {
                 context.Response.Headers["Idempotency-Replayed"] = "true";
             }
 
-            await context.Response.Body.WriteAsync(answer.Body, context.RequestAborted).ConfigureAwait(false);
+            await RecordedResponse.WriteAsync(context, answer).ConfigureAwait(false);
             return;
         }
 
@@ -130,7 +126,7 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
     private IncomingEffect? EffectOf(HttpContext context, ReadOnlyMemory<byte> body, out string? complaint)
     {
         IHeaderDictionary headers = context.Request.Headers;
-        string key = headers[EffectHeaders.IdempotencyKey].ToString();
+        string key = QuotedKey.Unquote(headers[EffectHeaders.IdempotencyKey].ToString());
         string token = headers[EffectHeaders.FencingToken].ToString();
         string emitted = headers[EffectHeaders.EmittedAt].ToString();
         string proof = headers[EffectHeaders.Certificate].ToString();
@@ -158,8 +154,8 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
     }
 
     /// <summary>The endpoint says that it failed: what it did is undone, and its words are passed on.</summary>
-    private sealed class EndpointFailedException(byte[] body) : Exception("the endpoint failed")
+    private sealed class EndpointFailedException(EffectAnswer answer) : Exception("the endpoint failed")
     {
-        public byte[] Body { get; } = body;
+        public EffectAnswer Answer { get; } = answer;
     }
 }
