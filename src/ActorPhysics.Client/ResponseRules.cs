@@ -50,7 +50,7 @@ internal sealed class ResponseRules(ClientCore core)
         request.LastTrouble = $"{connection.Link.Address}: {response.Outcome}. {Reason(response)}";
         if (Answer(connection.Link, request, response) is { } failure)
         {
-            End(request, failure);
+            End(request, failure, response.Outcome);
             completed.Add(request);
         }
     }
@@ -103,6 +103,8 @@ internal sealed class ResponseRules(ClientCore core)
                 return null;
             case ResponseOutcome.SessionExpired:
                 return EndSession(request);
+            case ResponseOutcome.BadRequest when response.IsUndecodable:
+                return new RequestRefusedException(ResponseOutcome.Refused, $"{from.Address}: {Reason(response)}");
             case ResponseOutcome.TimedOut:
                 return new RequestTimedOutException(request.LastTrouble);
             default:
@@ -110,11 +112,10 @@ internal sealed class ResponseRules(ClientCore core)
         }
     }
 
-    private void End(PendingRequest request, Exception failure)
+    private void End(PendingRequest request, Exception failure, ResponseOutcome outcome)
     {
-        // The trunk itself speaks in these two; any other refusal says nothing about a sending that was not answered.
-        bool isFinal = failure is SessionExpiredException
-            or RequestRefusedException { Outcome: ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge };
+        // The trunk itself speaks in these; any other refusal says nothing about a sending that was not answered.
+        bool isFinal = outcome is ResponseOutcome.SessionExpired or ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge;
         if (isFinal)
         {
             core.Remove(request);

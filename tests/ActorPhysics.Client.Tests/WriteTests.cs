@@ -112,9 +112,11 @@ public class WriteTests
         Assert.Contains("no such account", failure.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Theory]
     [Trait("Pitfall", "40")]
-    public async Task Refusal_after_a_sending_that_was_not_answered_leaves_the_outcome_unknown()
+    [InlineData(ResponseOutcome.NotAuthorized)]
+    [InlineData(ResponseOutcome.BadRequest)]
+    public async Task Refusal_after_a_sending_that_was_not_answered_leaves_the_outcome_unknown(ResponseOutcome outcome)
     {
         await using var cluster = new FakeCluster();
         int sendings = 0;
@@ -127,7 +129,7 @@ public class WriteTests
             }
             else
             {
-                call.Answer(ResponseOutcome.NotAuthorized);
+                call.Answer(new ClientResponse { RequestId = call.Id, Outcome = outcome, Result = "undecodable"u8 });
             }
         });
         await using ActorPhysicsClient client = await cluster.ConnectAsync();

@@ -11,7 +11,7 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// The machine of the config group: <see cref="ConfigState"/> behind the bytes of config.proto. The state is immutable, so a capture costs nothing and the
 /// config actor beside the replica may look at it between applies.
 /// </summary>
-public sealed class ConfigMachine : IReplicatedStateMachine
+public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator
 {
     /// <summary>The machine's name in settings: <c>config</c>.</summary>
     public const string Name = "config";
@@ -42,6 +42,10 @@ public sealed class ConfigMachine : IReplicatedStateMachine
         answer.Write(ConfigCodec.Encode(State.Answer(asked)));
         return MachineOutcome.Done;
     }
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => ConfigCodec.TryRead(command, out ConfigCommand? _, out string? refusal) ? null : refusal;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => ConfigCodec.TryRead(query, out ConfigQuery? _, out string? refusal) ? null : refusal;
 
     public IStateCapture Capture() => new ConfigCapture(State);
 

@@ -16,6 +16,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Actors.Replicas;
@@ -174,6 +175,13 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     /// <summary>Takes a client's command in, by copying it; false when overloaded or stopped, and then nothing was taken.</summary>
     public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) =>
         !IsStopped && _engine.TryOfferCommand(request, encodedCommand) && OpenDoor();
+
+    /// <summary>Takes a client's command in if the machine can decode it; otherwise <paramref name="invalid"/> says why it cannot.</summary>
+    internal bool TryOfferCommand(RequestToken request, in CommandView command, out string? invalid)
+    {
+        invalid = null;
+        return !IsStopped && _engine.TryOfferCommand(request, command, out invalid) && OpenDoor();
+    }
 
     /// <summary>Takes a client's read in, by copying its query; false when overloaded or stopped, and then nothing was taken.</summary>
     /// <param name="scope">For a query without a key: what the asker believes the group to own.</param>

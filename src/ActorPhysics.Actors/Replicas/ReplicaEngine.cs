@@ -10,6 +10,7 @@ using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Reads;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Actors.Replicas;
@@ -72,8 +73,24 @@ public sealed class ReplicaEngine
     public void Step(LineInput input) => _replica.Step(input, _effects);
 
     /// <summary>False: overloaded, nothing was taken in, not even a copy: under overload there are many to refuse.</summary>
-    public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) =>
-        _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes) && _intake.TryOfferCommand(request, encodedCommand);
+    public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) => HasRoom && _intake.TryOfferCommand(request, encodedCommand);
+
+    /// <summary>Takes a command in only if the machine can decode it, and marks it as validated.</summary>
+    /// <param name="invalid">Why the machine cannot decode it; null when it was taken, or the replica is overloaded.</param>
+    internal bool TryOfferCommand(RequestToken request, in CommandView command, out string? invalid)
+    {
+        invalid = null;
+        if (!HasRoom)
+        {
+            return false;
+        }
+
+        invalid = State.Validate(command);
+        bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
+        return invalid is null && _intake.TryOfferCommand(request, command with { IsValidated = isValidated });
+    }
+
+    private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes);
 
     /// <summary>False: overloaded, nothing was taken in.</summary>
     /// <param name="scope">For a query without a key: what the asker believes the group to own.</param>

@@ -75,14 +75,31 @@ internal sealed class RequestIntake(IntakeBounds bounds)
             return false;
         }
 
-        int bytes = CommandBatchWriter.CostBytes(encodedCommand.Length);
+        Admit(request, encodedCommand.Length).Add(encodedCommand);
+        return true;
+    }
+
+    public bool TryOfferCommand(RequestToken request, in CommandView command)
+    {
+        if (_waiting >= bounds.MaximumCommands)
+        {
+            return false;
+        }
+
+        Admit(request, command.EncodedBytes).Add(command);
+        return true;
+    }
+
+    /// <summary>Counts a command in; the caller adds it to the writer.</summary>
+    private CommandBatchWriter Admit(RequestToken request, int encodedBytes)
+    {
+        int bytes = CommandBatchWriter.CostBytes(encodedBytes);
         Batch batch = OpenBatch(bytes);
-        batch.Writer.Add(encodedCommand);
         batch.Requests.Add(request);
         _waiting++;
         Commands++;
         CommandBytes += bytes;
-        return true;
+        return batch.Writer;
     }
 
     /// <param name="query">Copied.</param>

@@ -1,3 +1,4 @@
+using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
@@ -16,7 +17,11 @@ namespace ActorPhysics.Actors.Requests;
 
 /// <summary>Why a request went no further than to the door of a replica.</summary>
 /// <param name="Leader">Who could serve it; <c>default</c> when nobody else could, or is known.</param>
-public sealed record RequestRefusal(ResponseOutcome Outcome, string Detail, LeaderHint Leader = default);
+public sealed record RequestRefusal(ResponseOutcome Outcome, string Detail, LeaderHint Leader = default)
+{
+    /// <summary>The response's result; see <see cref="ClientResponse.IsUndecodable"/>.</summary>
+    public ReadOnlyMemory<byte> Result { get; init; }
+}
 
 /// <summary>
 /// What every host does with a request for one of its replicas: it is read, refused when nobody could carry it out or who asks may not, and offered to the replica. On the loop.
@@ -70,9 +75,16 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             return Bad(refusal ?? "the kind of command is unknown to this version");
         }
 
-        return !isNode && IsForNodes(command)
-            ? new RequestRefusal(ResponseOutcome.NotAuthorized, "only nodes order that")
-            : Answer(replica, replica.TryOfferCommand(token, operation));
+        if (!isNode && IsForNodes(command))
+        {
+            return new RequestRefusal(ResponseOutcome.NotAuthorized, "only nodes order that");
+        }
+
+        // Only the leader refuses: it may run a newer machine than this replica does.
+        bool isTaken = replica.TryOfferCommand(token, command, out string? invalid);
+        return invalid is null ? Answer(replica, isTaken)
+            : replica.Role == LineRole.Leader ? Bad(invalid) with { Result = Encoding.UTF8.GetBytes(invalid) }
+            : LeaderKnownTo(replica);
     }
 
     /// <summary>Keys change their group, and groups go, by the config group's word only, and how effects ended the group's leader tells: all of it comes from nodes.</summary>

@@ -16,7 +16,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// (invariant <c>StateMachineTotal</c>): nobody can tell how much of the state had changed, nor whether other replicas failed at the same
 /// place. The log is kept, so a mended build applies the same command again from the last snapshot.</item>
 /// <item>What counts as a command may only grow, and a build that understands a new one runs on every replica before the first is sent:
-/// otherwise old replicas refuse what new ones apply, which the running digest reveals but nothing repairs.</item>
+/// otherwise old replicas halt until they are upgraded. Without <see cref="IPayloadValidator"/> they refuse what new ones apply, and diverge.</item>
 /// <item>Calls come one at a time. The spans and writers are the caller's: none is kept after the call returns.</item>
 /// </list>
 /// </summary>

@@ -9,13 +9,17 @@ namespace ActorPhysics.Actors.StateMachines;
 internal sealed class PartitionedTypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
     StateMachine<TCommand, TResult, TQuery, TAnswer> machine,
     IPartitioned<TCommand, TQuery> partitioned,
-    StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : IPartitionedStateMachine, ITransactionalStateMachine
+    StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator
 {
     private readonly TypedStateMachine<TCommand, TResult, TQuery, TAnswer> _whole = new(machine, codecs);
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) => _whole.Apply(context, command, result);
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) => _whole.Query(query, answer);
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => _whole.ValidateCommand(command);
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => _whole.ValidateQuery(query);
 
     public IStateCapture Capture() => _whole.Capture();
 

@@ -24,7 +24,7 @@ public sealed partial class ReplicatedState
         {
             if (_keys is not null && !_keys.Admits(query, scope, answer))
             {
-                return QueryOutcome.WrongShard;
+                return NotAdmitted(query, start, answer);
             }
 
             if (isLinearizable && _transactions is { Table.HasLocks: true } transactions && transactions.IsUndecided(query, answer))
@@ -34,7 +34,7 @@ public sealed partial class ReplicatedState
 
             return _machine.Query(query, answer) == MachineOutcome.Done ? QueryOutcome.Answered : QueryOutcome.Refused;
         }
-        catch (Exception fault) when (fault is not (InvariantViolationException or OutOfMemoryException))
+        catch (Exception fault) when (fault is not InvariantViolationException)
         {
             return Failed(fault, start, answer);
         }
@@ -52,7 +52,7 @@ public sealed partial class ReplicatedState
         {
             if (_keys is not null && !_keys.Admits(query, scope, answer))
             {
-                return QueryOutcome.WrongShard;
+                return NotAdmitted(query, start, answer);
             }
 
             if (!_past.TryKeep(Time))
@@ -71,10 +71,23 @@ public sealed partial class ReplicatedState
 
             return then.Query(query, answer) == MachineOutcome.Done ? QueryOutcome.Answered : QueryOutcome.Refused;
         }
-        catch (Exception fault) when (fault is not (InvariantViolationException or OutOfMemoryException))
+        catch (Exception fault) when (fault is not InvariantViolationException)
         {
             return Failed(fault, start, answer);
         }
+    }
+
+    /// <summary>An undecodable query has no key, and would be sent from shard to shard until its deadline.</summary>
+    private QueryOutcome NotAdmitted(ReadOnlySpan<byte> query, int start, Wire.Buffers.PooledBuffer answer)
+    {
+        if ((_machine as IPayloadValidator)?.ValidateQuery(query) is not { } reason)
+        {
+            return QueryOutcome.WrongShard;
+        }
+
+        answer.Truncate(start);
+        answer.Write(Encoding.UTF8.GetBytes(reason));
+        return QueryOutcome.Refused;
     }
 
     private static QueryOutcome Failed(Exception fault, int start, Wire.Buffers.PooledBuffer answer)

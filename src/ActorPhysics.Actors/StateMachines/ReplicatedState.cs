@@ -177,7 +177,7 @@ public sealed partial class ReplicatedState
         while (reader.TryRead(out CommandView command))
         {
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
-            ApplyCommand(new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted }, command, results);
+            ApplyOrHalt(new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted }, command, results);
         }
 
         Applied = at;

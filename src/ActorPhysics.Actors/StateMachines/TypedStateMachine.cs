@@ -6,7 +6,8 @@ namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>Runs a typed machine at the level of bytes: decodes, applies, encodes. A command that does not decode never reaches the machine.</summary>
 internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
-    StateMachine<TCommand, TResult, TQuery, TAnswer> machine, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : ITransactionalStateMachine
+    StateMachine<TCommand, TResult, TQuery, TAnswer> machine, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs)
+    : ITransactionalStateMachine, IPayloadValidator
 {
     private readonly ITransactional<TCommand, TResult, TQuery, TAnswer>? _transactional = machine as ITransactional<TCommand, TResult, TQuery, TAnswer>;
 
@@ -31,6 +32,13 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
         codecs.Answer.Encode(machine.Query(decoded), answer);
         return MachineOutcome.Done;
     }
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) =>
+        !codecs.Command.TryDecode(command, out TCommand? decoded, out string? refusal) ? refusal ?? ""
+        : decoded is null ? "The command is null."
+        : null;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => codecs.Query.TryDecode(query, out _, out string? refusal) ? null : refusal ?? "";
 
     public IStateCapture Capture() => machine.Capture();
 

@@ -285,6 +285,10 @@ internal sealed class GroupActor : UntypedActor
                 route.Space.Tell(new SpaceActor.NotOwned(route.Operation), Self);
                 Finish(pending);
                 break;
+            case ResponseOutcome.BadRequest when response.IsUndecodable:
+                Answer(pending, pending.MayHaveTakenEffect ? ResponseOutcome.Unknown : ResponseOutcome.Refused, Encoding.UTF8.GetString(response.Result), response.Result.ToArray());
+                Finish(pending);
+                break;
             case ResponseOutcome.SessionExpired when !pending.MayHaveTakenEffect:
                 // It was never applied, so the next session may number it anew.
                 _session.Expire(pending.Session);

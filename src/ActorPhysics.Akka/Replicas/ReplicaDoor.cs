@@ -149,6 +149,7 @@ internal sealed class ReplicaDoor(NodeRoster roster, JournalFence fence, Respons
             {
                 RequestId = request,
                 Outcome = refusal.Outcome,
+                Result = refusal.Result.Span,
                 LeaderNode = refusal.Leader.Node,
                 LeaderAddress = Encoding.UTF8.GetBytes(roster.TextOf(refusal.Leader.Node)),
                 LeaderEpoch = refusal.Leader.Epoch,

@@ -40,6 +40,12 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
             var run = new SettlementRun(requests, parts.Handle);
             await BeginAsync(parts, run, cancellation).ConfigureAwait(false);
             TransactionOutcome outcome = await ConcludeAsync(parts, run).ConfigureAwait(false);
+            if (_refusal is RequestRefusedException { Outcome: ResponseOutcome.Refused })
+            {
+                // A leader could not decode a step. Its part was probed like any part that did not vote, so the fate is certain and only the reason is missing.
+                return outcome.Fate == TransactionFate.Aborted ? outcome with { Reason = AbortReason.Refused, Detail = _refusal.Message } : outcome;
+            }
+
             bool isWorthAnother = outcome is { Fate: TransactionFate.Aborted, Reason: AbortReason.Wounded } && _refusal is null && !_deadline.IsPast && !cancellation.IsCancellationRequested;
             if (!isWorthAnother)
             {

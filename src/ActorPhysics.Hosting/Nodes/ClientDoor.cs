@@ -195,6 +195,7 @@ internal sealed class ClientDoor : IClientHost, IRequestReplies
         {
             RequestId = request,
             Outcome = refusal.Outcome,
+            Result = refusal.Result.Span,
             RetryAfterMs = refusal.Outcome == ResponseOutcome.Unavailable ? NoLeaderRetryMs : 0,
             LeaderNode = refusal.Leader.Node,
             LeaderAddress = AddressOf(refusal.Leader.Node),

@@ -5,8 +5,8 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Commands;
 
 /// <summary>
-/// Builds an entry's payload: message CommandBatch { repeated Command commands = 1; }. The leader copies each client's encoded command into
-/// it as it came, so a command is encoded once in its life. Reused batch after batch; what it hands out is valid until <see cref="Clear"/> or <see cref="Take"/>.
+/// Builds an entry's payload: message CommandBatch { repeated Command commands = 1; }. Payloads are copied as they came.
+/// Reused batch after batch; what it hands out is valid until <see cref="Clear"/> or <see cref="Take"/>.
 /// </summary>
 public sealed class CommandBatchWriter
 {

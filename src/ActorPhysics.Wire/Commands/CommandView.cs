@@ -17,6 +17,9 @@ public readonly ref struct CommandView
     public CommandKind Kind { get; init; }
     public ReadOnlySpan<byte> Payload { get; init; }
 
+    /// <summary>The leader decoded the payloads before it proposed the command, so a replica that cannot decode them must not refuse them.</summary>
+    public bool IsValidated { get; init; }
+
     /// <summary>The nonce of an open command.</summary>
     public SessionNonce Nonce => new(Session.Value);
 
@@ -29,6 +32,7 @@ public readonly ref struct CommandView
         var reader = new ProtoReader(encoded);
         ulong session = 0, sequence = 0, completedThrough = 0;
         uint kind = 0;
+        bool isValidated = false;
         ReadOnlySpan<byte> payload = default;
         while (reader.Next(out int field))
         {
@@ -39,6 +43,7 @@ public readonly ref struct CommandView
                 case 3: completedThrough = reader.UInt64(); break;
                 case 4: payload = reader.Bytes(); break;
                 case 5: kind = reader.UInt32(); break;
+                case 6: isValidated = reader.Bool(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -50,6 +55,7 @@ public readonly ref struct CommandView
             CompletedThrough = new CommandSequence(completedThrough),
             Kind = (CommandKind)kind,
             Payload = payload,
+            IsValidated = isValidated,
         };
         refusal = reader.Failed ? "The command is malformed."
             : kind > (uint)CommandKind.Conclude ? $"Command kind {kind} is unknown."
@@ -77,6 +83,7 @@ public readonly ref struct CommandView
             sink.UInt64(3, message.CompletedThrough.Value);
             sink.Bytes(4, message.Payload);
             sink.UInt64(5, (uint)message.Kind);
+            sink.UInt64(6, message.IsValidated ? 1u : 0u);
         }
     }
 }

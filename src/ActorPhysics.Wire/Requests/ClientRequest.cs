@@ -17,7 +17,7 @@ public readonly ref struct ClientRequest
 
     public RequestKind Kind { get; init; }
 
-    /// <summary>The encoded operation: for a command exactly the bytes that go into the log entry.</summary>
+    /// <summary>The encoded operation.</summary>
     public ReadOnlySpan<byte> Operation { get; init; }
 
     /// <summary>Reads a request; false when the bytes are not one. An operation of a newer version reads as <see cref="RequestKind.Unknown"/>.</summary>

@@ -45,6 +45,9 @@ public ref struct ClientResponse
     /// <summary>How far <see cref="Frontier"/> is known to lie behind the commit frontier, in entries.</summary>
     public ulong KnownLagEntries { readonly get; init; }
 
+    /// <summary>The leader could not decode the command and did not log it. An earlier attempt that got no answer may still take effect.</summary>
+    public readonly bool IsUndecodable => Outcome == ResponseOutcome.BadRequest && !Result.IsEmpty;
+
     /// <summary>Reads a response; false when the bytes are not one.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ClientResponse response)
     {

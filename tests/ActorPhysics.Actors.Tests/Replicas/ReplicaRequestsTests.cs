@@ -19,7 +19,8 @@ public sealed class ReplicaRequestsTests
     [Theory]
     [InlineData(CommandKind.HandOut, false, ResponseOutcome.NotAuthorized)]
     [InlineData(CommandKind.HandOut, true, null)]
-    [InlineData(CommandKind.User, false, null)]
+    [InlineData(CommandKind.NoteTime, false, null)]
+    [InlineData(CommandKind.User, false, ResponseOutcome.BadRequest)]
     [InlineData((CommandKind)99, true, ResponseOutcome.BadRequest)]
     public void What_nodes_order_is_refused_to_clients(CommandKind kind, bool isNode, ResponseOutcome? refusal) =>
         Assert.Equal(refusal, Offer(RequestKind.Command, Command(kind, bytes: 8), isNode));

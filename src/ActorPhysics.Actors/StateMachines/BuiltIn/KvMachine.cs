@@ -12,7 +12,7 @@ namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 /// share the tree, so they cost nothing until keys change.
 /// <para>A key that came from another group keeps the version that it had there: versions of one key rise within a group, not across groups.</para>
 /// </summary>
-internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine
+internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator
 {
     private const int LongestNumberBytes = 20;
 
@@ -67,6 +67,10 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         Read(request, answer);
         return MachineOutcome.Done;
     }
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => KvRequest.TryRead(command, out _, out string? refusal) ? null : refusal;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => ValidateCommand(query);
 
     public IStateCapture Capture() => new KvCapture(_tree.Capture());
 

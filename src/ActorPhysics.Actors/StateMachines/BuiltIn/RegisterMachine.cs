@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 
 /// <summary>The built-in register: one value with read, write and compare-and-set; empty at first.</summary>
-internal sealed class RegisterMachine : IReplicatedStateMachine
+internal sealed class RegisterMachine : IReplicatedStateMachine, IPayloadValidator
 {
     private const int HeadBytes = 1 + sizeof(ulong) + sizeof(uint);
 
@@ -61,6 +61,10 @@ internal sealed class RegisterMachine : IReplicatedStateMachine
     }
 
     /// <summary>One byte for presence, u64 version index, u32 version ordinal (little-endian), the value.</summary>
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => RegisterRequest.TryRead(command, out _, out string? refusal) ? null : refusal;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => ValidateCommand(query);
+
     public IStateCapture Capture()
     {
         byte[] bytes = new byte[HeadBytes + (_value?.Length ?? 0)];
