@@ -1,6 +1,7 @@
 using ActorPhysics.Checking.Causal;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Isolation;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Checking.Tests.Causal;
@@ -8,16 +9,10 @@ namespace ActorPhysics.Checking.Tests.Causal;
 /// <summary>Holds the weak levels against the verdicts of lassemoldrup/AWDIT on its own cases, where they lie beside the checkout.</summary>
 public sealed class SharedWeakVectorTests(ITestOutputHelper output)
 {
-    [Fact]
+    [SharedVectorFact("weak")]
     public void Verdicts_agree_with_those_of_another_checker()
     {
-        string? folder = SharedVectors.Find("weak");
-        if (folder is null)
-        {
-            output.WriteLine("Not run: no shared/vectors/weak beside this checkout.");
-            return;
-        }
-
+        string folder = SharedVectors.Find("weak")!;
         int judged = 0;
         foreach (string line in File.ReadLines(Path.Combine(folder, "VERDICTS.tsv")).Where(line => line.Length > 0))
         {

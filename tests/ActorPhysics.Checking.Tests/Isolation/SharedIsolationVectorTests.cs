@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Isolation;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Checking.Tests.Isolation;
@@ -9,16 +10,10 @@ namespace ActorPhysics.Checking.Tests.Isolation;
 /// <summary>Holds the isolation checker against the verdicts of jepsen-io/elle on its own cases, where they lie beside the checkout.</summary>
 public sealed class SharedIsolationVectorTests(ITestOutputHelper output)
 {
-    [Fact]
+    [SharedVectorFact("isolation.jsonl")]
     public void Verdicts_of_every_level_agree_with_those_of_another_checker()
     {
-        string? file = SharedVectors.Find("isolation.jsonl");
-        if (file is null)
-        {
-            output.WriteLine("Not run: no shared/vectors/isolation.jsonl beside this checkout.");
-            return;
-        }
-
+        string file = SharedVectors.Find("isolation.jsonl")!;
         int judged = 0;
         var disagreements = new List<string>();
         foreach (string line in File.ReadLines(file).Where(line => line.Length > 0))

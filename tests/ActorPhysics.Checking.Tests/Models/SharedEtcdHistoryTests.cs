@@ -1,5 +1,6 @@
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Models;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Checking.Tests.Models;
@@ -10,16 +11,10 @@ namespace ActorPhysics.Checking.Tests.Models;
 /// </summary>
 public sealed class SharedEtcdHistoryTests(ITestOutputHelper output)
 {
-    [Fact]
+    [SharedVectorFact("etcd-histories")]
     public void Verdicts_agree_with_those_of_another_implementation()
     {
-        string? folder = FindVectors();
-        if (folder is null)
-        {
-            output.WriteLine("Not run: no shared/vectors/etcd-histories beside this checkout.");
-            return;
-        }
-
+        string folder = SharedVectors.Find("etcd-histories")!;
         string[][] expected = [.. File.ReadLines(Path.Combine(folder, "VERDICTS.tsv")).Select(line => line.Split('\t')).Where(fields => fields.Length >= 3)];
         foreach (string[] fields in expected)
         {
@@ -33,19 +28,5 @@ public sealed class SharedEtcdHistoryTests(ITestOutputHelper output)
 
         output.WriteLine($"{expected.Length} histories judged.");
         Assert.NotEmpty(expected);
-    }
-
-    private static string? FindVectors()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            string candidate = Path.Combine(folder.FullName, "shared", "vectors", "etcd-histories");
-            if (Directory.Exists(candidate))
-            {
-                return candidate;
-            }
-        }
-
-        return null;
     }
 }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Core.Tests.Membership;
@@ -18,16 +19,11 @@ public sealed class SharedMembershipVectorTests(ITestOutputHelper output)
     private int _judged;
     private int _different;
 
-    [Fact]
+    [SharedVectorFact("confchange.jsonl")]
     [Trait("Seed", "5.1")]
     public void Configurations_agree_with_the_vectors_of_another_implementation()
     {
-        if (FindVectors() is not { } file)
-        {
-            output.WriteLine("Not run: no shared/vectors/confchange.jsonl beside this checkout.");
-            return;
-        }
-
+        string file = SharedVectors.Find("confchange.jsonl")!;
         foreach (string line in File.ReadLines(file).Where(line => line.Length > 0))
         {
             JsonElement story = JsonDocument.Parse(line).RootElement;
@@ -178,19 +174,5 @@ public sealed class SharedMembershipVectorTests(ITestOutputHelper output)
     {
         _different++;
         return next;
-    }
-
-    private static string? FindVectors()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            string file = Path.Combine(folder.FullName, "shared", "vectors", "confchange.jsonl");
-            if (File.Exists(file))
-            {
-                return file;
-            }
-        }
-
-        return null;
     }
 }

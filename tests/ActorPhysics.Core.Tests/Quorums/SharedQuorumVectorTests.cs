@@ -1,6 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Core.Tests.Quorums;
@@ -14,17 +15,11 @@ public sealed class SharedQuorumVectorTests(ITestOutputHelper output)
     /// <summary>An infinite index (given as the highest one, or as null), and a vote that is won before it begins.</summary>
     private static readonly string[] Everything = [ulong.MaxValue.ToString(), "", "VoteWon"];
 
-    [Fact]
+    [SharedVectorFact("quorum.jsonl")]
     [Trait("Seed", "4.1")]
     public void Commit_frontiers_and_tallies_agree_with_the_vectors_of_another_implementation()
     {
-        string? file = FindVectors();
-        if (file is null)
-        {
-            output.WriteLine("Not run: no shared/vectors/quorum.jsonl beside this checkout.");
-            return;
-        }
-
+        string file = SharedVectors.Find("quorum.jsonl")!;
         int judged = 0;
         int empty = 0;
         foreach (string line in File.ReadLines(file).Where(line => line.Length > 0))
@@ -92,18 +87,4 @@ public sealed class SharedQuorumVectorTests(ITestOutputHelper output)
 
     private static ReplicaId[] Voters(JsonElement vector, string name) =>
         vector.TryGetProperty(name, out JsonElement ids) ? [.. ids.EnumerateArray().Select(id => new ReplicaId(id.GetUInt64()))] : [];
-
-    private static string? FindVectors()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            string candidate = Path.Combine(folder.FullName, "shared", "vectors", "quorum.jsonl");
-            if (File.Exists(candidate))
-            {
-                return candidate;
-            }
-        }
-
-        return null;
-    }
 }

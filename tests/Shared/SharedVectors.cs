@@ -1,4 +1,4 @@
-namespace ActorPhysics.Checking.Tests;
+namespace ActorPhysics.Testing;
 
 /// <summary>Judgements that other projects made, in a folder <c>shared/vectors</c> beside the checkout or beside one of its parents, if there is one.</summary>
 internal static class SharedVectors
@@ -17,4 +17,11 @@ internal static class SharedVectors
 
         return null;
     }
+}
+
+/// <summary>A test that needs a file or folder of <see cref="SharedVectors"/>, and is skipped without it.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class SharedVectorFactAttribute : FactAttribute
+{
+    public SharedVectorFactAttribute(string name) => Skip = SharedVectors.Find(name) is null ? $"no shared/vectors/{name} beside this checkout" : null;
 }
