@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.Platform;
@@ -30,14 +29,8 @@ internal static class BootClock
             return Stopwatch.GetElapsedTime(0).Ticks / TimeSpan.TicksPerMicrosecond;
         }
 
-        return GetTime(OperatingSystem.IsLinux() ? LinuxBootTime : MacMonotonicRaw, out TimeSpec time) == 0
+        return Libc.ClockGetTime(OperatingSystem.IsLinux() ? LinuxBootTime : MacMonotonicRaw, out Libc.TimeSpec time) == 0
             ? (time.Seconds * 1_000_000L) + (time.Nanoseconds / 1000)
             : throw new PlatformNotSupportedException("The system has no clock that counts while it is suspended.");
     }
-
-    [DllImport("libc", EntryPoint = "clock_gettime")]
-    private static extern int GetTime(int clock, out TimeSpec time);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private readonly record struct TimeSpec(nint Seconds, nint Nanoseconds);
 }

@@ -81,7 +81,7 @@ internal static class FileSync
             }
         }
 
-        return ErrorOf(handle, Fsync);
+        return ErrorOf(handle, Libc.Fsync);
     }
 
     /// <summary>Returns errno, or 0. A call that a signal interrupted has no result yet, and is restarted.</summary>
@@ -109,9 +109,6 @@ internal static class FileSync
 
     [DllImport("libc", EntryPoint = "access")]
     private static extern int Access([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int mode);
-
-    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static extern int Fsync(SafeFileHandle file);
 
     [DllImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     private static extern int Fcntl(SafeFileHandle file, int command);

@@ -1,0 +1,30 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace ActorPhysics.Actors.Platform;
+
+/// <summary>
+/// Functions looked up in the whole process, as a C program's are. <c>DllImport("libc")</c> would bypass preloaded libraries, such as
+/// fault injectors and user-space file systems, which do see the runtime's writes. Not for Windows.
+/// </summary>
+internal static class Libc
+{
+    private static FsyncFunction? _fsync;
+    private static ClockFunction? _clock;
+
+    [UnmanagedFunctionPointer(CallingConvention.Cdecl, SetLastError = true)]
+    private delegate int FsyncFunction(SafeFileHandle file);
+
+    [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
+    private delegate int ClockFunction(int clock, out TimeSpec time);
+
+    public static int Fsync(SafeFileHandle file) => (_fsync ??= Marshal.GetDelegateForFunctionPointer<FsyncFunction>(Find("fsync")))(file);
+
+    public static int ClockGetTime(int clock, out TimeSpec time) =>
+        (_clock ??= Marshal.GetDelegateForFunctionPointer<ClockFunction>(Find("clock_gettime")))(clock, out time);
+
+    private static nint Find(string name) => NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), name);
+
+    [StructLayout(LayoutKind.Sequential)]
+    internal readonly record struct TimeSpec(nint Seconds, nint Nanoseconds);
+}
