@@ -52,9 +52,9 @@ public sealed class PhysicsNode : IExtension
     /// <summary>Transactions over any keys of any groups and spaces, as every client has them.</summary>
     public TransactionClient Transactions { get; }
 
-    /// <summary>Ends when the journal has been found fit and the replicas are being recovered.</summary>
+    /// <summary>Ends when the journal has been found fit and the groups of the settings have been read back from it.</summary>
     /// <exception cref="Persistence.JournalUnfitException">The journal cannot keep replicas.</exception>
-    /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured.</exception>
+    /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured, or the settings contradict the stored data.</exception>
     public Task Started => _started.Task;
 
     /// <summary>The actor that takes <see cref="StrongWrite"/> and <see cref="GroupRead"/> for a group and answers with <see cref="OperationReply"/>.</summary>

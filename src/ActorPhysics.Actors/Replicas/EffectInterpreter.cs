@@ -143,6 +143,9 @@ internal sealed class EffectInterpreter(
             case DiscardSnapshots discard:
                 ports.Snapshots.Discard(discard);
                 break;
+            case PeerRejected rejected:
+                ports.Observer.PeerRejected(NodeOf(rejected.Peer), rejected.Reason);
+                break;
             case RoleChanged change:
                 ports.Observer.RoleChanged(_configuration, change);
                 break;
@@ -239,7 +242,7 @@ internal sealed class EffectInterpreter(
     /// </summary>
     private void Pass(EntryToApply item, in Coordinate at)
     {
-        State.PassEntry(at);
+        State.PassEntry(at, item.Entry);
         if (item.Entry is not ConfigurationEntry { Configuration: var configuration })
         {
             return;

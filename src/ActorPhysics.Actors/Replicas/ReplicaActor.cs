@@ -150,6 +150,14 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     /// </summary>
     public bool NeverBegan => !Configurations.Knows(Replica) && Epoch == LeaderEpoch.None && Boundaries.Appended == LogIndex.Zero;
 
+    /// <inheritdoc cref="LineReplica.IsLost"/>
+    internal bool IsLost => _engine.Stepper.IsLost;
+
+    /// <inheritdoc cref="LineReplica.SilentPeers"/>
+    internal IEnumerable<ReplicaId> SilentPeers => _engine.Stepper.SilentPeers;
+
+    internal bool IsFounder(ReplicaId replica) => _engine.Stepper.IsFounder(replica);
+
     /// <summary>Whether another replica of the group may take its place on this node.</summary>
     public bool MayBeReplaced => IsStopped || Role == LineRole.Retired || NeverBegan;
 
@@ -223,6 +231,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 break;
             case MembershipMail change:
                 _engine.Step(new MembershipRequested(Loop.Now, change.Request, change.Expected, change.Target));
+                break;
+            case ReplacementMail hosted:
+                _engine.Step(new ReplacementHosted(Loop.Now, hosted.Lost, hosted.Replacement));
                 break;
             case SnapshotMail snapshot:
                 _engine.Step(snapshot.Input);
@@ -298,18 +309,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         }
     }
 
-    private ReplicaId ReplicaOn(NodeId node)
-    {
-        foreach (Member member in _engine.Configurations.Newest.Members)
-        {
-            if (member.Node == node && node != default)
-            {
-                return member.Replica;
-            }
-        }
-
-        return ReplicaId.None;
-    }
+    // While a lost member is replaced, its node is listed twice; the higher id is the one that runs.
+    private ReplicaId ReplicaOn(NodeId node) => _engine.Configurations.Newest.Members.LastOrDefault(member => member.Node == node).Replica;
 
     private bool OpenDoor()
     {

@@ -40,6 +40,8 @@ public sealed class ReplicaEngine
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
     }
 
+    internal LineReplica Stepper => _replica;
+
     public LineStatus Status => _replica.Status;
     public LineRole Role => _replica.RoleKind;
     public bool IsQuiescent => _replica.IsQuiescent;

@@ -43,6 +43,13 @@ public sealed class MembershipMail(RequestToken request, ConfigEpoch expected, M
     public MembershipTarget Target { get; } = target;
 }
 
+/// <inheritdoc cref="ReplacementHosted"/>
+internal sealed class ReplacementMail(ReplicaId lost, ReplicaId replacement) : ReplicaMail
+{
+    public ReplicaId Lost { get; } = lost;
+    public ReplicaId Replacement { get; } = replacement;
+}
+
 /// <summary>Something waits at the door.</summary>
 internal sealed class DoorMail : ReplicaMail
 {

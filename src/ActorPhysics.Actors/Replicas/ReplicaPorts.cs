@@ -117,4 +117,9 @@ public interface IReplicaObserver
 
     /// <summary>A snapshot could not be written, read or deleted. The replica goes on and tries again when one is due.</summary>
     void SnapshotFailed(Exception fault);
+
+    /// <summary>The replica ignores the one on <paramref name="node"/>, which was founded separately or from other settings.</summary>
+    void PeerRejected(NodeId node, string reason)
+    {
+    }
 }

@@ -88,7 +88,7 @@ public static class ReplicaRebirth
             }
             else
             {
-                state.PassEntry(at);
+                state.PassEntry(at, entry);
             }
         }
     }

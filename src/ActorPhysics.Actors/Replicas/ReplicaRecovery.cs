@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Founding;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
@@ -15,7 +16,11 @@ namespace ActorPhysics.Actors.Replicas;
 public sealed record RecoveredState(RecoveredReplica Replica, ReplicatedState State, IReadOnlyList<string> Notices);
 
 /// <summary>A replica cannot start from what is on its disk, and no peer could help.</summary>
-public sealed class UnrecoverableReplicaException(string message) : Exception(message);
+public sealed class UnrecoverableReplicaException(string message) : Exception(message)
+{
+    /// <summary>The data is sound, and the settings contradict it.</summary>
+    internal bool IsCausedBySettings { get; init; }
+}
 
 /// <summary>
 /// Reads a replica back: the journal's events are folded, the newest snapshot that verifies is restored, and what is damaged is said. It
@@ -23,7 +28,7 @@ public sealed class UnrecoverableReplicaException(string message) : Exception(me
 /// </summary>
 public static class ReplicaRecovery
 {
-    /// <exception cref="UnrecoverableReplicaException">A record was written by a later version.</exception>
+    /// <exception cref="UnrecoverableReplicaException">A record was written by a later version, or the settings contradict the journal.</exception>
     /// <param name="ranBefore">Whether this replica is known to have run on this node, whatever its journal remembers.</param>
     public static RecoveredState Recover(
         ReplicaSettings settings, GroupConfiguration founding, IJournal journal, ISnapshotStore snapshots, bool ranBefore)
@@ -39,6 +44,7 @@ public static class ReplicaRecovery
         if (replay.Next == JournalSequence.First && damage is null)
         {
             var unborn = RecoveredReplica.Fresh(founding, ranBefore ? default(ReplicaRun).Next : default);
+            FoundingCheck.Apply(unborn, settings, founding);
             return new RecoveredState(unborn, StateAtBirth(settings, founding), notices);
         }
 
@@ -49,6 +55,12 @@ public static class ReplicaRecovery
             new RecordNumber(replay.Next.Value - 1),
             Guarded(stream, replay),
             damage);
+        FoundingCheck.Apply(replica, settings, founding);
+        if (replica.Metadata!.Sessions != settings.Sessions)
+        {
+            notices.Add($"{stream}: the session settings have changed. They apply to new groups; this one keeps those that it was founded with");
+        }
+
         ReplicatedState state = RestoreState(settings, founding, replica, snapshots, notices);
         if (replica.Damage is { } found && IsAlone(settings.Self, replica.Configuration))
         {

@@ -6,6 +6,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
@@ -24,7 +25,7 @@ namespace ActorPhysics.Actors.StateMachines;
 public sealed partial class ReplicatedState
 {
     private readonly IReplicatedStateMachine _machine;
-    private readonly SessionTable _sessions;
+    private SessionTable _sessions;
 
     /// <summary>Null for a group outside of any space.</summary>
     private readonly KeyDesk? _keys;
@@ -138,6 +139,17 @@ public sealed partial class ReplicatedState
         _parts.Outbox.Enter(at);
         Applied = at;
         Digest = Digest.Pass(at);
+    }
+
+    /// <summary>Passes an entry without commands. The first entry of a log sets the session limits.</summary>
+    internal void PassEntry(in Coordinate coordinate, LogEntry entry)
+    {
+        if (entry is BarrierEntry { Sessions: { } limits } && Applied.Index == LogIndex.Zero)
+        {
+            _sessions = new SessionTable(limits);
+        }
+
+        PassEntry(coordinate);
     }
 
     /// <summary>The group begins anew after it lost its quorum, with the configuration of this epoch.</summary>

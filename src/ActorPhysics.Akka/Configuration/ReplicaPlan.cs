@@ -26,8 +26,8 @@ internal sealed record ReplicaPlan(string Name, GroupConfiguration Founding, Rep
             ?? throw new PhysicsConfigurationException($"group '{group.Name}' cannot be founded: {complaint}");
     }
 
-    public static ReplicaPlan Of(PhysicsSettings settings, StateMachineRegistry machines, GroupSetting group) =>
-        new(group.Name, FoundingOf(settings, group), SettingsOf(settings, machines, group.Machine, GroupFounding.ReplicaOn(settings.Node), keys: null));
+    /// <inheritdoc cref="FoundingOf"/>
+    public static GroupCharter CharterOf(PhysicsSettings settings, GroupSetting group) => new(group.Name, group.Machine, FoundingOf(settings, group), Keys: null);
 
     public static ReplicaPlan Of(PhysicsSettings settings, StateMachineRegistry machines, GroupCharter charter, ReplicaId replica) =>
         new(charter.Name, charter.Founding, SettingsOf(settings, machines, charter.Machine, replica, charter.Keys));

@@ -47,6 +47,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         RecordsAppended => "append.1",
         RecordsDiscarded => "discard.1",
         PageWritten => "page.1",
+        StoredManifest => "node.1",
         SnapshotPart => "part.1",
         SnapshotCatalogue => "catalogue.1",
         _ => throw new ArgumentException($"{o.GetType().Name} is no message of this library", nameof(o)),
@@ -71,6 +72,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         ReplicaPictures pictures => new Protos.ReplicaPictures { Replicas = { pictures.Replicas.Select(Encode) } },
         StreamEvent recorded => StreamEventFormat.Encode(recorded),
         PageWritten page => Encode(page),
+        StoredManifest stored => new Protos.NodeManifest { Content = Wrap(stored.Bytes) },
         SnapshotPart part => new Protos.SnapshotPart { Content = Wrap(part.Content) },
         SnapshotCatalogue catalogue => catalogue.Encode(),
         _ => throw new ArgumentException($"{obj.GetType().Name} is no message of this library", nameof(obj)),
@@ -96,6 +98,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         "replicas.1" => Read(Protos.ReplicaPictures.Parser, bytes, static pictures => new ReplicaPictures([.. pictures.Replicas.Select(PictureOf)])),
         "begin.1" or "append.1" or "discard.1" => StreamEventFormat.Decode(bytes, manifest),
         "page.1" => Read(Protos.HostingPage.Parser, bytes, PageOf),
+        "node.1" => Read(Protos.NodeManifest.Parser, bytes, static stored => new StoredManifest(stored.Content.Memory)),
         "part.1" => Read(Protos.SnapshotPart.Parser, bytes, static part => new SnapshotPart(part.Content.Memory)),
         "catalogue.1" => Read(Protos.SnapshotCatalogue.Parser, bytes, SnapshotCatalogue.Of),
         _ => throw new System.Runtime.Serialization.SerializationException($"'{manifest}' is unknown to this version: it was written by a later one"),
@@ -203,6 +206,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         AppliedIndex = picture.Applied.Index.Value,
         Digest = picture.Digest.Value,
         EndedBecause = picture.EndedBecause ?? "",
+        RetiredBecause = picture.RetiredBecause ?? "",
         Configuration = picture.Configuration is { } configuration ? Wrap(SnapshotHeaderCodec.EncodeConfiguration(configuration)) : ByteString.Empty,
     };
 
@@ -219,6 +223,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         picture.EndedBecause.Length > 0 ? picture.EndedBecause : null)
     {
         Configuration = SnapshotHeaderCodec.TryDecodeConfiguration(picture.Configuration.Memory, out GroupConfiguration? configuration) ? configuration : null,
+        RetiredBecause = picture.RetiredBecause.Length > 0 ? picture.RetiredBecause : null,
     };
 
     private static Protos.HostingPage Encode(PageWritten written) => new()

@@ -37,9 +37,13 @@ internal sealed class HostedReplica(ReplicaPlan plan)
     /// <summary>Why it takes no part any more; null while it does.</summary>
     public string? RetiredBecause { get; set; }
 
+    /// <summary>Ends with its first recovery: with the reason if the settings contradict its journal, else with null.</summary>
+    public TaskCompletionSource<string?> SettingsConflict { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     /// <summary>Its actor ended, and with it what lived beside the replica.</summary>
     public void Leave()
     {
+        SettingsConflict.TrySetResult(null);
         Actor = null;
         Outbox?.Stop();
         Outbox = null;

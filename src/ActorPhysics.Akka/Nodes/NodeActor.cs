@@ -19,36 +19,6 @@ using Akka.Remote;
 
 namespace ActorPhysics.Akka.Nodes;
 
-/// <summary>Asks the node's actor for a group's, which takes <see cref="GroupOperation"/>s; answered with an <see cref="IActorRef"/>.</summary>
-internal sealed record FindGroup(GroupId Group) : INoSerializationVerificationNeeded;
-
-/// <summary>Asks the node's actor for a space's, which takes <see cref="SpaceOperation"/>s; answered with an <see cref="IActorRef"/>.</summary>
-internal sealed record FindSpace(ShardMapView View) : INoSerializationVerificationNeeded;
-
-/// <summary>Has the own node's actor ask another one, which answers the asker.</summary>
-internal sealed record AskNode(NodeId Node, IPhysicsMessage Question) : INoSerializationVerificationNeeded;
-
-/// <summary>Asks for the nodes that this one knows; answered with the <see cref="NodeRoster"/>, which is for actors on the system's physics thread.</summary>
-internal sealed class AskRoster : INoSerializationVerificationNeeded
-{
-    public static AskRoster Instance { get; } = new();
-}
-
-/// <summary>A node has answered that was believed to be out of reach.</summary>
-internal sealed record SignOfLife(NodeId Node) : INoSerializationVerificationNeeded;
-
-/// <summary>The sender wants to be told of connections, as <see cref="LinkNews"/>.</summary>
-internal sealed class HearOfLinks : INoSerializationVerificationNeeded
-{
-    public static HearOfLinks Instance { get; } = new();
-}
-
-/// <summary>Hands leadership over; answered with <see cref="Done"/> when all groups have answered.</summary>
-internal sealed class LeaveOffice : INoSerializationVerificationNeeded
-{
-    public static LeaveOffice Instance { get; } = new();
-}
-
 /// <summary>
 /// The actor of a node: it holds the replicas that live in this system, brings messages and requests to them, and hears of connections. Everything that
 /// another system says to this one comes through here, and counts as said by the node whose system sent it.
@@ -69,6 +39,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly NodeRequests _requests;
     private readonly LeaderDuties _duties;
     private readonly NodeDesk? _desk;
+    private readonly ReplicaReplacer _replacer;
+    private readonly ManifestStore _manifest;
     private readonly BackgroundWorker _worker;
 
     /// <summary>Who was ignored last: said once, and not for each message.</summary>
@@ -77,7 +49,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     /// <summary>The incarnation in which this system had its book open last; 0 before it was opened.</summary>
     private ulong _bookIncarnation;
 
-    /// <param name="started">Completed when the replicas are being recovered, or with the reason why they cannot be.</param>
+    /// <param name="started">Completed when the groups of the settings are recovered, or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
     public NodeActor(PhysicsSettings settings, PhysicsSetup setup, TaskCompletionSource started, TaskCompletionSource ended)
     {
@@ -90,9 +62,12 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _homes = new ReplicaHomes(settings, setup.Machines, Context, _log);
         _homes.Services = new NodeServices(settings, setup.Machines, _roster, _worker, random, _homes);
         _homes.Duties = _duties = new LeaderDuties(settings, setup.Effects, _roster, _requests, _loop, random, _homes.All, Context);
+        _homes.Hosting = new HostingDesk(_homes, _worker, _loop);
+        _replacer = new ReplicaReplacer(_loop, _requests, _homes, _homes.Hosting);
+        _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
         if (settings.ConfigGroup != default && settings.TakesReplicas)
         {
-            _homes.Desk = _desk = new NodeDesk(settings, _roster, _requests, _loop, _homes, _worker, _homes.All, _log);
+            _homes.Desk = _desk = new NodeDesk(settings, _roster, _requests, _loop, _homes.Hosting, _homes.All, _log);
         }
     }
 
@@ -239,7 +214,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 _homes.Start(hosted);
                 break;
             case JournalProbe.Fit:
-                Begin();
+                _ = _manifest.CheckAsync().PipeTo(Self, success: static () => OpenBook.Instance);
                 break;
             case OpenBook:
                 (string id, string journal, string snapshots) = ($"actorphysics/{_settings.Cluster}/{_settings.Node}/book", _settings.Journal, _settings.SnapshotStore);
@@ -252,12 +227,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             case BookOver over:
                 _log.Error("{0}: {1}; this system takes no orders about replicas any more", _settings.Node, over.Reason);
-                _desk!.Resign();
+                _desk?.Resign();
                 break;
             case BookOpened opened:
                 _bookIncarnation = opened.Incarnation;
-                _homes.StartOrdered(opened.Pages);
-                _desk!.Start();
+                Begin(opened);
                 break;
             case BookClosed closed:
                 _log.Warning("{0}: the list of its replicas is opened again: {1}", _settings.Node, closed.Reason);
@@ -365,7 +339,15 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (OrderDesk.AreOfKind(request.Kind) && _desk is not null)
+        if (!_homes.IsOpen)
+        {
+            _roster.Refuse(Sender, request.RequestId, ResponseOutcome.Unavailable, $"{_settings.Node} has not started");
+        }
+        else if (request.Kind == RequestKind.ReplaceLostReplica)
+        {
+            _replacer.Accept(new OrderAsker(_roster, Sender, message.From, request.RequestId), request);
+        }
+        else if (OrderDesk.AreOfKind(request.Kind) && _desk is not null)
         {
             _desk.Accept(message, request, Sender);
         }
@@ -383,23 +365,38 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Begin()
+    private void Begin(BookOpened opened)
     {
         try
         {
-            _homes.StartConfigured();
-            _duties.Start();
-            if (_desk is not null)
+            bool isFirst = !_homes.IsOpen;
+            IReadOnlyList<HostedReplica> configured = _homes.Open(opened.Pages);
+            _desk?.Start();
+            if (isFirst)
             {
-                Self.Tell(OpenBook.Instance);
+                _duties.Start();
+                _replacer.Start();
+                _ = CompleteStartAsync(configured).PipeTo(Self);
             }
-
-            _started.TrySetResult();
         }
         catch (PhysicsConfigurationException wrong)
         {
             Fail(wrong);
         }
+    }
+
+    private async Task CompleteStartAsync(IReadOnlyList<HostedReplica> configured)
+    {
+        foreach (HostedReplica replica in configured)
+        {
+            if (await replica.SettingsConflict.Task.ConfigureAwait(false) is { } conflict)
+            {
+                throw new PhysicsConfigurationException(conflict);
+            }
+        }
+
+        await _manifest.SaveAsync().ConfigureAwait(false);
+        _started.TrySetResult();
     }
 
     private void Fail(Exception cause)

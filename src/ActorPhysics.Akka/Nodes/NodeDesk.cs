@@ -28,17 +28,15 @@ internal sealed class NodeDesk : IReportRoad, ISupervisionListener
     private readonly NodeRoster _roster;
     private readonly ILoggingAdapter _log;
     private readonly NodeRequests _requests;
-    private readonly HostingDesk _hosting;
     private readonly OrderDesk _orders;
     private readonly NodeReporter _reporter;
     private readonly ControlDesk _control;
 
     /// <param name="replicas">Those that live here, in the order of their groups.</param>
     public NodeDesk(
-        PhysicsSettings settings, NodeRoster roster, NodeRequests requests, ActorLoop loop, IReplicaHomes homes, IBackgroundWorker worker, IReadOnlyDictionary<GroupId, HostedReplica> replicas, ILoggingAdapter log)
+        PhysicsSettings settings, NodeRoster roster, NodeRequests requests, ActorLoop loop, HostingDesk hosting, IReadOnlyDictionary<GroupId, HostedReplica> replicas, ILoggingAdapter log)
     {
         (_settings, _roster, _requests, _log) = (settings, roster, requests, log);
-        _hosting = new HostingDesk(homes, worker, loop);
         var bounds = new CourierBounds(Math.Min(PieceBytes, settings.MaxCommandBytes / 2), CourierBytesPerSecond, MostCarried: 8);
         var courier = new HandoffCourier(loop, requests, settings.Node, bounds, group => replicas.GetValueOrDefault(group)?.Replica?.Ownership);
         GroupSetting config = settings.Groups.FirstOrDefault(group => group.Id == settings.ConfigGroup)
@@ -52,7 +50,7 @@ internal sealed class NodeDesk : IReportRoad, ISupervisionListener
             this,
             [.. ReplicaPlan.FoundingOf(settings, config).Members.Select(member => member.Node)],
             () => replicas.Values.Where(replica => replica.TakesPart).Select(replica => new ReportedReplica(replica.Replica!, replica.Commands)));
-        _orders = new OrderDesk(settings.ConfigGroup, group => replicas.GetValueOrDefault(group)?.Replica, _hosting, courier, () => _reporter, () => _control!.Reports);
+        _orders = new OrderDesk(settings.ConfigGroup, group => replicas.GetValueOrDefault(group)?.Replica, hosting, courier, () => _reporter, () => _control!.Reports);
         _control = new ControlDesk(
             settings.ConfigGroup, settings.Policy, ActorSettings.WithDefaults(new ActorName($"{settings.Node}/config-actor"), loop, new Supervisor(this)), _reporter,
             new ConfigHost(settings.Node, requests, roster, ActorClock.Instance));
@@ -66,12 +64,10 @@ internal sealed class NodeDesk : IReportRoad, ISupervisionListener
     /// <summary>Follows the replicas that live here.</summary>
     public ControlDesk Control => _control;
 
-    public void Retired(HostedReplica replica) => _hosting.Retired(replica.Group, replica.Plan.Replica);
-
     /// <summary>A request that is for the node itself.</summary>
     public void Accept(NodeRequest message, in ClientRequest request, IActorRef asker)
     {
-        var waiting = new Asker(_roster, asker, message.From, request.RequestId);
+        var waiting = new OrderAsker(_roster, asker, message.From, request.RequestId);
         if (message.From == default)
         {
             waiting.Answer(ResponseOutcome.NotAuthorized, "only nodes order this");
@@ -101,29 +97,5 @@ internal sealed class NodeDesk : IReportRoad, ISupervisionListener
     {
         _log.Error(failure.Fault, "{0}", failure);
         _control.ActorFailed(failure.Actor);
-    }
-
-    private sealed class Asker(NodeRoster roster, IActorRef actor, NodeId from, RequestId request) : IOrderAsker
-    {
-        public bool IsNode => from != default;
-
-        /// <summary>Whom the message names was compared with its sender's system when it came in.</summary>
-        public bool MaySpeakFor(NodeId node) => node == from;
-
-        public void Answer(ResponseOutcome outcome, string detail) =>
-            Tell(new ClientResponse { RequestId = request, Outcome = outcome, Detail = System.Text.Encoding.UTF8.GetBytes(detail) });
-
-        public void Answer(ReadOnlySpan<byte> result) => Tell(new ClientResponse { RequestId = request, Result = result });
-
-        public void AnswerNotLeader(LeaderHint leader) => Tell(new ClientResponse
-        {
-            RequestId = request,
-            Outcome = ResponseOutcomes.Of(Refusal.NotLeader),
-            LeaderNode = leader.Node,
-            LeaderAddress = System.Text.Encoding.UTF8.GetBytes(roster.TextOf(leader.Node)),
-            LeaderEpoch = leader.Epoch,
-        });
-
-        private void Tell(in ClientResponse response) => actor.Tell(NodeResponse.Of(response), roster.Door);
     }
 }

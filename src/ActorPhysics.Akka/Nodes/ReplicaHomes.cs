@@ -7,6 +7,8 @@ using ActorPhysics.Protocol.ControlPlane;
 using Akka;
 using Akka.Actor;
 using Akka.Event;
+using HostingRules = ActorPhysics.Actors.Replicas.HostingRules;
+using LoopReplica = ActorPhysics.Actors.Replicas.ReplicaActor;
 using ReplicaActor = ActorPhysics.Akka.Replicas.ReplicaActor;
 
 namespace ActorPhysics.Akka.Nodes;
@@ -15,7 +17,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// The replicas that live in this system, each in a persistent actor of its own: those of the settings, and those that the config group ordered, which the node's
 /// book names. Used on the system's physics thread; actors are made within the node's own handling of a message.
 /// </summary>
-internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistry machines, IActorContext context, ILoggingAdapter log) : IReplicaHomes, IReplicaFollower
+internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistry machines, IActorContext context, ILoggingAdapter log) : IReplicaHomes, IReplicaFollower, ILocalReplicas
 {
     private static readonly TimeSpan WritePatience = TimeSpan.FromSeconds(20);
 
@@ -24,6 +26,7 @@ internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistr
     // Written on the loop, read by the worker.
     private readonly Lock _gate = new();
     private readonly SortedDictionary<GroupId, HostingPage> _pages = [];
+    private readonly HashSet<GroupId> _configured = [.. settings.Groups.Select(group => group.Id)];
     private int _children;
 
     public IReadOnlyDictionary<GroupId, HostedReplica> All => _replicas;
@@ -32,6 +35,9 @@ internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistr
 
     /// <summary>What replicas live on; set before any is started.</summary>
     public NodeServices Services { get; set; } = null!;
+
+    /// <summary>Carries out orders about them; set before any is started.</summary>
+    public HostingDesk Hosting { get; set; } = null!;
 
     /// <summary>What else must hear of them; null without a config group.</summary>
     public NodeDesk? Desk { get; set; }
@@ -42,31 +48,55 @@ internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistr
     /// <summary>The node's book; nobody before it is open.</summary>
     public IActorRef Book { get; set; } = ActorRefs.Nobody;
 
-    /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured.</exception>
-    public void StartConfigured()
-    {
-        foreach (GroupSetting group in settings.Groups.Where(group => group.Members.Contains(settings.Node)))
-        {
-            Settle(ReplicaPlan.Of(settings, machines, group));
-        }
-    }
+    /// <summary>Whether the book has been read, so that it is known which replicas live here.</summary>
+    public bool IsOpen { get; private set; }
 
-    /// <summary>The book was read: the replicas that it names live here.</summary>
-    public void StartOrdered(IEnumerable<PageWritten> pages)
+    public IEnumerable<LoopReplica> Actors => _replicas.Values.Select(hosted => hosted.Replica).OfType<LoopReplica>();
+
+    /// <summary>Starts the replicas that the book names, and the founders of those groups of the settings that it does not mention.</summary>
+    /// <returns>The replicas of groups of the settings.</returns>
+    /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured.</exception>
+    public IReadOnlyList<HostedReplica> Open(IEnumerable<PageWritten> written)
     {
-        foreach (PageWritten written in pages)
+        var pages = new SortedDictionary<GroupId, HostingPage>(written.ToDictionary(each => each.Group, each => each.Page));
+        foreach (GroupSetting group in settings.Groups)
+        {
+            GroupCharter charter = ReplicaPlan.CharterOf(settings, group);
+            ReplicaId founder = HostingRules.SeatOf(charter.Founding, Node);
+            pages[group.Id] = pages.TryGetValue(group.Id, out HostingPage? page) ? page with { Charter = charter } : new(charter, founder, founder, End: null);
+        }
+
+        foreach ((GroupId group, HostingPage page) in pages)
         {
             lock (_gate)
             {
-                _pages[written.Group] = written.Page;
+                _pages[group] = page;
             }
 
-            if (!written.Page.Resident.IsNone && written.Page.Charter is { } charter && !_replicas.ContainsKey(written.Group))
+            if (page is not { Resident.IsNone: false, Charter: { } charter } || _replicas.ContainsKey(group))
             {
-                Put(charter, written.Page.Resident);
+                continue;
+            }
+
+            if (_configured.Contains(group))
+            {
+                Settle(ReplicaPlan.Of(settings, machines, charter, page.Resident));
+            }
+            else if (Desk is not null)
+            {
+                Put(charter, page.Resident);
             }
         }
+
+        IsOpen = true;
+        return [.. _replicas.Values.Where(hosted => _configured.Contains(hosted.Group))];
     }
+
+    public LoopReplica? ActorOf(GroupId group) => _replicas.GetValueOrDefault(group)?.Replica;
+
+    public GroupCharter? CharterOf(GroupId group) => _configured.Contains(group) ? null : PageOf(group).Charter;
+
+    public ReplicaId HighestOf(GroupId group) => PageOf(group).Highest;
 
     public HostingPage PageOf(GroupId group)
     {
@@ -78,7 +108,8 @@ internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistr
 
     public void Write(GroupId group, HostingPage page)
     {
-        Book.Ask<Done>(new PageWritten(group, page), WritePatience).GetAwaiter().GetResult();
+        // A group of the settings is described by the settings at every start.
+        Book.Ask<Done>(new PageWritten(group, _configured.Contains(group) ? page with { Charter = null } : page), WritePatience).GetAwaiter().GetResult();
         lock (_gate)
         {
             _pages[group] = page;
@@ -150,7 +181,11 @@ internal sealed class ReplicaHomes(PhysicsSettings settings, StateMachineRegistr
     public void Retired(HostedReplica replica, string reason)
     {
         log.Warning("{0} takes no part in {1} any more: {2}", Node, replica.Plan.Name, reason);
-        Desk?.Retired(replica);
+        if (!replica.Replica!.IsLost)
+        {
+            // A lost replica stays in the book, so that the node still has it replaced after a restart.
+            Hosting.Retired(replica.Group, replica.Plan.Replica);
+        }
     }
 
     private void Settle(ReplicaPlan plan)

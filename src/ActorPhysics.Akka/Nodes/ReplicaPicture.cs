@@ -29,12 +29,16 @@ public sealed record ReplicaPicture(
     /// <summary>The members and quorums that it goes by: with them anybody can prove the certificates that replies carry. Null while it does not run.</summary>
     public GroupConfiguration? Configuration { get; init; }
 
+    /// <summary>Why it no longer takes part in its group, for example because its database went back; null while it does.</summary>
+    public string? RetiredBecause { get; init; }
+
     internal static ReplicaPicture Of(NodeId node, GroupId group, HostedReplica? hosted) => hosted switch
     {
         { Replica: { } replica, EndedBecause: null } => new ReplicaPicture(
             node, group, replica.Replica, hosted.Incarnation, replica.Role, replica.Epoch, replica.LeaderNode, replica.Progress.Applied, replica.Progress.Digest, EndedBecause: null)
         {
             Configuration = replica.Configurations.Newest,
+            RetiredBecause = hosted.RetiredBecause,
         },
         _ => new ReplicaPicture(
             node, group, hosted?.Plan.Replica ?? default, hosted?.Incarnation ?? 0, LineRole.Starting, default, default, default, default, hosted is null ? "no replica of it lives here" : hosted.EndedBecause),

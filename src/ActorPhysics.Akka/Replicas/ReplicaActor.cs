@@ -379,6 +379,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
                 return;
             }
 
+            actor._hosted.SettingsConflict.TrySetResult(_fault is UnrecoverableReplicaException { IsCausedBySettings: true } ? _fault.Message : null);
             if (_recovered is { } recovered)
             {
                 Live(recovered);

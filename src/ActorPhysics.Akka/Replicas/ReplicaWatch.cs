@@ -30,6 +30,8 @@ internal sealed class ReplicaWatch(HostedReplica hosted, NodeServices node, Even
         node.Follower.Applied(hosted);
     }
 
+    public void PeerRejected(Core.Coordinates.NodeId peer, string reason) => log.Error("Group '{0}' ignores the replica on {1}: {2}", hosted.Plan.Name, peer, reason);
+
     public void SnapshotFailed(Exception fault) =>
         log.Warning(fault, "{0} of {1}: a snapshot could not be written, read or deleted; it is tried again when one is due", hosted.Plan.Replica, hosted.Plan.Name);
 }

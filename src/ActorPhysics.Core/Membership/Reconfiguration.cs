@@ -20,7 +20,31 @@ public static class Reconfiguration
     {
         ArgumentNullException.ThrowIfNull(current);
         ArgumentNullException.ThrowIfNull(target);
-        refusal = ComplaintAbout(current, target);
+        return TryBegin(current, target, vacated: default, out refusal);
+    }
+
+    /// <summary>
+    /// The first step of giving a lost member's node, role and weight to a new replica, or null when that cannot begin. Until the change ends
+    /// the configuration lists both on that node, although only the new one runs.
+    /// </summary>
+    internal static GroupConfiguration? TryReplaceInPlace(GroupConfiguration current, ReplicaId lost, ReplicaId replacement)
+    {
+        MembershipTarget end = current.Target ?? new MembershipTarget(current.Members, current.Quorums.Rule);
+        if (end.Find(lost) is not { } member || replacement.CompareTo(current.HighestReplica) <= 0)
+        {
+            return null;
+        }
+
+        var target = new MembershipTarget(
+            end.Members.Remove(member).Add(member with { Replica = replacement }),
+            member.Votes ? QuorumArithmetic.Replace(end.Quorums, lost, replacement) : end.Quorums);
+        return TryBegin(current, target, member.Node, out _);
+    }
+
+    /// <param name="vacated">A node whose member no longer runs, so that it may take a new one.</param>
+    private static GroupConfiguration? TryBegin(GroupConfiguration current, MembershipTarget target, NodeId vacated, out string? refusal)
+    {
+        refusal = ComplaintAbout(current, target, vacated);
         if (refusal is not null)
         {
             return null;
@@ -98,7 +122,7 @@ public static class Reconfiguration
             current.Group, current.Incarnation, current.Epoch.Next, members, quorums, current.FailureModel, goal, highest, out refusal);
     }
 
-    private static string? ComplaintAbout(GroupConfiguration current, MembershipTarget target)
+    private static string? ComplaintAbout(GroupConfiguration current, MembershipTarget target, NodeId vacated)
     {
         if (current.Stage == MembershipStage.Joint)
         {
@@ -124,7 +148,7 @@ public static class Reconfiguration
         {
             if (current.Find(member.Replica) is not { } known)
             {
-                if (current.Members.Any(other => other.Node == member.Node))
+                if (member.Node != vacated && current.Members.Any(other => other.Node == member.Node))
                 {
                     return $"{member.Node} holds a replica of the group already; it must be gone before {member.Replica} can come there";
                 }

@@ -197,7 +197,10 @@ public sealed class Node : IAsyncDisposable
         var supervisor = new Supervisor(new Supervision(this));
         var parts = new HostingParts(_options, _machines, _storage, _worker, _loop, supervisor, host, _metrics, random, _logger);
         var hosting = new ReplicaHosting(parts, origins, _groups);
+        ManifestFile manifest = _storage.ManifestFor(_options);
+        manifest.Check();
         hosting.RecoverAll();
+        manifest.Save();
         _orders = new NodeOrders(door, hosting);
         door.Orders = _orders;
         _requests = new NodeRequests(_loop, _peers, Id, door);
@@ -215,6 +218,7 @@ public sealed class Node : IAsyncDisposable
         hosting.Outboxes = new OutboxDesk(_loop, supervisor, _options.Effects.ToPolicy(), new OutboxHost(Id, _requests, carrier), random);
         _orders.Recoveries = new GroupRecoveries(parts, hosting, _requests, _directory, _peers.IsConnected);
         _peers.Subscribe(_orders.Recoveries);
+        _orders.Replacer = new ReplicaReplacer(_loop, _requests, hosting, hosting);
         if (origins.TryFind(_options.Config.Group, out GroupOrigin? config))
         {
             var calls = new CallParts(_peers, _options.OwnNode.Name, _logger);
@@ -249,6 +253,7 @@ public sealed class Node : IAsyncDisposable
         _listener!.Listen(EndPointOf(_options.ListenAddress));
         _reporter?.Start();
         _warden!.Start();
+        _orders!.Replacer.Start();
     }
 
     private bool Proves(Connection connection, NodeId node) =>

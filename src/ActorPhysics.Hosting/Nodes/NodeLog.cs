@@ -53,6 +53,12 @@ internal static partial class NodeLog
     [LoggerMessage(1036, LogLevel.Warning, "Group '{Group}': a snapshot could not be written, read or deleted; it is tried again when one is due")]
     public static partial void SnapshotFailed(ILogger logger, Exception fault, string group);
 
+    [LoggerMessage(1050, LogLevel.Error, "Group '{Group}' ignores the replica on {Node}: {Reason}")]
+    public static partial void PeerRejected(ILogger logger, string group, string node, string reason);
+
+    [LoggerMessage(1051, LogLevel.Error, "Group '{Group}': {Replica} no longer votes: {Reason}. The node rejoins under a new replica id once the other members have a leader")]
+    public static partial void ReplicaLost(ILogger logger, string group, string replica, string reason);
+
     [LoggerMessage(1010, LogLevel.Warning, "That {Replica} is retired could not be written down: {Reason}. It will be told again after the next start")]
     public static partial void RetirementNotNoted(ILogger logger, string replica, string reason);
 

@@ -21,9 +21,12 @@ internal sealed class NodeOrders(ClientDoor door, ReplicaHosting hosting)
     /// <summary>Begins groups anew; set before anybody is heard.</summary>
     public GroupRecoveries Recoveries { get; set; } = null!;
 
+    /// <summary>Set before anybody is heard.</summary>
+    public ReplicaReplacer Replacer { get; set; } = null!;
+
     /// <summary>Whether requests of this kind are for the node itself.</summary>
     public static bool AreOfKind(RequestKind kind) =>
-        OrderDesk.AreOfKind(kind) || kind is RequestKind.DiscardReplica or RequestKind.RecoverGroup or RequestKind.GroupRecovered;
+        OrderDesk.AreOfKind(kind) || kind is RequestKind.DiscardReplica or RequestKind.RecoverGroup or RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica;
 
     public void Accept(Asker asker, in ClientRequest request)
     {
@@ -39,6 +42,9 @@ internal sealed class NodeOrders(ClientDoor door, ReplicaHosting hosting)
                 break;
             case RequestKind.GroupRecovered when RecoveryCodec.TryDecode(request.Operation, out GroupRecovery? recovery) && recovery.Group == group:
                 Recoveries.Learn(recovery, end => waiting.Answer(end.Outcome, end.Detail));
+                break;
+            case RequestKind.ReplaceLostReplica:
+                Replacer.Accept(waiting, request);
                 break;
             default:
                 Desk.Accept(waiting, request);

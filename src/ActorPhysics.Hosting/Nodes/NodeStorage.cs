@@ -16,6 +16,7 @@ internal sealed class NodeStorage : IDisposable
     private const string SnapshotFolder = "snapshots";
     private const string BirthFolder = "births";
     private const string HostingFolder = "hosting";
+    private const string ManifestFolder = "manifest";
 
     private readonly DataFolder _folder;
 
@@ -43,6 +44,7 @@ internal sealed class NodeStorage : IDisposable
         DataFolder folder = DataFolder.Open(disk, options.Node.DataDir, options.Cluster.Id, options.Node.Id);
         try
         {
+            RequireJournalKind(folder.Subfolder(JournalFolder), options.Journal.Kind);
             HostingBook hosting = HostingBook.Open(disk, folder.Subfolder(HostingFolder), GroupPlan.ClusterOf(options.Cluster).Value);
             hosting.MakeDurable();
             return options.Journal.Kind switch
@@ -94,6 +96,8 @@ internal sealed class NodeStorage : IDisposable
         return [.. book.Pages.Values.Select(page => page.Recovery).OfType<GroupRecovery>()];
     }
 
+    public ManifestFile ManifestFor(NodeOptions options) => new(PhysicalDisk.Instance, _folder.Subfolder(ManifestFolder), options);
+
     /// <summary>Whether the replica is known to have run from this folder.</summary>
     public bool HasRun(JournalStreamId replica) => File.Exists(MarkOf(replica));
 
@@ -140,6 +144,19 @@ internal sealed class NodeStorage : IDisposable
         (Snapshots as IDisposable)?.Dispose();
         Hosting.Dispose();
         _folder.Dispose();
+    }
+
+    /// <summary>A journal of another kind would start empty beside the one that holds the data.</summary>
+    private static void RequireJournalKind(string folder, JournalKind kind)
+    {
+        bool hasSqlite = File.Exists(Path.Combine(folder, SqliteJournal.FileName));
+        bool hasWriteAhead = PromiseBook.Exists(PhysicalDisk.Instance, folder);
+        if (kind != JournalKind.Memory && hasSqlite != hasWriteAhead && hasSqlite != (kind == JournalKind.Sqlite))
+        {
+            throw new NodeStartException(
+                $"The journal in '{folder}' is of another kind: set journal.kind = {(hasSqlite ? "sqlite" : "write-ahead")}. "
+                + "To change the kind, replace this node with a new one (docs/operations/membership.md).");
+        }
     }
 
     private static FileSnapshotStore NewSnapshots(IDisk disk, DataFolder folder, ILogger logger) =>

@@ -17,7 +17,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// runs. One replica of a group at a time; which ones were here is written down before anything else, so that no former member ever runs again. Orders
 /// come on the loop and are answered there; what blocks happens on the worker.
 /// </summary>
-internal sealed class ReplicaHosting : IHostingOrders
+internal sealed class ReplicaHosting : IHostingOrders, ILocalReplicas
 {
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(1);
 
@@ -180,6 +180,14 @@ internal sealed class ReplicaHosting : IHostingOrders
     /// <summary>The replica of a group that lives here; null when none does.</summary>
     public HostedGroup? Find(GroupId group) => _groups.GetValueOrDefault(group);
 
+    public IEnumerable<ReplicaActor> Actors => _groups.Values.Select(group => group.Actor);
+
+    public ReplicaActor? ActorOf(GroupId group) => Find(group)?.Actor;
+
+    public GroupCharter? CharterOf(GroupId group) => Book.Of(group).Charter;
+
+    public ReplicaId HighestOf(GroupId group) => HighestHere(Book, group, Find(group));
+
     /// <summary>Keeps other orders for a group away, until it is released; false when one is under way.</summary>
     public bool TryReserve(GroupId group) => _underWay.TryAdd(group, null);
 
@@ -205,7 +213,7 @@ internal sealed class ReplicaHosting : IHostingOrders
         GroupConfiguration configuration = group.Configuration;
         ReplicaId replica = group.Actor.Replica;
 
-        // Whoever forgot what it promised says so again after every start, from its disk; an operator may still bring the right disk back.
+        // Whoever forgot what it promised says so again after every start, from its disk; the right disk may come back until it is replaced.
         bool isRemoved = configuration.HasRemoved(replica) || (group.Actor.Status.Damage is null && !group.Origin.IsCrashStop);
         if (isRemoved)
         {

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
@@ -31,6 +32,11 @@ internal sealed class ReplicaWatch(ReplicaHosting hosting, JournalStreamId strea
         Watched.Outbox = hosting.Outboxes?.Moved(Watched.Actor, Watched.Outbox);
         NoteTransactions();
         LogRole(change);
+        if (change.Role == LineRole.Retired && Watched.Actor.IsLost)
+        {
+            NodeLog.ReplicaLost(parts.Logger, Watched.Name, stream.Replica.ToString(), change.Reason);
+        }
+
         if (change.Role == LineRole.Retired)
         {
             hosting.OnRetired(Watched, change.Reason);
@@ -72,6 +78,8 @@ internal sealed class ReplicaWatch(ReplicaHosting hosting, JournalStreamId strea
         Watched.Outbox = hosting.Outboxes?.Moved(Watched.Actor, Watched.Outbox);
         NoteTransactions();
     }
+
+    public void PeerRejected(NodeId node, string reason) => NodeLog.PeerRejected(parts.Logger, Watched.Name, node.ToString(), reason);
 
     public void SnapshotFailed(Exception fault) => NodeLog.SnapshotFailed(parts.Logger, fault, Watched.Name);
 }

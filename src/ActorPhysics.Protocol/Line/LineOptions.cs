@@ -2,7 +2,7 @@ using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Line;
 
-/// <summary>The timing and the bounds of one replica. All replicas of a group should use the same; safety needs only the lease to be the same.</summary>
+/// <summary>The timing and the bounds of one replica. All replicas of a group should use the same.</summary>
 public sealed record LineOptions
 {
     /// <summary>The leader's sign of life.</summary>

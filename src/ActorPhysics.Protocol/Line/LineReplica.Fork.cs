@@ -10,6 +10,7 @@ public sealed partial class LineReplica
     private LineReplica(LineReplica other)
     {
         _previousRun = other._previousRun;
+        _isMetadataStored = other._isMetadataStored;
         _corrections = other._corrections;
         _state = other._state.Fork();
         _applier = other._applier.Fork(_state);

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
@@ -34,6 +35,7 @@ public sealed partial class LineReplica : IRoleSwitch
     private readonly IReadOnlyList<HistoryEvent> _corrections;
     private LogReceiver? _receiver;
     private readonly ReplicaRun _previousRun;
+    private readonly bool _isMetadataStored;
     private Role? _role;
     private RecordNumber _runRecord;
     private bool _retired;
@@ -55,6 +57,7 @@ public sealed partial class LineReplica : IRoleSwitch
         }
 
         _previousRun = recovered.Run;
+        _isMetadataStored = recovered.Metadata == recovered.StoredMetadata;
         _corrections = recovered.Corrections;
         _state = new ReplicaState(self, options, recovered, randomSeed);
         _applier = new Applier(_state);
@@ -84,6 +87,14 @@ public sealed partial class LineReplica : IRoleSwitch
     /// </summary>
     public bool IsHandingOver => _role is { IsHandingOver: true };
     public BoundariesView Boundaries => _state.Boundaries.View;
+
+    /// <summary>Whether the replica has forgotten what it promised, so that only a new member can take its place.</summary>
+    internal bool IsLost => _state.Damage is { PromiseLost: true };
+
+    internal bool IsFounder(ReplicaId replica) => _state.Metadata?.Founding.Find(replica) is not null;
+
+    /// <summary>On a leader: the members whose nodes are connected and who have not been heard for an election timeout.</summary>
+    internal IEnumerable<ReplicaId> SilentPeers => _role is LeaderRole { IsAsleep: false } leader ? leader.SilentPeers : [];
 
     Applier IRoleSwitch.Applier => _applier;
 
@@ -145,6 +156,9 @@ public sealed partial class LineReplica : IRoleSwitch
             case MembershipRequested change:
                 RefuseWithoutRole([change.Request]);
                 break;
+            case ReplacementHosted hosted:
+                (_role as LeaderRole)?.OnReplacementHosted(hosted);
+                break;
             case PeerConnected connected:
                 _state.Lost = _state.Lost.Remove(connected.Peer);
                 _role?.OnPeerConnected(connected.Peer);
@@ -190,7 +204,7 @@ public sealed partial class LineReplica : IRoleSwitch
 
         if (_state.Damage is { PromiseLost: true } damage)
         {
-            Retire($"{damage.Reason}; nobody knows what it promised, so it may come back only as a new member");
+            RetireAsLost(damage);
             return;
         }
 
@@ -201,8 +215,12 @@ public sealed partial class LineReplica : IRoleSwitch
         }
 
         // Nobody knows which promises to leaders the former process made: it keeps quiet as long as the longest of them.
-        _state.PromisedUntil = _previousRun == default ? _state.Now : since + _state.Options.LeaseDuration;
+        _state.PromisedUntil = _previousRun == default ? _state.Now : since + (_state.Metadata?.Lease ?? _state.Options.LeaseDuration);
         _runRecord = _state.Record(_state.CurrentPromise());
+        if (!_isMetadataStored && _state.Metadata is { } metadata)
+        {
+            _state.Store(metadata);
+        }
     }
 
     /// <summary>The host lets the replica go: whoever waits for it is told, or he would wait until his patience ends. No input comes after this.</summary>
@@ -221,6 +239,18 @@ public sealed partial class LineReplica : IRoleSwitch
         _state.Emit(new RoleChanged(LineRole.Retired, _state.Epoch, ReplicaId.None, reason));
     }
 
+    private void RetireAsLost(JournalDamage damage) => Retire($"{damage.Reason}; nobody knows what it promised, so it may come back only as a new member");
+
+    private void OnRollbackSuspected(RollbackSuspected suspicion)
+    {
+        if (_gateway.LossShownBy(suspicion) is { } loss)
+        {
+            _state.Damage = new JournalDamage($"its storage went back, as after a restore from a backup or on an empty disk: {loss}", PromiseLost: true);
+            _state.Record(new RepairBegun(_state.Damage, logGivenUp: false));
+            RetireAsLost(_state.Damage);
+        }
+    }
+
     private void OnMessage(LineMessage message)
     {
         if (_role is null || !_gateway.Admits(message))
@@ -228,8 +258,12 @@ public sealed partial class LineReplica : IRoleSwitch
             return;
         }
 
+        LineageRules.Learn(_state, message.Envelope.Stamp.Lineage, Gateway.IsOfLeader(message) && message.Envelope.Epoch >= _state.Epoch);
         switch (message)
         {
+            case RollbackSuspected suspicion:
+                OnRollbackSuspected(suspicion);
+                return;
             case PreVoteRequest request:
                 _voter.OnPreVote(request, leads: _role is LeaderRole, sleeps: _role.IsAsleep);
                 _role.OnDisturbed();

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 
@@ -55,6 +56,14 @@ public sealed class RecoveredReplica
     /// recovery would meet entries that do not follow.
     /// </summary>
     internal List<HistoryEvent> Corrections { get; } = [];
+
+    /// <summary>What the journal holds; null for a new one and for one of format version 1.</summary>
+    internal ReplicaMetadata? StoredMetadata { get; private set; }
+
+    /// <summary>What the replica runs with. Without it the stepper neither stamps its messages nor agrees on a lineage.</summary>
+    internal ReplicaMetadata? Metadata { get; set; }
+
+    internal SettingsHash SettingsHash { get; set; }
 
     internal List<(RecordNumber Record, LogIndex Highest)> EntryRecords { get; } = [];
 
@@ -221,6 +230,7 @@ public sealed class RecoveredReplica
         Invariant.Require(promise.Epoch >= Epoch, "ElectionSafety", (promise, Epoch), static x => $"the journal promises {x.promise.Epoch} after {x.Epoch}");
         Epoch = promise.Epoch;
         VotedFor = promise.VotedFor;
+        StoredMetadata = promise.Metadata ?? StoredMetadata;
         Run = promise.Run.CompareTo(Run) > 0 ? promise.Run : Run;
     }
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Line.Effects;
@@ -38,6 +39,10 @@ internal sealed class MembershipDriver(ReplicaState state)
             ? first
             : Refuse(change, Refusal.Unavailable, "too few of the members that would remain are alive: the change could not be committed, nor taken back");
     }
+
+    /// <summary>The configuration that begins to replace a lost member on its own node, or null when no change may begin now.</summary>
+    public GroupConfiguration? Replace(ReplicaId lost, ReplicaId replacement) =>
+        MayGoOn ? Reconfiguration.TryReplaceInPlace(state.Configuration, lost, replacement) : null;
 
     /// <summary>The configuration that is due next, or null.</summary>
     public GroupConfiguration? NextStep(IReadOnlyList<PeerProgress> peers)

@@ -22,6 +22,7 @@ public sealed class CoverageMarks
         "members are to change", "change given another target", "joint configuration entered", "joint configuration left by another leader", "change settled",
         "change of members refused", "configuration pruned", "replica told of its removal", "leader led itself out",
         "group fell silent", "silent group looked for its leader",
+        "edited settings refused", "restored disk found out",
     ];
 
     private ulong _hit;
@@ -193,4 +194,6 @@ internal enum CoverageMark
     LedItselfOut,
     Silent,
     SilentLooksForLeader,
+    SettingsRefused,
+    RollbackDetected,
 }

@@ -129,7 +129,7 @@ internal sealed class Observatory
 
     public void TurnEnded(Subject subject)
     {
-        foreach (Monitor monitor in _monitors)
+        foreach (Monitor monitor in MonitorsOf(subject))
         {
             monitor.TurnEnded(subject);
         }
@@ -141,7 +141,7 @@ internal sealed class Observatory
         _hash.Add(XxHash3.HashToUInt64(payload));
         Marks.Written(record);
         NoteConfigurations(subject, record);
-        foreach (Monitor monitor in _monitors)
+        foreach (Monitor monitor in MonitorsOf(subject))
         {
             monitor.Written(subject, record);
         }
@@ -160,7 +160,7 @@ internal sealed class Observatory
             _subjects.Find(other => other.Id == message.Envelope.To)?.IsFed();
         }
 
-        foreach (Monitor monitor in _monitors)
+        foreach (Monitor monitor in MonitorsOf(subject))
         {
             monitor.Sent(subject, message);
         }
@@ -173,7 +173,7 @@ internal sealed class Observatory
         Elections += change.Role == LineRole.Leader ? 1 : 0;
         Marks.Role(change.Role);
         RoleTaken?.Invoke(subject, change.Role);
-        foreach (Monitor monitor in _monitors)
+        foreach (Monitor monitor in MonitorsOf(subject))
         {
             monitor.RoleChanged(subject, change);
         }
@@ -212,7 +212,7 @@ internal sealed class Observatory
     {
         if (reply is ClientReply.Served served)
         {
-            foreach (Monitor monitor in _monitors)
+            foreach (Monitor monitor in MonitorsOf(subject))
             {
                 monitor.Served(subject, served.Level, served.Frontier);
                 monitor.Told(subject, served.Frontier);
@@ -221,7 +221,7 @@ internal sealed class Observatory
 
         if (reply is ClientReply.Applied applied)
         {
-            foreach (Monitor monitor in _monitors)
+            foreach (Monitor monitor in MonitorsOf(subject))
             {
                 monitor.Told(subject, applied.Frontier);
             }
@@ -255,9 +255,11 @@ internal sealed class Observatory
         _hash.Add((kind << 56) ^ who);
     }
 
+    private Monitor[] MonitorsOf(Subject subject) => subject.IsRolledBack ? [] : _monitors;
+
     private void Each(Subject subject, Action<Monitor, Subject> look)
     {
-        foreach (Monitor monitor in _monitors)
+        foreach (Monitor monitor in MonitorsOf(subject))
         {
             look(monitor, subject);
         }

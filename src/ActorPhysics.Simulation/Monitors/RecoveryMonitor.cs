@@ -1,6 +1,7 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Records;
 
 namespace ActorPhysics.Simulation.Monitors;
@@ -14,6 +15,11 @@ internal sealed class RecoveryMonitor(Observatory observatory) : Monitor(observa
     /// <summary>A snapshot that is not said to replace the log stands on it; else a restart would find a state and a log that have nothing to do with each other.</summary>
     public override void Written(Subject subject, HistoryEvent record)
     {
+        if (record is RepairBegun { Damage.PromiseLost: true } begun && subject.Role != LineRole.Starting && !subject.IsLost)
+        {
+            Report(Symptom.RecoveredWrong, InvariantNames.CommitQuorumDurability, $"{subject.Id} gives up a disk that nobody replaced: {begun.Damage.Reason}");
+        }
+
         if (record is SnapshotSaved { Placement: not SnapshotPlacement.ReplacesLog, Snapshot.Position: var at } && !subject.Memory.Contains(at))
         {
             Report(Symptom.RecordsApart, InvariantNames.CommitQuorumDurability,

@@ -19,6 +19,7 @@ internal sealed class Subject : IDiskWatcher
     private readonly Observatory _observatory;
     private JournalSequence _offeredThrough;
     private ConfigEpoch _wentBy;
+    private readonly SortedSet<(ReplicaId Peer, ReplicaRun Run)> _heardRuns = [];
     private readonly Queue<(JournalSequence Sequence, HistoryEvent Record)> _unsynced = new();
 
     public Subject(Observatory observatory, ReplicaId id, int index)
@@ -63,6 +64,9 @@ internal sealed class Subject : IDiskWatcher
     /// <summary>It holds no certain knowledge of what it promised, and is out of the group for good.</summary>
     public bool IsLost { get; private set; }
 
+    /// <summary>Its disk was replaced by an older one. The monitors no longer judge it, and blame whoever counts its votes or acknowledgements.</summary>
+    public bool IsRolledBack { get; private set; }
+
     /// <summary>When a leader last sent it entries or a piece of a snapshot.</summary>
     public WorldTime FedAt { get; private set; }
 
@@ -82,10 +86,16 @@ internal sealed class Subject : IDiskWatcher
         ? Durable.Contains(trunk) || trunk.Index <= Disk!.Snapshots.NewestSound
         : Memory.Contains(trunk);
 
+    public void RollBack() => IsRolledBack = OwesRepair = true;
+
+    /// <summary>Whether its present process has heard the other's.</summary>
+    public bool HasHeard(Subject other) => IsUp && other.Actor is { } actor && _heardRuns.Contains((other.Id, actor.Status.Run));
+
     public void Started(ReplicaActor actor, RecoveredReplica recovered)
     {
         Actor = actor;
         RecoveredFrom = recovered;
+        _heardRuns.Clear();
         _offeredThrough = Disk!.Written;
         Memory = ShadowLog.Of(recovered.Log);
         Role = LineRole.Starting;
@@ -121,6 +131,11 @@ internal sealed class Subject : IDiskWatcher
     public void Hears(LineMessage message)
     {
         Heard = message;
+        if (Role != LineRole.Starting && Actor!.Configurations.Knows(message.Envelope.From))
+        {
+            _heardRuns.Add((message.Envelope.From, message.Envelope.FromRun));
+        }
+
         _observatory.Trace?.Delivered(this, message);
     }
 

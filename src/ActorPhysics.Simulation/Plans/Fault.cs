@@ -82,6 +82,26 @@ public sealed record ChangeMembers(
 /// <summary>From now on the disk acknowledges syncs that it does not carry out. Outside of every failure model: data may be lost.</summary>
 public sealed record LyingDisk(TimeSpan At, int Node, TimeSpan For) : Fault(At);
 
+/// <summary>An operator stops a node, edits its settings and starts it after <paramref name="Down"/>. A refused edit is undone.</summary>
+public sealed record EditedSettings(TimeSpan At, int Node, SettingsEdit Edit, TimeSpan Down) : Fault(At);
+
+/// <summary>An operator restarts a node to copy its disk, and puts that copy back <paramref name="After"/> later.</summary>
+/// <param name="Empty">An empty disk is put in instead.</param>
+public sealed record RestoredDisk(TimeSpan At, int Node, TimeSpan After, bool Empty = false) : Fault(At);
+
+/// <summary>What <see cref="EditedSettings"/> changes.</summary>
+public enum SettingsEdit
+{
+    /// <summary>The node lists itself as the group's only founder.</summary>
+    Founders,
+
+    /// <summary>One session at a time, which expires at once.</summary>
+    Sessions,
+
+    /// <summary>A lease half as long as that of the other nodes.</summary>
+    Lease,
+}
+
 /// <summary>Which version of the program a process runs.</summary>
 public enum ProcessVersion
 {

@@ -23,6 +23,8 @@ internal static class FaultNodes
         Transfer transfer => Bit(transfer.Node),
         ChangeMembers change => change.Voters | change.Learners | change.Witnesses,
         LyingDisk lying => Bit(lying.Node),
+        EditedSettings edited => Bit(edited.Node),
+        RestoredDisk restored => Bit(restored.Node),
         _ => throw new ArgumentException($"{fault.GetType().Name} is not known here", nameof(fault)),
     };
 

@@ -2,11 +2,14 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Simulation.Monitors;
+using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Wire.Requests;
 
@@ -20,12 +23,15 @@ internal sealed class SimulatedReplica : ISupervisionListener
 {
     private readonly SimulatedNode _node;
     private readonly ProcessPorts _ports;
+    private ReplicaSettings _settings;
+    private GroupConfiguration? _editedFounding;
     private bool _ranBefore;
 
     public SimulatedReplica(SimulatedNode node, SimulatedGroup group, ReplicaId id)
     {
         _node = node;
         Group = group;
+        _settings = group.Settings with { Self = id };
         Subject = new Subject(group.Observatory, id, node.Index);
         Disk = new SimulatedDisk(node.Condition, Subject);
         Subject.Disk = Disk;
@@ -51,14 +57,42 @@ internal sealed class SimulatedReplica : ISupervisionListener
             Group.Observatory.Marks.Mark(CoverageMark.TornTail);
         }
 
-        ReplicaSettings settings = Group.Settings with { Self = Subject.Id };
-        RecoveredState recovered = ReplicaRecovery.Recover(settings, Group.Founding, face, Disk.Snapshots, _ranBefore);
+        RecoveredState recovered = Recover(face);
         _ranBefore |= Group.IsCrashStop;
         var host = new ReplicaHost(face, Disk.Snapshots, _node, _ports, _ports, _ports, _node.Clock);
         ActorSettings actor = ActorSettings.WithDefaults(new ActorName($"{_node.Node}/{Group.Founding.Group}"), loop, new Supervisor(this));
-        Actor = new ReplicaActor(actor, settings, recovered, host, randomSeed);
+        Actor = new ReplicaActor(actor, _settings, recovered, host, randomSeed);
         Subject.Started(Actor, recovered.Replica);
         Actor.Start();
+    }
+
+    /// <summary>Takes effect at the next start.</summary>
+    public void Edit(SettingsEdit edit)
+    {
+        GroupConfiguration founding = Group.Founding;
+        switch (edit)
+        {
+            case SettingsEdit.Founders:
+                _editedFounding = GroupConfiguration.Create(
+                    founding.Group, founding.Incarnation, founding.Epoch, [new Member(Subject.Id, _node.Node, MemberRole.Voter)],
+                    QuorumSystem.Majority(Subject.Id), founding.FailureModel);
+                break;
+            case SettingsEdit.Sessions:
+                _settings = _settings with { Sessions = _settings.Sessions with { MaxSessions = 1, IdleTimeoutMs = 1 } };
+                break;
+            default:
+                var halved = _settings.Options with { LeaseDuration = Group.Settings.Options.LeaseDuration / 2 };
+                _settings = halved.Validate() is null ? _settings with { Options = halved } : _settings;
+                break;
+        }
+    }
+
+    /// <summary>Puts an older or empty disk in while the process is down.</summary>
+    public void Restore(SimulatedDisk copy)
+    {
+        Disk.CopyFrom(copy);
+        (_ranBefore, _settings) = (false, Group.Settings with { Self = Subject.Id });
+        Subject.RollBack();
     }
 
     /// <summary>Its process is gone, with all that it had not made durable.</summary>
@@ -135,6 +169,21 @@ internal sealed class SimulatedReplica : ISupervisionListener
         else
         {
             Group.Observatory.ProductFault(Subject, failure.Fault);
+        }
+    }
+
+    private RecoveredState Recover(IJournal journal)
+    {
+        (GroupConfiguration? edited, _editedFounding) = (_editedFounding, null);
+        try
+        {
+            return ReplicaRecovery.Recover(_settings, edited ?? Group.Founding, journal, Disk.Snapshots, _ranBefore);
+        }
+        catch (UnrecoverableReplicaException refusal) when (refusal.IsCausedBySettings && edited is not null)
+        {
+            Group.Observatory.Marks.Mark(CoverageMark.SettingsRefused);
+            Group.Observatory.Trace?.Happened(Subject, $"refuses to start: {refusal.Message}");
+            return Recover(journal);
         }
     }
 

@@ -10,6 +10,7 @@ using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Runs;
@@ -147,6 +148,8 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedProcess[] processe
             WallJump { Node: Fault.Leader } jump => jump with { Node = leader },
             Drift { Node: Fault.Leader } drift => drift with { Node = leader },
             LyingDisk { Node: Fault.Leader } lying => lying with { Node = leader },
+            EditedSettings { Node: Fault.Leader } edited => edited with { Node = leader },
+            RestoredDisk { Node: Fault.Leader } restored => restored with { Node = leader },
             Partition { From: 0 } cut when leader >= 0 => cut with { From = 1 << leader, To = cut.To & ~(1 << leader) },
             Partition { To: 0 } cut when leader >= 0 => cut with { From = cut.From & ~(1 << leader), To = 1 << leader },
             _ => fault,
@@ -183,6 +186,10 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedProcess[] processe
             case ChangeMembers change:
                 Operator.Begin(change);
                 return true;
+            case EditedSettings edited:
+                return TryEdit(processes[edited.Node], edited);
+            case RestoredDisk restored:
+                return TryCopy(processes[restored.Node], restored);
             case WallJump jump:
                 processes[jump.Node].Clock.WallOffset += jump.By;
                 return true;
@@ -207,7 +214,7 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedProcess[] processe
                 processes[slow.Node].Condition.Slowness = slow.Factor;
                 Later(slow.For, () => processes[slow.Node].Condition.Slowness = 1);
                 return true;
-            case FailedSync failed when processes[failed.Node].IsUp && !run.Plan.Group.CrashStop:
+            case FailedSync failed when processes[failed.Node].IsUp && !run.Plan.Group.CrashStop && !IsRollbackOpen:
                 _downAfterGivingUp = failed.Down;
                 processes[failed.Node].Condition.FailsNextSync = true;
                 return true;
@@ -240,6 +247,55 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedProcess[] processe
         RestartAfter(process, down, version);
         return true;
     }
+
+    /// <summary>A node with an empty log may found a group as it likes, so only settings of one that holds committed entries are edited.</summary>
+    private bool TryEdit(SimulatedProcess process, EditedSettings fault)
+    {
+        bool hasData = process is { IsUp: true, Subject.OwesRepair: false } && process.Subject.Durable.End > LogIndex.Zero && run.Observatory.Trunk.End != default;
+        if (!hasData || !TryCrash(process, fault.Down, ProcessVersion.Same))
+        {
+            return false;
+        }
+
+        process.Replica!.Edit(fault.Edit);
+        return true;
+    }
+
+    private bool TryCopy(SimulatedProcess process, RestoredDisk fault)
+    {
+        if (!MayBeDamaged(process, process.IsUp) || run.Plan.Group.Quorums == Plans.QuorumShape.Joint || run.Plan.Faults.Any(other => other is ChangeMembers))
+        {
+            return false;
+        }
+
+        process.Crash();
+        var copy = new SimulatedDisk(process.Condition, watcher: null);
+        if (!fault.Empty)
+        {
+            copy.CopyFrom(process.Disk);
+        }
+
+        Start(process, ProcessVersion.Same);
+        Subject copied = process.Subject!;
+        Later(fault.After, () => Restore(process, copied, copy));
+        return true;
+    }
+
+    /// <summary>Only a peer that heard the lost run can show the loss. So the copy goes back only if all have, and they stay up until it is replaced.</summary>
+    private void Restore(SimulatedProcess process, Subject copied, SimulatedDisk copy)
+    {
+        if (process.Subject == copied && MayBeDamaged(process, process.IsUp)
+            && processes.All(other => other == process || (other.Subject?.HasHeard(copied) != false && !other.Condition.FailsNextSync)))
+        {
+            run.Observatory.Trace?.Note($"the disk of {process.Node} is put back");
+            process.Crash();
+            process.Replica!.Restore(copy);
+            Start(process, ProcessVersion.Same);
+            Operator.StartRounds();
+        }
+    }
+
+    private bool IsRollbackOpen => processes.Any(process => process.Subject is { IsRolledBack: true });
 
     /// <summary>At most one damaged disk at a time, while all others are whole: what repair from peers supposes.</summary>
     private bool TryDamage(SimulatedProcess process, DamagedJournal fault)
@@ -278,7 +334,7 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedProcess[] processe
     {
         if (!run.Plan.Group.CrashStop)
         {
-            return true;
+            return !IsRollbackOpen;
         }
 
         return IsQuorum(processes.Where(other => other != process && other.IsUp && other.Run == 1).Select(other => other.Index));

@@ -120,7 +120,7 @@ internal sealed class LivenessJudge(
             return !IsRemoved(subject) || subject.Role == LineRole.Retired || !CanBeTold(subject);
         }
 
-        if (subject.IsLost || (subject.HasCrashed && Configuration.FailureModel is CrashStop))
+        if ((subject.IsLost && !subject.IsRolledBack) || (subject.HasCrashed && Configuration.FailureModel is CrashStop))
         {
             return true;
         }

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -29,13 +32,18 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
 
     public void Begin(ChangeMembers wish)
     {
+        StartRounds();
+        Ask(wish, Events.Now + wish.For);
+    }
+
+    /// <summary>From now on new members are hosted, and replicas that found their disk rolled back are replaced.</summary>
+    public void StartRounds()
+    {
         if (!_makesRounds)
         {
             _makesRounds = true;
             MakeRound();
         }
-
-        Ask(wish, Events.Now + wish.For);
     }
 
     /// <summary>No more changes from now on; what was begun is seen to its end.</summary>
@@ -153,9 +161,15 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
         {
             SimulatedProcess process = ProcessOn(member);
             bool isFree = process.Subject is null || process.IsUp;
-            if (isFree && process.Subject?.Id != member.Replica)
+            if (isFree && process.Subject?.Id != member.Replica && member == OnTrunk.Members.Last(other => other.Node == member.Node))
             {
                 host(process, member.Replica);
+            }
+            else if (process is { Actor.IsLost: true, Subject.IsRolledBack: true })
+            {
+                run.Observatory.Marks.Mark(CoverageMark.RollbackDetected);
+                var mail = new ReplacementMail(member.Replica, ReplicaReplacer.ProposeId(OnTrunk, member));
+                leader()?.Act(replica => replica.Actor!.TryTell(mail, MailClass.Request));
             }
         }
 

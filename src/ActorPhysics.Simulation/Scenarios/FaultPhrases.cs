@@ -71,6 +71,14 @@ internal static class FaultPhrases
             .Option("witnesses", TextForms.Nodes, f => f.Witnesses, (f, v) => f with { Witnesses = v })
             .Flag("outdated", f => f.Outdated, (f, v) => f with { Outdated = v })
             .Flag("same-names", f => f.SameNames, (f, v) => f with { SameNames = v })),
+        Of("edited-settings", at => new EditedSettings(at, 0, default, default), phrase => phrase
+            .First("node", TextForms.Target, f => f.Node, (f, v) => f with { Node = v })
+            .Then("edit", TextForms.Kind<SettingsEdit>(), f => f.Edit, (f, v) => f with { Edit = v })
+            .Then("down", TextForms.Duration, f => f.Down, (f, v) => f with { Down = v })),
+        Of("restored-disk", at => new RestoredDisk(at, 0, default), phrase => phrase
+            .First("node", TextForms.Target, f => f.Node, (f, v) => f with { Node = v })
+            .Then("after", TextForms.Duration, f => f.After, (f, v) => f with { After = v })
+            .Flag("empty", f => f.Empty, (f, v) => f with { Empty = v })),
         Of("lying-disk", at => new LyingDisk(at, 0, default), phrase => phrase
             .First("node", TextForms.Target, f => f.Node, (f, v) => f with { Node = v })
             .Then("for", TextForms.Duration, f => f.For, (f, v) => f with { For = v })),

@@ -125,6 +125,16 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         return true;
     }
 
+    /// <summary>Replaces the contents with those of another disk. No process may be using either.</summary>
+    public void CopyFrom(SimulatedDisk other)
+    {
+        _records.Clear();
+        _records.AddRange(other._records);
+        (_guarded, _guardedDamaged, _tornTail, _lostFrom) = (other._guarded, other._guardedDamaged, other._tornTail, other._lostFrom);
+        (DeletedThrough, Durable, IsDamaged) = (other.DeletedThrough, other.Durable, other.IsDamaged);
+        Snapshots.CopyFrom(other.Snapshots);
+    }
+
     public JournalReplay Read(JournalStreamId stream)
     {
         var sound = new List<ReplayedRecord>(_records.Count);

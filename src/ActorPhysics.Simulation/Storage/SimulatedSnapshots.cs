@@ -108,6 +108,18 @@ internal sealed class SimulatedSnapshots : ISnapshotStore
         return true;
     }
 
+    public void CopyFrom(SimulatedSnapshots other)
+    {
+        _unfinished.Clear();
+        _complete.Clear();
+        foreach ((LogIndex index, Stored stored) in other._complete)
+        {
+            _complete.Add(index, stored);
+        }
+
+        FindNewestSound();
+    }
+
     private void FindNewestSound() => NewestSound = Sound.LastOrDefault();
 
     private sealed record Stored(SnapshotName Name, byte[] Header, byte[] Content, SnapshotChecksum Checksum, bool IsSound);

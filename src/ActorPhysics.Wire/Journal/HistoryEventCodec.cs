@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Membership;
@@ -201,16 +202,18 @@ public static class HistoryEventCodec
 
     private static Trimmed? FromMessage(Protos.Trimmed message) =>
         EvidenceMapping.FromMessage(message.Evidence) is { } evidence
-        && message.Promise is not null
+        && FromMessage(message.Promise) is { } promise
         && EntryMapping.FromMessage(message.Snapshot) is { } snapshot
-            ? new Trimmed(EvidenceMapping.FromMessage(message.Through), evidence, FromMessage(message.Promise), snapshot)
+            ? new Trimmed(EvidenceMapping.FromMessage(message.Through), evidence, promise, snapshot)
             : null;
 
     private static Protos.EpochPromised ToMessage(EpochPromised promised) =>
-        new() { Epoch = promised.Epoch.Value, VotedFor = promised.VotedFor.Value, Run = promised.Run.Value };
+        new() { Epoch = promised.Epoch.Value, VotedFor = promised.VotedFor.Value, Run = promised.Run.Value, Metadata = MetadataMapping.ToMessage(promised.Metadata) };
 
-    private static EpochPromised FromMessage(Protos.EpochPromised message) =>
-        new(new LeaderEpoch(message.Epoch), new ReplicaId(message.VotedFor), new ReplicaRun(message.Run));
+    private static EpochPromised? FromMessage(Protos.EpochPromised? message) =>
+        message is not null && MetadataMapping.TryFromMessage(message.Metadata, out ReplicaMetadata? metadata)
+            ? new(new LeaderEpoch(message.Epoch), new ReplicaId(message.VotedFor), new ReplicaRun(message.Run)) { Metadata = metadata }
+            : null;
 
     private sealed class EventEncoder : IProtoEncoder<HistoryEvent>
     {

@@ -2,7 +2,9 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Certificates;
+using ActorPhysics.Wire.Journal;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 
@@ -26,7 +28,7 @@ internal static class EntryMapping
         BarrierEntry barrier => new Protos.LogEntry
         {
             Position = EvidenceMapping.ToMessage(entry.Position),
-            Barrier = new Protos.LogEntry.Types.Barrier { Authority = EvidenceMapping.ToMessage(barrier.Authority) },
+            Barrier = new Protos.LogEntry.Types.Barrier { Authority = EvidenceMapping.ToMessage(barrier.Authority), Sessions = MetadataMapping.ToMessage(barrier.Sessions) },
         },
         ConfigurationEntry configured => new Protos.LogEntry
         {
@@ -43,8 +45,9 @@ internal static class EntryMapping
             message.Commands.Batch.Memory,
             (int)message.Commands.Count,
             new LogTime(message.Commands.TimeUnixMs)),
-        Protos.LogEntry.KindOneofCase.Barrier when EvidenceMapping.FromMessage(message.Barrier.Authority) is { } authority =>
-            new BarrierEntry(EvidenceMapping.FromMessage(message.Position), authority),
+        Protos.LogEntry.KindOneofCase.Barrier when EvidenceMapping.FromMessage(message.Barrier.Authority) is { } authority
+            && MetadataMapping.TryFromMessage(message.Barrier.Sessions, out SessionLimits? sessions) =>
+            new BarrierEntry(EvidenceMapping.FromMessage(message.Position), authority) { Sessions = sessions },
         Protos.LogEntry.KindOneofCase.Configuration when ConfigurationMapping.TryFromMessage(message.Configuration, out GroupConfiguration? configuration, out _) =>
             new ConfigurationEntry(EvidenceMapping.FromMessage(message.Position), configuration),
         _ => null,

@@ -3,7 +3,9 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Protobuf;
@@ -125,6 +127,7 @@ public static class LineMessageCodec
     private static bool TryReadEnvelope(ReadOnlySpan<byte> bytes, out Envelope envelope, out int bodyField, out ReadOnlySpan<byte> body)
     {
         ulong group = 0, incarnation = 0, from = 0, fromRun = 0, to = 0, epoch = 0;
+        SenderStamp stamp = default;
         bodyField = 0;
         body = default;
         var reader = new ProtoReader(bytes);
@@ -138,6 +141,9 @@ public static class LineMessageCodec
                 case 4: fromRun = reader.UInt64(); break;
                 case 5: to = reader.UInt64(); break;
                 case 6: epoch = reader.UInt64(); break;
+                case SenderStampCodec.Field:
+                    stamp = SenderStampCodec.Read(ref reader);
+                    break;
                 default:
                     if (ReplicationCodec.Reads(field))
                     {
@@ -154,7 +160,10 @@ public static class LineMessageCodec
         }
 
         envelope = new Envelope(
-            new GroupId(group), new GroupIncarnation(incarnation), new ReplicaId(from), new ReplicaRun(fromRun), new ReplicaId(to), new LeaderEpoch(epoch));
+            new GroupId(group), new GroupIncarnation(incarnation), new ReplicaId(from), new ReplicaRun(fromRun), new ReplicaId(to), new LeaderEpoch(epoch))
+        {
+            Stamp = stamp,
+        };
         return !reader.Failed;
     }
 
@@ -169,6 +178,7 @@ public static class LineMessageCodec
             FromRun = envelope.FromRun.Value,
             To = envelope.To.Value,
             Epoch = envelope.Epoch.Value,
+            Stamp = SenderStampCodec.ToMessage(envelope.Stamp),
         };
         switch (message)
         {
@@ -278,6 +288,15 @@ public static class LineMessageCodec
             case WakeUp:
                 encoded.WakeUp = new Protos.WakeUp();
                 break;
+            case RollbackSuspected suspicion:
+                encoded.RollbackSuspected = new Protos.RollbackSuspected
+                {
+                    Run = suspicion.Seen.Run.Value,
+                    Nonce = suspicion.Seen.Nonce,
+                    DurableRecord = suspicion.Seen.Durable.Value,
+                    Acknowledged = EvidenceMapping.ToMessage(suspicion.Acknowledged),
+                };
+                break;
             case MembershipInquiry:
                 encoded.MembershipInquiry = new Protos.MembershipInquiry();
                 break;
@@ -328,9 +347,15 @@ public static class LineMessageCodec
             Protos.LineMessage.BodyOneofCase.WakeUp => new WakeUp(envelope),
             Protos.LineMessage.BodyOneofCase.MembershipInquiry => new MembershipInquiry(envelope),
             Protos.LineMessage.BodyOneofCase.MembershipEnded => FromMessage(envelope, message.MembershipEnded),
+            Protos.LineMessage.BodyOneofCase.RollbackSuspected => FromMessage(envelope, message.RollbackSuspected),
             _ => null,
         };
     }
+
+    private static RollbackSuspected FromMessage(Envelope envelope, Protos.RollbackSuspected message) => new(
+        envelope,
+        new JournalMark(new ReplicaRun(message.Run), message.Nonce, new RecordNumber(message.DurableRecord)),
+        EvidenceMapping.FromMessage(message.Acknowledged));
 
     private static MembershipEnded? FromMessage(Envelope envelope, Protos.MembershipEnded message) =>
         ConfigurationMapping.TryFromMessage(message.Configuration, out GroupConfiguration? configuration, out _)

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Certificates;
@@ -42,6 +43,11 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         sink.UInt64(4, envelope.FromRun.Value);
         sink.UInt64(5, envelope.To.Value);
         sink.UInt64(6, envelope.Epoch.Value);
+        if (envelope.Stamp.IsPresent)
+        {
+            sink.Message<SenderStampCodec, SenderStamp>(SenderStampCodec.Field, envelope.Stamp);
+        }
+
         switch (message)
         {
             case AppendEntries append:
@@ -100,6 +106,7 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         ulong round = 0;
         CommitEvidence? commit = null;
         bool withoutLease = false;
+        ulong leaseTicks = 0;
         while (reader.Next(out int field))
         {
             switch (field)
@@ -107,11 +114,14 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
                 case 1: round = reader.UInt64(); break;
                 case 2: commit = CommitEvidenceCodec.Read(ref reader); break;
                 case 3: withoutLease = reader.Bool(); break;
+                case 4:
+                    leaseTicks = reader.UInt64();
+                    break;
                 default: reader.Skip(); break;
             }
         }
 
-        return reader.Failed ? null : new Heartbeat(envelope, new ReadRound(round), commit, withoutLease);
+        return reader.Failed ? null : new Heartbeat(envelope, new ReadRound(round), commit, withoutLease) { Lease = new TimeSpan(long.CreateSaturating(leaseTicks)) };
     }
 
     private static ulong? ReadNumber(ReadOnlySpan<byte> body)
@@ -171,6 +181,7 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
             }
 
             sink.UInt64(3, message.WithoutLease ? 1u : 0u);
+            sink.UInt64(4, (ulong)message.Lease.Ticks);
         }
     }
 

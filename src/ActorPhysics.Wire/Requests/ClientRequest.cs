@@ -42,6 +42,7 @@ public readonly ref struct ClientRequest
                 case Fields.PatienceMs:
                     patienceMs = reader.UInt32();
                     break;
+                case (int)RequestKind.ReplaceLostReplica:
                 case >= (int)RequestKind.Command and <= (int)RequestKind.ReadOutbox:
                     kind = (RequestKind)field;
                     operation = reader.Bytes();

@@ -29,6 +29,7 @@ public enum RequestKind
     RecoverGroup = 15,
     GroupRecovered = 16,
     ReadOutbox = 17,
+    ReplaceLostReplica = 24,
 }
 
 /// <summary>The rows of the read/write matrix (seed §5.4) that a reply can belong to.</summary>

@@ -77,9 +77,14 @@ internal sealed class TestCluster : IAsyncDisposable
         return this;
     }
 
-    public async Task StartAsync(int number)
+    public Task StartAsync(int number) => StartEditedAsync(number, "");
+
+    /// <summary>The node's options with <paramref name="edit"/>, HOCON inside the section <c>actorphysics</c>, laid over them.</summary>
+    public NodeOptions Edited(int number, string edit) => NodeOptions.FromText($"{TextOf(number)}\nactorphysics {{ {edit} }}", $"n{number}");
+
+    public async Task StartEditedAsync(int number, string edit)
     {
-        Node node = Make(OptionsOf(number));
+        Node node = Make(Edited(number, edit));
         await node.StartAsync().Within();
         _nodes[number - 1] = node;
     }

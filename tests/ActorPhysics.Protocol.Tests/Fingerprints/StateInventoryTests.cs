@@ -1,6 +1,7 @@
 using System.Reflection;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Log;
@@ -31,6 +32,7 @@ public sealed class StateInventoryTests
         ["FollowerRole.snapshots"] = "the replica's own, hashed there",
         ["ForwardedReads.roles"] = "wiring",
         ["ForwardedReads.state"] = "wiring",
+        ["Gateway._rejected"] = "only keeps a log line from being repeated",
         ["Gateway.state"] = "wiring",
         ["HistoryLog.RetainedBytes"] = "the sum over the entries",
         ["HistoryLog.Runs"] = "follows from the entries",
@@ -49,6 +51,7 @@ public sealed class StateInventoryTests
         ["MembershipDriver.state"] = "wiring",
         ["LeaderRole._replicator"] = "has no state",
         ["LineReplica._corrections"] = "used at the start only, which a fresh journal fold precedes",
+        ["LineReplica._isMetadataStored"] = "used at the start only",
         ["LineReplica._previousRun"] = "the run before the one that is hashed",
         ["LineReplica._retired"] = "in the role's kind",
         ["LineReplica._voter"] = "has no state",
@@ -63,6 +66,9 @@ public sealed class StateInventoryTests
         ["ReplicaState.Options"] = "never change",
         ["ReplicaState.Position"] = "follows from the replica",
         ["ReplicaState.Random"] = "chance is one more input",
+        ["ReplicaState.RunSeed"] = "chance is one more input",
+        ["ReplicaState._recovered"] = "a record number; it matters only if a disk goes back, which no search tries",
+        ["ReplicaState._settingsHash"] = "never changes",
         ["ReplicaState._gated"] = "empty between steps",
         ["ReplicaState._records"] = "empty between steps",
         ["Replicator.state"] = "wiring",
@@ -85,7 +91,7 @@ public sealed class StateInventoryTests
         "CandidateRole._granted", "CandidateRole._ownVote", "CandidateRole._ownVoteCounted", "CandidateRole._refused",
         "FollowerRole._asleep", "FollowerRole._electionDue", "FollowerRole._reads", "FollowerRole._waitsInTurn",
         "ForwardedReads._asked", "ForwardedReads._askedAt", "ForwardedReads._next", "ForwardedReads._token",
-        "Gateway._runs",
+        "Gateway._marks",
         "HistoryLog.Base", "HistoryLog._count", "HistoryLog._ring",
         "JournalCursor.Durable", "JournalCursor.Last", "JournalCursor._waiting", "JournalCursor._waitingHead",
         "LeaderReads.Sent", "LeaderReads._confirmed", "LeaderReads._confirmedSentAt", "LeaderReads._open", "LeaderReads._waiting",
@@ -96,13 +102,13 @@ public sealed class StateInventoryTests
         "LineReplica._snapshots", "LineReplica._state",
         "LogReceiver.Epoch", "LogReceiver._match", "LogReceiver._newest", "LogReceiver._unproven",
         "PeerProgress.ChunkUnderWay", "PeerProgress.CommitHeard", "PeerProgress.CommitInRound", "PeerProgress.CommitSent", "PeerProgress.ConfirmedRound", "PeerProgress.Connected",
-        "PeerProgress.InFlightSince", "PeerProgress.LastHeard", "PeerProgress.Match", "PeerProgress.Mode", "PeerProgress.Next", "PeerProgress.OwesSince", "PeerProgress.Peer",
+        "PeerProgress.InFlightSince", "PeerProgress.LastHeard", "PeerProgress.LineageId", "PeerProgress.Match", "PeerProgress.Mode", "PeerProgress.Next", "PeerProgress.OwesSince", "PeerProgress.Peer",
         "PeerProgress.Run", "PeerProgress.Snapshot", "PeerProgress.SnapshotAskedAt", "PeerProgress.Sleeps", "PeerProgress.SnapshotMovedAt", "PeerProgress._inFlight",
         "PreCandidateRole._granted", "PreCandidateRole._prospective", "PreCandidateRole._refused",
         "RepairDesk._waiting",
         "RepairSeeker._askedIn", "RepairSeeker._target", "RepairSeeker._token",
         "ReplicaState.Boundaries", "ReplicaState.Configurations", "ReplicaState.Damage", "ReplicaState.Epoch", "ReplicaState.HandedOver", "ReplicaState.HeldCommit", "ReplicaState.Journal",
-        "ReplicaState.HeardUntil", "ReplicaState.LatestCommit", "ReplicaState.Leader", "ReplicaState.Log", "ReplicaState.Lost", "ReplicaState.PromisedUntil", "ReplicaState.Run", "ReplicaState.Self", "ReplicaState.Snapshot",
+        "ReplicaState.HeardUntil", "ReplicaState.LatestCommit", "ReplicaState.Leader", "ReplicaState.Log", "ReplicaState.Lost", "ReplicaState.Metadata", "ReplicaState.PromisedUntil", "ReplicaState.Run", "ReplicaState.Self", "ReplicaState.Snapshot",
         "ReplicaState.VoteFloor", "ReplicaState.VotedFor", "ReplicaState._promiseRecord", "ReplicaState._trunkRecorded",
         "Retainer._appliedBytes", "Retainer._appliedEntries", "Retainer._capturing", "Retainer._checkpoint", "Retainer._hastened", "Retainer._previousSnapshot", "Retainer._unreadable",
         "WetCommands._entries",
@@ -110,7 +116,7 @@ public sealed class StateInventoryTests
     ];
 
     private static readonly Type[] Immutable =
-        [typeof(LineOptions), typeof(GroupConfiguration), typeof(SnapshotDescription), typeof(JournalDamage), typeof(LogEntry), typeof(LineMessage), typeof(HistoryEvent), typeof(LineEffect)];
+        [typeof(LineOptions), typeof(GroupConfiguration), typeof(SnapshotDescription), typeof(JournalDamage), typeof(ReplicaMetadata), typeof(LogEntry), typeof(LineMessage), typeof(HistoryEvent), typeof(LineEffect)];
 
     [Fact]
     public void Every_field_of_the_state_has_its_place_in_the_inventory()

@@ -20,6 +20,9 @@ public sealed class ClosedHierarchyTests
     /// <summary>Completions of effects: without the effect they are a host's mistake, and stop the replica.</summary>
     private static readonly Type[] OnlyAfterAnEffect = [typeof(EntriesApplied), typeof(SnapshotCaptured)];
 
+    /// <summary>These scenarios have no operator who swaps disks or settings; <see cref="IdentityTests"/> holds what that leads to.</summary>
+    private static readonly Type[] AfterOperatorMistakes = [typeof(RollbackSuspected), typeof(ReplacementHosted), typeof(PeerRejected)];
+
     private static readonly RequestToken Token = new(5, 5);
 
     /// <summary>What all the scenarios together met.</summary>
@@ -68,13 +71,13 @@ public sealed class ClosedHierarchyTests
 
     [Fact]
     public void Every_message_has_a_consequence_in_some_scenario() =>
-        Assert.Empty(SubtypesOf<LineMessage>().Except(Scenarios.Value.ConsequentialMessages));
+        Assert.Empty(SubtypesOf<LineMessage>().Except(Scenarios.Value.ConsequentialMessages).Except(AfterOperatorMistakes));
 
     [Fact]
-    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs));
+    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(AfterOperatorMistakes));
 
     [Fact]
-    public void Every_effect_is_produced_in_some_scenario() => Assert.Empty(SubtypesOf<LineEffect>().Except(Scenarios.Value.Effects));
+    public void Every_effect_is_produced_in_some_scenario() => Assert.Empty(SubtypesOf<LineEffect>().Except(Scenarios.Value.Effects).Except(AfterOperatorMistakes));
 
     [Fact]
     public void Every_history_event_is_recorded_in_some_scenario()
@@ -129,6 +132,7 @@ public sealed class ClosedHierarchyTests
         yield return new Quiesce(envelope, At(8, 8), new ReadRound(1));
         yield return new QuiesceAccepted(envelope, new ReadRound(1));
         yield return new WakeUp(envelope);
+        yield return new RollbackSuspected(envelope, new(new ReplicaRun(9), 3, default), default);
         yield return new MembershipInquiry(envelope);
         yield return new MembershipEnded(envelope, replica.Configuration, replica.Evidence(2, At(8, 8)));
     }
@@ -144,6 +148,7 @@ public sealed class ClosedHierarchyTests
         yield return new ReadRequested(now, ReadLevel.Strong, [Token]);
         yield return new TransferRequested(now, Token, new ReplicaId(2));
         yield return new MembershipRequested(now, Token, replica.Configuration.Epoch, new MembershipTarget(replica.Configuration.Members, replica.Configuration.Quorums.Rule));
+        yield return new ReplacementHosted(now, new ReplicaId(2), new ReplicaId(6));
         yield return new PeerConnected(now, new ReplicaId(2));
         yield return new PeerDisconnected(now, new ReplicaId(2));
         yield return new SnapshotCaptureFailed(now);

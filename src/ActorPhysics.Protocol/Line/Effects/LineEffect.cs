@@ -184,3 +184,10 @@ public sealed class RoleChanged(LineRole role, LeaderEpoch epoch, ReplicaId lead
     public ReplicaId Leader { get; } = leader;
     public string Reason { get; } = reason;
 }
+
+/// <summary>For the log: a peer's messages are ignored because it belongs to another founding of the group.</summary>
+internal sealed class PeerRejected(ReplicaId peer, string reason) : LineEffect
+{
+    public ReplicaId Peer { get; } = peer;
+    public string Reason { get; } = reason;
+}

@@ -94,6 +94,13 @@ public sealed class MembershipRequested(MonotonicTime now, RequestToken request,
     public MembershipTarget Target { get; } = target;
 }
 
+/// <summary>The node of a member whose storage is lost now hosts an empty replica to take its place. Only a leader acts on it.</summary>
+internal sealed class ReplacementHosted(MonotonicTime now, ReplicaId lost, ReplicaId replacement) : LineInput(now)
+{
+    public ReplicaId Lost { get; } = lost;
+    public ReplicaId Replacement { get; } = replacement;
+}
+
 /// <summary>The connection to a peer's node is up: what was in flight before is lost.</summary>
 public sealed class PeerConnected(MonotonicTime now, ReplicaId peer) : LineInput(now)
 {

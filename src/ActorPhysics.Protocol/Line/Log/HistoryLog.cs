@@ -2,6 +2,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Fingerprints;
+using ActorPhysics.Protocol.Sessions;
 
 namespace ActorPhysics.Protocol.Line.Log;
 
@@ -57,6 +58,15 @@ public sealed class HistoryLog
 
     /// <summary>The position at <paramref name="index"/>, which the log must know.</summary>
     public LogPosition PositionAt(LogIndex index) => index == Base.Index ? Base : this[index].Position;
+
+    /// <summary>Gives the first entry session limits if it was written without any. Replicas that copy the log then get them too.</summary>
+    internal void PinSessionLimits(SessionLimits limits)
+    {
+        if (Base.Index == LogIndex.Zero && _count > 0 && At(0) is BarrierEntry { Sessions: null } first)
+        {
+            _ring[_head] = new BarrierEntry(first.Position, first.Authority) { Sessions = limits };
+        }
+    }
 
     public void Append(LogEntry entry)
     {

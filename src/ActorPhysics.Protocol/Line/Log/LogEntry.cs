@@ -2,6 +2,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Sessions;
 
 namespace ActorPhysics.Protocol.Line.Log;
 
@@ -25,6 +26,10 @@ public abstract class LogEntry(LogPosition position)
 public sealed class BarrierEntry(LogPosition position, AuthorityEvidence authority) : LogEntry(position)
 {
     public AuthorityEvidence Authority { get; } = authority;
+
+    /// <summary>In the first entry of a log: the session limits of the group, whatever each node's settings say.</summary>
+    internal SessionLimits? Sessions { get; init; }
+
     public override int SizeBytes => HeaderBytes;
 }
 

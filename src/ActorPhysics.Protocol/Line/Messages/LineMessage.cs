@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Identity;
 
 namespace ActorPhysics.Protocol.Line.Messages;
 
@@ -13,7 +14,10 @@ public readonly record struct Envelope(
     ReplicaId From,
     ReplicaRun FromRun,
     ReplicaId To,
-    LeaderEpoch Epoch);
+    LeaderEpoch Epoch)
+{
+    internal SenderStamp Stamp { get; init; }
+}
 
 /// <summary>A message between two replicas of one group. The set of subtypes is closed; each has only the fields valid for it.</summary>
 public abstract class LineMessage(Envelope envelope)

@@ -1,5 +1,7 @@
 using ActorPhysics.Core.Certificates;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Identity;
 
 namespace ActorPhysics.Protocol.Line.Messages;
 
@@ -17,4 +19,15 @@ public sealed class MembershipEnded(Envelope envelope, GroupConfiguration config
 {
     public GroupConfiguration Configuration { get; } = configuration;
     public CommitEvidence Commit { get; } = commit;
+}
+
+/// <summary>
+/// Tells a replica what the sender knows it to have made durable. A delayed message can cause this too, so the receiver decides whether its
+/// storage went back.
+/// </summary>
+/// <param name="acknowledged">How far the receiver acknowledged the sender's log in the envelope's epoch; zero unless the sender leads.</param>
+internal sealed class RollbackSuspected(Envelope envelope, JournalMark seen, LogPosition acknowledged) : LineMessage(envelope)
+{
+    public JournalMark Seen { get; } = seen;
+    public LogPosition Acknowledged { get; } = acknowledged;
 }

@@ -44,6 +44,9 @@ public sealed class Heartbeat(Envelope envelope, ReadRound round, CommitEvidence
 
     /// <summary>The leader answers no reads by lease in this epoch, so the receiver promises it nothing.</summary>
     public bool WithoutLease { get; } = withoutLease;
+
+    /// <summary>The promise that the leader counts on; zero when it does not say.</summary>
+    internal TimeSpan Lease { get; init; }
 }
 
 /// <summary>Confirms that the sender still followed the envelope's epoch when it received round <paramref name="round"/>, and renews its lease promise.</summary>

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Membership;
 
@@ -37,7 +38,11 @@ public sealed class EpochPromised(LeaderEpoch epoch, ReplicaId votedFor, Replica
     /// <summary><see cref="ReplicaId.None"/> while no vote was given in this epoch.</summary>
     public ReplicaId VotedFor { get; } = votedFor;
     public ReplicaRun Run { get; } = run;
-    public override bool IsGuarded => true;
+
+    /// <summary>Set in a record that only repeats the promise. Such a record is not guarded, which keeps the guarded copies small.</summary>
+    internal ReplicaMetadata? Metadata { get; init; }
+
+    public override bool IsGuarded => Metadata is null;
 }
 
 /// <summary>Entries were appended directly above the log's end.</summary>

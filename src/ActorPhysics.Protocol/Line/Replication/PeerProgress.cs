@@ -44,6 +44,9 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
     /// <summary>The run of the peer's process that was last heard; <c>default</c> before anything was.</summary>
     public ReplicaRun Run { get; set; }
 
+    /// <summary>The lineage that the peer last reported in this epoch; 0 for none.</summary>
+    public ulong LineageId { get; set; }
+
     /// <summary>When the peer last said anything in this epoch.</summary>
     public MonotonicTime LastHeard { get; set; }
 
@@ -183,6 +186,7 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
             InFlightBytes = InFlightBytes,
             Connected = Connected,
             Run = Run,
+            LineageId = LineageId,
             LastHeard = LastHeard,
             OwesSince = OwesSince,
             InFlightSince = InFlightSince,
@@ -221,6 +225,7 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
 
         digest.Add(Connected);
         digest.Add(Run);
+        digest.Add(LineageId);
         digest.AddAge(LastHeard, limit);
         digest.AddAge(OwesSince, limit);
         digest.AddAge(InFlightSince, limit);

@@ -55,6 +55,12 @@ internal sealed class Replicator(ReplicaState state)
     /// </summary>
     public void OnConflict(PeerProgress peer, AppendConflict conflict)
     {
+        if (conflict.Refused.Index <= peer.Match && conflict.Envelope.Stamp.IsPresent && peer.Match >= state.Log.Base.Index)
+        {
+            // Either this answer was delayed, or the peer has lost entries that it acknowledged.
+            state.SendNow(new RollbackSuspected(state.EnvelopeTo(peer.Peer), seen: default, state.Log.PositionAt(peer.Match)));
+        }
+
         bool stale = conflict.Refused.Index <= peer.Match
             || peer.Mode == ReplicationMode.Snapshot
             || (peer.Mode == ReplicationMode.Probe && conflict.Refused.Index != peer.Next.Previous)

@@ -311,7 +311,14 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
 
     private void OnHeartbeat(Heartbeat heartbeat)
     {
-        MonotonicTime until = State.Now + State.Options.LeaseDuration;
+        // While an edit of the lease is rolled out, the leader may count on a longer promise than this node's settings make.
+        TimeSpan lease = heartbeat.Lease > State.Options.LeaseDuration ? heartbeat.Lease : State.Options.LeaseDuration;
+        MonotonicTime until = State.Now + lease;
+        if (State.Metadata is { } metadata && metadata.Lease != lease && State.PromisedUntil <= until)
+        {
+            State.Store(metadata with { Lease = lease });
+        }
+
         if (heartbeat.WithoutLease)
         {
             State.HeardUntil = until;

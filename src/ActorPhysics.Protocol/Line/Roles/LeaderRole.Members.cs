@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
@@ -11,6 +12,31 @@ namespace ActorPhysics.Protocol.Line.Roles;
 /// <summary>The leader's part in changes of its group's members, and in waking the group.</summary>
 internal sealed partial class LeaderRole
 {
+    /// <inheritdoc cref="LineReplica.SilentPeers"/>
+    public IEnumerable<ReplicaId> SilentPeers =>
+        _peers.Where(peer => peer.Connected && State.Now.Since(peer.LastHeard) >= State.Options.ElectionTimeoutMaximum).Select(peer => peer.Peer);
+
+    /// <summary>If the change cannot begin now, the member stays silent and the host reports it again.</summary>
+    public void OnReplacementHosted(ReplacementHosted hosted)
+    {
+        Stir();
+        if (_transfer is null && _membership.Replace(hosted.Lost, hosted.Replacement) is { } configuration)
+        {
+            Configure(configuration, []);
+        }
+    }
+
+    private BarrierEntry NewBarrier() => new(new LogPosition(State.Epoch, State.Log.End.Next), _authority.Evidence)
+    {
+        Sessions = State.Log.End == LogIndex.Zero ? State.Metadata?.Sessions : null,
+    };
+
+    private void NoteLineage(PeerProgress peer, Lineage lineage)
+    {
+        peer.LineageId = lineage.Id;
+        LineageRules.Confirm(State, _peers);
+    }
+
     private void GoOnWithMembership()
     {
         if (_membership.NextStep(_peers) is { } next)

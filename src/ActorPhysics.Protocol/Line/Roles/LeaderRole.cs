@@ -6,6 +6,7 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
@@ -74,7 +75,8 @@ internal sealed partial class LeaderRole : Role
     public override void Enter()
     {
         State.Leader = State.Self;
-        State.Append([new BarrierEntry(new LogPosition(State.Epoch, State.Log.End.Next), _authority.Evidence)]);
+        LineageRules.Propose(State);
+        State.Append([NewBarrier()]);
         SendRound();
         FeedAll();
         AdvanceCommit();
@@ -146,6 +148,7 @@ internal sealed partial class LeaderRole : Role
 
         peer.LastHeard = State.Now;
         NoteRun(peer, message.Envelope.FromRun);
+        NoteLineage(peer, message.Envelope.Stamp.Lineage);
         switch (message)
         {
             case AppendAccepted accepted:
@@ -387,6 +390,7 @@ internal sealed partial class LeaderRole : Role
             ?? throw new InvariantViolationException("CertificateValidity", $"{frontier} is held by a commit quorum but proves no commit: {refusal}");
         State.Commit(certificate, LogMatch.OfLeader(_authority, State.Log.End));
         _wet.CommitThrough(frontier);
+        LineageRules.Confirm(State, _peers);
         _reads.Confirm();
         _repairs.Confirm();
         GoOnWithMembership();
@@ -407,7 +411,7 @@ internal sealed partial class LeaderRole : Role
         {
             if (peer.Connected)
             {
-                State.SendNow(new Heartbeat(State.EnvelopeTo(peer.Peer), round, _replicator.UnheardCommit(peer, round), withoutLease: !State.Options.LeaseReads));
+                State.SendNow(new Heartbeat(State.EnvelopeTo(peer.Peer), round, _replicator.UnheardCommit(peer, round), withoutLease: !State.Options.LeaseReads) { Lease = State.Options.LeaseDuration });
             }
         }
 

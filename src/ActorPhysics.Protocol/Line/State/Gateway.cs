@@ -1,5 +1,8 @@
+using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Fingerprints;
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;
 
 namespace ActorPhysics.Protocol.Line.State;
@@ -10,7 +13,10 @@ namespace ActorPhysics.Protocol.Line.State;
 /// </summary>
 internal sealed class Gateway(ReplicaState state)
 {
-    private readonly SortedDictionary<ReplicaId, ReplicaRun> _runs = [];
+    private readonly SortedDictionary<ReplicaId, JournalMark> _marks = [];
+
+    // Peers whose mismatch was reported and who have not been admitted since.
+    private ImmutableSortedSet<ReplicaId> _rejected = [];
 
     public bool Admits(LineMessage message)
     {
@@ -25,12 +31,60 @@ internal sealed class Gateway(ReplicaState state)
             return false;
         }
 
-        if (_runs.TryGetValue(envelope.From, out ReplicaRun known) && envelope.FromRun.CompareTo(known) < 0)
+        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope));
+    }
+
+    /// <summary>What this replica has lost according to a peer, or null when the suspicion is unfounded.</summary>
+    public string? LossShownBy(RollbackSuspected suspicion)
+    {
+        (ReplicaId peer, JournalMark seen, LogPosition acknowledged) = (suspicion.Envelope.From, suspicion.Seen, suspicion.Acknowledged);
+        if (seen.IsAheadOf(state.Run, state.Stamp))
         {
+            return $"{peer} saw its journal at {seen.Durable} of {seen.Run}";
+        }
+
+        // A later leader may have pruned the entry, and a damaged log is known to be short.
+        bool mustHold = state.Damage is null && suspicion.Envelope.Epoch == state.Epoch && acknowledged.Index > state.Log.Base.Index;
+        return mustHold && state.Log.EpochAt(acknowledged.Index) != acknowledged.Epoch ? $"it lacks entry {acknowledged}, which it acknowledged to {peer}" : null;
+    }
+
+    private bool IsOfThisFounding(LineMessage message)
+    {
+        ReplicaId peer = message.Envelope.From;
+        if (LineageRules.Mismatch(state, message.Envelope.Stamp, IsOfLeader(message)) is not { } reason)
+        {
+            _rejected = _rejected.Remove(peer);
+            return true;
+        }
+
+        if (!_rejected.Contains(peer))
+        {
+            _rejected = _rejected.Add(peer);
+            state.Emit(new PeerRejected(peer, reason));
+        }
+
+        return false;
+    }
+
+    private bool IsFromNewestRun(in Envelope envelope)
+    {
+        SenderStamp stamp = envelope.Stamp;
+        _marks.TryGetValue(envelope.From, out JournalMark known);
+        if (known.IsAheadOf(envelope.FromRun, stamp))
+        {
+            if (stamp.IsPresent)
+            {
+                state.SendNow(new RollbackSuspected(state.EnvelopeTo(envelope.From), known, acknowledged: default));
+            }
+
             return false;
         }
 
-        _runs[envelope.From] = envelope.FromRun;
+        if (envelope.FromRun != known.Run || stamp.Durable > known.Durable)
+        {
+            _marks[envelope.From] = new JournalMark(envelope.FromRun, stamp.Nonce, stamp.Durable);
+        }
+
         return true;
     }
 
@@ -39,7 +93,7 @@ internal sealed class Gateway(ReplicaState state)
     /// ask what became of it. Anything else is for members only.
     /// </summary>
     private static bool IsForAnybody(LineMessage message) =>
-        IsOfLeader(message) || message is PreVoteRequest or VoteRequest or MembershipInquiry or MembershipEnded;
+        IsOfLeader(message) || message is PreVoteRequest or VoteRequest or MembershipInquiry or MembershipEnded or RollbackSuspected;
 
     /// <summary>Whether only the leader of the message's epoch sends such a message.</summary>
     public static bool IsOfLeader(LineMessage message) =>
@@ -56,19 +110,19 @@ internal sealed class Gateway(ReplicaState state)
 
     public Gateway Fork(ReplicaState forked)
     {
-        var fork = new Gateway(forked);
-        foreach ((ReplicaId replica, ReplicaRun run) in _runs)
+        var fork = new Gateway(forked) { _rejected = _rejected };
+        foreach ((ReplicaId replica, JournalMark mark) in _marks)
         {
-            fork._runs.Add(replica, run);
+            fork._marks.Add(replica, mark);
         }
 
         return fork;
     }
 
     public void DigestTo(StateDigest digest) =>
-        digest.AddUnordered(_runs, static (each, known) =>
+        digest.AddUnordered(_marks, static (each, known) =>
         {
             each.Add(known.Key);
-            each.Add(known.Value);
+            each.Add(known.Value.Run);
         });
 }

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Fingerprints;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Messages;
@@ -33,6 +34,10 @@ internal sealed class ReplicaState
         Boundaries = RecoverBoundaries(recovered);
         Journal = new JournalCursor(recovered.LastRecord, recovered.EntryRecords);
         Random = new SplitMix64(randomSeed);
+        RunSeed = new SplitMix64(~randomSeed).Next();
+        Metadata = recovered.Metadata;
+        _settingsHash = recovered.SettingsHash;
+        _recovered = Damage is null ? recovered.LastRecord : default;
         Position = Configuration.Quorums.PositionOf(self);
     }
 
@@ -67,6 +72,18 @@ internal sealed class ReplicaState
     /// <summary>The newest configuration in the log, committed or not: the one to vote, count and feed by (Raft §6).</summary>
     public GroupConfiguration Configuration => Configurations.Newest;
     public ReplicaRun Run { get; }
+
+    /// <summary>Random bits that belong to this run.</summary>
+    public ulong RunSeed { get; }
+
+    /// <inheritdoc cref="RecoveredReplica.Metadata"/>
+    public ReplicaMetadata? Metadata { get; private set; }
+
+    public Lineage Lineage => Metadata?.Lineage ?? default;
+
+    public SettingsHash SettingsHash => Configuration.Epoch == ConfigEpoch.Founding ? _settingsHash : _settingsHash with { Founding = 0 };
+
+    public SenderStamp Stamp => Metadata is null ? default : new((uint)RunSeed | 1, _recovered, Journal.Durable, Lineage, SettingsHash);
 
     /// <summary>The promise: no leader of a lower epoch is followed. Invariant: never falls, and every word that depends on it waits for its record.</summary>
     public LeaderEpoch Epoch { get; private set; }
@@ -133,6 +150,8 @@ internal sealed class ReplicaState
 
     private readonly List<HistoryEvent> _records = [];
     private readonly List<LineMessage> _gated = [];
+    private readonly SettingsHash _settingsHash;
+    private readonly RecordNumber _recovered;
     private LogIndex _trunkRecorded;
     private RecordNumber _promiseRecord;
 
@@ -148,7 +167,10 @@ internal sealed class ReplicaState
     /// A witness votes, but has no state to lead with. A voter whom the newest configuration leaves out stands as long as that is wet: its log may be
     /// the only one that the others can elect, and it does not count its own vote (Raft thesis §4.2.2).
     /// </summary>
-    public bool MayStand => MayVote && (Configuration.MayLead(Self) || (!IsConfigurationCommitted && Configurations.BeforeNewest.MayLead(Self)));
+    public bool MayStand => MayVote && !LacksHistory && (Configuration.MayLead(Self) || (!IsConfigurationCommitted && Configurations.BeforeNewest.MayLead(Self)));
+
+    /// <summary>The group has committed entries and this log is empty: only other empty replicas would elect it, and found a second group.</summary>
+    private bool LacksHistory => Lineage.IsConfirmed && Log.End == LogIndex.Zero;
 
     /// <summary>Whether the newest configuration is on the trunk: no other one can follow before that.</summary>
     public bool IsConfigurationCommitted => Configurations.NewestFrom <= Boundaries.Committed;
@@ -156,7 +178,7 @@ internal sealed class ReplicaState
     /// <summary>Whether the trunk says that this replica, a member once, is none any more. What is wet above that cannot bring it back.</summary>
     public bool IsRemoved => Configurations.InForceAt(Boundaries.Committed).HasRemoved(Self);
 
-    public Envelope EnvelopeTo(ReplicaId to) => new(Configuration.Group, Configuration.Incarnation, Self, Run, to, Epoch);
+    public Envelope EnvelopeTo(ReplicaId to) => new(Configuration.Group, Configuration.Incarnation, Self, Run, to, Epoch) { Stamp = Stamp };
 
     public void Emit(LineEffect effect) => Effects.Add(effect);
 
@@ -204,6 +226,15 @@ internal sealed class ReplicaState
     }
 
     public EpochPromised CurrentPromise() => new(Epoch, VotedFor, Run);
+
+    /// <summary>Records the metadata. As after a promise, no message leaves until the record is durable.</summary>
+    public void Store(ReplicaMetadata metadata)
+    {
+        Metadata = metadata;
+        _promiseRecord = Record(PromiseWithMetadata());
+    }
+
+    private EpochPromised PromiseWithMetadata() => new(Epoch, VotedFor, Run) { Metadata = Metadata };
 
     /// <summary>This replica had to hand leadership over, and now knows to whom, or that it came to nothing.</summary>
     public void EndHandOver()
@@ -291,7 +322,7 @@ internal sealed class ReplicaState
         Boundaries.Trim(certificate);
         Log.TrimTo(through.Index);
         Configurations = Configurations.TrimmedThrough(through.Index);
-        return Record(new Trimmed(through, certificate.Evidence, CurrentPromise(), Snapshot!));
+        return Record(new Trimmed(through, certificate.Evidence, PromiseWithMetadata(), Snapshot!));
     }
 
     /// <summary>The proof for a former member that it is none any more, if this replica has it.</summary>
@@ -354,6 +385,10 @@ internal sealed class ReplicaState
         Options = other.Options;
         Configurations = other.Configurations;
         Run = other.Run;
+        RunSeed = other.RunSeed;
+        Metadata = other.Metadata;
+        _settingsHash = other._settingsHash;
+        _recovered = other._recovered;
         Epoch = other.Epoch;
         VotedFor = other.VotedFor;
         Leader = other.Leader;
@@ -387,6 +422,13 @@ internal sealed class ReplicaState
         digest.Add(Configuration.Incarnation.Value);
         digest.Add(Configurations);
         digest.Add(Run);
+        if (Metadata is not null)
+        {
+            digest.Add((ulong)Lineage.Stage);
+            digest.Add(Lineage.Id);
+            digest.Add(Metadata.Lease.Ticks);
+        }
+
         digest.Add(Epoch);
 
         // Once the epoch's leader is known, nobody else gets a vote in it; only a restart forgets the leader.

@@ -1,7 +1,6 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Quorums;
 
-namespace ActorPhysics.Client.Membership;
+namespace ActorPhysics.Core.Quorums;
 
 /// <summary>Quorum rules with other voters. Where sizes or domains would have to be chosen anew, nothing is guessed.</summary>
 internal static class QuorumArithmetic

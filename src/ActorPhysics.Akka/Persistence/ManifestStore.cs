@@ -1,0 +1,104 @@
+using ActorPhysics.Actors.Founding;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Akka.Configuration;
+using Akka.Actor;
+using Akka.Persistence;
+
+namespace ActorPhysics.Akka.Persistence;
+
+/// <summary>
+/// Keeps the <see cref="NodeManifest"/> in the journal, twice. Every other persistence id contains the cluster's id, and nodes may share a database,
+/// so the second copy is stored under the system's address: that is how an edited <c>cluster.id</c> or <c>node.id</c> shows.
+/// </summary>
+internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings settings)
+{
+    private const int MaxAttempts = 5;
+    private static readonly TimeSpan SnapshotTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly string _byNode = $"actorphysics/{settings.Cluster}/{settings.Node}/manifest";
+    private readonly string _byAddress = $"actorphysics/{system.Provider.DefaultAddress.Host}:{system.Provider.DefaultAddress.Port}/manifest";
+
+    private readonly NodeManifest _wanted = new(
+        settings.Cluster,
+        settings.Node,
+        settings.ConfigGroup,
+        [.. settings.Groups.Select(group => new ManifestGroup(group.Id, group.Name, group.Members.Contains(settings.Node)))],
+        (uint)GroupFounding.NumberOf($"{settings.SnapshotStore} {system.Settings.Config.GetConfig(settings.SnapshotStore)?.Root}"));
+
+    private NodeManifest? _ofNode;
+    private NodeManifest? _ofAddress;
+
+    /// <exception cref="PhysicsConfigurationException">The settings would hide data that is in the database.</exception>
+    public async Task CheckAsync()
+    {
+        _ofNode = await ExchangeAsync(_byNode, update: null).ConfigureAwait(false);
+        _ofAddress = await ExchangeAsync(_byAddress, update: null).ConfigureAwait(false);
+        string? conflict = _ofNode is null ? IdentityConflict() : _wanted.ConflictWith(_ofNode) ?? await SnapshotConflictAsync(_ofNode).ConfigureAwait(false);
+        if (conflict is not null)
+        {
+            throw new PhysicsConfigurationException(conflict);
+        }
+    }
+
+    /// <summary>Call once the replicas have accepted the settings.</summary>
+    public async Task SaveAsync()
+    {
+        if (_wanted.UpdateOf(_ofNode) is { } update)
+        {
+            // A snapshot store that takes no marker is not guarded; the replicas report its failures.
+            var marker = new SaveSnapshot(new SnapshotMetadata(_byNode, 1, TimeProvider.System.GetUtcNow().UtcDateTime), new StoredManifest(update));
+            bool isMarked = await AskSnapshotStoreAsync(marker).ConfigureAwait(false) is SaveSnapshotSuccess;
+            await ExchangeAsync(_byNode, isMarked ? update : (_wanted with { SnapshotStore = 0 }).UpdateOf(_ofNode)).ConfigureAwait(false);
+        }
+
+        if ((_ofAddress?.Cluster, _ofAddress?.Node) != (_wanted.Cluster, _wanted.Node))
+        {
+            await ExchangeAsync(_byAddress, _wanted.UpdateOf(stored: null)).ConfigureAwait(false);
+        }
+    }
+
+    // A new node may take over an address, as long as it founds nothing.
+    private string? IdentityConflict() =>
+        _ofAddress is { } former && (former.Cluster != _wanted.Cluster || (former.Node != _wanted.Node && _wanted.Groups.Any(group => group.IsFounder)))
+            ? $"The journal holds the data of node {former.Node.Value} of cluster '{former.Cluster}' for this address. As node {_wanted.Node.Value} of "
+                + $"cluster '{_wanted.Cluster}' it would start empty. Put node.id and cluster.id back, or give a new node a database of its own."
+            : null;
+
+    /// <summary>A replica that misses its snapshot gives its log up, so a wrong store on all nodes would lose the group.</summary>
+    private async Task<string?> SnapshotConflictAsync(NodeManifest stored)
+    {
+        if (stored.SnapshotStore == 0 || stored.SnapshotStore == _wanted.SnapshotStore)
+        {
+            return null;
+        }
+
+        return await AskSnapshotStoreAsync(new LoadSnapshot(_byNode, SnapshotSelectionCriteria.Latest, long.MaxValue)).ConfigureAwait(false) switch
+        {
+            LoadSnapshotResult { Snapshot: not null } => null,
+            LoadSnapshotFailed failed => $"The settings of the snapshot store '{settings.SnapshotStore}' have changed, and it cannot be read: {failed.Cause.Message}",
+            _ => $"The snapshot store '{settings.SnapshotStore}' is not the one that belongs to this journal. Put its settings back, or copy its contents first.",
+        };
+    }
+
+    private Task<object> AskSnapshotStoreAsync(object request) =>
+        global::Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(settings.SnapshotStore).Ask<object>(request, SnapshotTimeout);
+
+    private async Task<NodeManifest?> ExchangeAsync(string id, byte[]? update, int attempt = 1)
+    {
+        var outcome = new TaskCompletionSource<StoredManifest?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        StoredManifest? stored = update is null ? null : new StoredManifest(update);
+        (string journal, string snapshots) = (settings.Journal, settings.SnapshotStore);
+        system.ActorOf(Props.Create(() => new ManifestStream(id, journal, snapshots, stored, outcome)).WithDeploy(Deploy.Local));
+        try
+        {
+            return await outcome.Task.ConfigureAwait(false) is { } newest
+                ? NodeManifest.TryDecode(newest.Bytes.ToArray()) ?? throw new PhysicsConfigurationException($"'{id}' was written by a later version")
+                : null;
+        }
+        catch (JournalUnfitException) when (attempt < MaxAttempts)
+        {
+            // Another system of the same node may have written first, or may be creating the tables.
+            return await ExchangeAsync(id, update, attempt + 1).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line.Records;
+
+namespace ActorPhysics.Protocol.Identity;
+
+/// <summary>What each message says about its sender's storage. <c>default</c>: the sender runs release 0.1.0, which says nothing.</summary>
+/// <param name="Nonce">Drawn for each run, never 0. A restored copy repeats a run's number but not its nonce.</param>
+/// <param name="Recovered">The last journal record that this run found; <c>default</c> when the journal was empty or damaged.</param>
+/// <param name="Durable">The last journal record that is durable now.</param>
+internal readonly record struct SenderStamp(uint Nonce, RecordNumber Recovered, RecordNumber Durable, Lineage Lineage, SettingsHash Settings)
+{
+    public bool IsPresent => Nonce != 0;
+}
+
+/// <summary>Hashes of the settings on which the replicas of a group must agree. A hash of 0 matches any other.</summary>
+/// <param name="Founding">0 once the log has changed the membership.</param>
+internal readonly record struct SettingsHash(uint Machine, uint Founding);
+
+/// <summary>The furthest that a peer's journal is known to have been. <c>default</c>: the peer was never heard.</summary>
+internal readonly record struct JournalMark(ReplicaRun Run, uint Nonce, RecordNumber Durable)
+{
+    /// <summary>
+    /// Whether a process lacks something that this mark shows to have been durable. Record numbers are compared only between consecutive
+    /// runs, because a repair in between reuses them.
+    /// </summary>
+    public bool IsAheadOf(ReplicaRun run, in SenderStamp stamp) =>
+        run.CompareTo(Run) < 0
+        || (run == Run && Nonce != 0 && stamp.IsPresent && stamp.Nonce != Nonce)
+        || (run == Run.Next && stamp.Recovered != default && stamp.Recovered < Durable);
+}

@@ -1,0 +1,72 @@
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Wire.Protobuf;
+
+namespace ActorPhysics.Wire.Line;
+
+/// <summary>line.proto's <c>SenderStamp</c>. Every message has one, so it is read and written without allocating.</summary>
+internal sealed class SenderStampCodec : IProtoEncoder<SenderStamp>
+{
+    /// <summary>Its field in <c>LineMessage</c>.</summary>
+    public const int Field = 7;
+
+    private SenderStampCodec()
+    {
+    }
+
+    public static void Encode<TSink>(ref TSink sink, in SenderStamp message)
+        where TSink : struct, IProtoSink, allows ref struct
+    {
+        sink.UInt64(1, message.Nonce);
+        sink.UInt64(2, message.Recovered.Value);
+        sink.UInt64(3, message.Durable.Value);
+        sink.Fixed64(4, message.Lineage.Id);
+        sink.UInt64(5, (uint)message.Lineage.Stage);
+        sink.UInt64(6, message.Settings.Machine);
+        sink.UInt64(7, message.Settings.Founding);
+    }
+
+    public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
+        stamp.IsPresent ? Protos.SenderStamp.Parser.ParseFrom(ProtoEncoding.ToArray<SenderStampCodec, SenderStamp>(stamp)) : null;
+
+    public static SenderStamp Read(ref ProtoReader reader)
+    {
+        uint nonce = 0, stage = 0, machine = 0, founding = 0;
+        ulong recovered = 0, durable = 0, lineage = 0;
+        ProtoReader fields = reader.Message();
+        while (fields.Next(out int field))
+        {
+            switch (field)
+            {
+                case 1:
+                    nonce = fields.UInt32();
+                    break;
+                case 2:
+                    recovered = fields.UInt64();
+                    break;
+                case 3:
+                    durable = fields.UInt64();
+                    break;
+                case 4:
+                    lineage = fields.Fixed64();
+                    break;
+                case 5:
+                    stage = fields.UInt32();
+                    break;
+                case 6:
+                    machine = fields.UInt32();
+                    break;
+                case 7:
+                    founding = fields.UInt32();
+                    break;
+                default:
+                    fields.Skip();
+                    break;
+            }
+        }
+
+        reader.Absorb(fields);
+        return new SenderStamp(
+            nonce, new RecordNumber(recovered), new RecordNumber(durable), new Lineage(lineage, (LineageStage)stage), new SettingsHash(machine, founding));
+    }
+}

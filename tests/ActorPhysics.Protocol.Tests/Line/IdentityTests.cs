@@ -1,0 +1,182 @@
+using ActorPhysics.Core.Certificates;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Protocol.Tests.Harness;
+using static ActorPhysics.Protocol.Tests.Harness.ReplicaUnderTest;
+
+namespace ActorPhysics.Protocol.Tests.Line;
+
+/// <summary>Separate foundings stay apart, and a replica whose storage went back is found out.</summary>
+public sealed class IdentityTests
+{
+    private static readonly Lineage Ours = new(11, LineageStage.Confirmed);
+    private static readonly SenderStamp Peer = new(Nonce: 5, Recovered: default, new RecordNumber(40), Ours, new SettingsHash(1, 1));
+
+    [Theory]
+    [InlineData(12, (int)LineageStage.Confirmed, 1, 1, "founded separately")]
+    [InlineData(12, (int)LineageStage.Founding, 1, 1, "founded separately")]
+    [InlineData(11, (int)LineageStage.Confirmed, 2, 1, "state machine")]
+    [InlineData(11, (int)LineageStage.Confirmed, 1, 2, "founding members")]
+    public void A_leader_of_another_founding_changes_nothing_and_is_reported_once(ulong lineage, int stage, uint machine, uint founding, string reason)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        SenderStamp stamp = Peer with { Lineage = new(lineage, (LineageStage)stage), Settings = new(machine, founding) };
+        var append = new AppendEntries(replica.From(2, 9) with { Stamp = stamp }, default, [Entry(At(9, 1))], commit: null);
+
+        Assert.Contains(reason, Assert.IsType<PeerRejected>(Assert.Single(replica.Hear(append))).Reason, StringComparison.Ordinal);
+        Assert.Empty(replica.Hear(append));
+        Assert.Equal(At(4, 1), replica.Line.Status.Tail);
+    }
+
+    [Fact]
+    public void A_leader_of_the_first_release_is_followed()
+    {
+        ReplicaUnderTest replica = Start(Ours);
+
+        replica.Hear(replica.Append(2, 5, At(4, 1), [At(5, 2)]));
+
+        Assert.Equal(Ours, Assert.IsType<AppendAccepted>(Assert.Single(replica.Gated)).Envelope.Stamp.Lineage);
+    }
+
+    [Fact]
+    public void An_unconfirmed_lineage_gives_way_to_the_leaders_before_its_entries_are_stored()
+    {
+        ReplicaUnderTest replica = Start(new Lineage(12, LineageStage.Founding));
+
+        replica.Hear(new AppendEntries(replica.From(2, 5) with { Stamp = Peer }, default, [Entry(At(5, 1))], commit: null));
+
+        Assert.Equal(Ours, Assert.IsType<EpochPromised>(replica.Recorded[0]).Metadata!.Lineage);
+        Assert.Equal(At(5, 1), replica.Line.Status.Tail);
+    }
+
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 3)]
+    public void A_new_group_confirms_its_lineage_with_a_quorum_and_an_adopted_one_with_all(bool isNew, ulong lastNeeded)
+    {
+        ReplicaUnderTest leader = Start(default, isEmpty: isNew);
+        leader.Campaign();
+        leader.Hear(new VoteAnswer(leader.From(2, 5), granted: true));
+        Lineage proposed = Stored(leader)!.Lineage;
+        leader.Persist();
+
+        for (ulong peer = 2; peer <= 3; peer++)
+        {
+            leader.Hear(new AppendAccepted(leader.From(peer, 5) with { Stamp = Peer with { Lineage = proposed } }, leader.Line.Status.Tail.Index));
+            Assert.Equal(peer == lastNeeded ? proposed with { Stage = LineageStage.Confirmed } : null, Stored(leader)?.Lineage);
+        }
+    }
+
+    [Fact]
+    public void An_empty_replica_that_heard_of_the_group_does_not_found_it_again()
+    {
+        ReplicaUnderTest replica = Start(default, isEmpty: true);
+
+        replica.Hear(new MembershipInquiry(replica.From(2, 4) with { Stamp = Peer }));
+        replica.Campaign();
+
+        Assert.Equal(LineRole.Follower, replica.Line.RoleKind);
+    }
+
+    [Theory]
+    [InlineData(2, 7, 0, false)] // an older copy, or an empty disk
+    [InlineData(3, 7, 30, false)] // a copy from just before the run that was heard
+    [InlineData(4, 7, 39, false)] // a copy taken during that run
+    [InlineData(4, 7, 40, true)] // an ordinary restart
+    [InlineData(5, 7, 12, true)] // a repair in between reused record numbers
+    public void A_vote_counts_only_if_the_voters_journal_did_not_go_back(ulong run, uint nonce, ulong recovered, bool counts)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        replica.Hear(new MembershipInquiry(replica.From(2, 4, run: 3) with { Stamp = Peer }));
+        replica.Campaign();
+
+        replica.Hear(new VoteAnswer(replica.From(2, 5, run) with { Stamp = Peer with { Nonce = nonce, Recovered = new(recovered) } }, granted: true));
+
+        Assert.Equal(counts ? LineRole.Leader : LineRole.Candidate, replica.Line.RoleKind);
+        Assert.Equal(!counts, replica.Sent.Any(message => message is RollbackSuspected));
+    }
+
+    [Theory]
+    [InlineData(3, 0, 0, true)]
+    [InlineData(1, 3, 0, true)]
+    [InlineData(0, 0, 2, true)]
+    [InlineData(1, 2, 0, false)]
+    [InlineData(0, 0, 1, false)]
+    public void A_replica_retires_durably_only_if_it_lacks_what_a_peer_saw(ulong run, ulong record, ulong acknowledged, bool retires)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+
+        replica.Hear(new RollbackSuspected(replica.From(2, 4), new JournalMark(new(run), 5, new(record)), At(4, acknowledged)));
+
+        Assert.Equal(retires ? LineRole.Retired : LineRole.Follower, replica.Line.RoleKind);
+        Assert.Equal(retires, replica.Recorded is [RepairBegun { Damage.PromiseLost: true }]);
+    }
+
+    [Fact]
+    public void A_leader_tells_a_follower_that_denies_what_it_acknowledged()
+    {
+        ReplicaUnderTest leader = Leading(epoch: 5, [At(4, 1)]);
+        leader.Hear(new AppendAccepted(leader.From(2, 5), new LogIndex(2)));
+
+        leader.Hear(new AppendConflict(leader.From(2, 5, run: 2) with { Stamp = Peer }, At(5, 2), At(4, 1)));
+
+        Assert.Equal(At(5, 2), Assert.Single(leader.Sent.OfType<RollbackSuspected>()).Acknowledged);
+    }
+
+    [Fact]
+    public void A_replacement_learns_first_and_inherits_the_node_and_the_weight()
+    {
+        GroupConfiguration group = Groups.Of(new WeightedRule([new(new(1), 2), new(new(2), 3), new(new(3), 2)], 4, 4));
+        ReplicaUnderTest leader = Leading(epoch: 5, [], group);
+        leader.Hear(new AppendAccepted(leader.From(3, 5), new LogIndex(1)));
+
+        leader.Step(new ReplacementHosted(leader.Now, new ReplicaId(2), new ReplicaId(6)));
+
+        GroupConfiguration next = leader.Single<ConfigurationChanged>().Configuration;
+        Assert.Equal(new Member(new(6), new(2), MemberRole.Learner), next.Find(new(6)));
+        Assert.Equal(group.Quorums.Rule, next.Quorums.Rule);
+        Assert.Equal(new WeightedRule([new(new(1), 2), new(new(6), 3), new(new(3), 2)], 4, 4), next.Target!.Quorums);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_voter_keeps_the_leaders_longer_lease(bool restarts)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        replica.Hear(new Heartbeat(replica.From(2, 4), new ReadRound(1), commit: null) { Lease = TimeSpan.FromSeconds(5) });
+        Assert.IsType<HeartbeatAnswer>(Assert.Single(replica.Gated));
+        replica = restarts ? Start(Ours, lease: Stored(replica)!.Lease) : replica;
+        replica.Persist();
+
+        foreach (bool hasExpired in (bool[])[false, true])
+        {
+            replica.Pass(TimeSpan.FromSeconds(3));
+            replica.Hear(new PreVoteRequest(replica.From(3, 4), new LeaderEpoch(5), At(4, 1)));
+            Assert.Equal(hasExpired, Assert.IsType<PreVoteAnswer>(Assert.Single(replica.Sent)).Granted);
+        }
+    }
+
+    private static ReplicaMetadata? Stored(ReplicaUnderTest replica) => replica.Recorded.OfType<EpochPromised>().LastOrDefault()?.Metadata;
+
+    /// <summary>A follower in epoch 4 and its second run, recovered from two records.</summary>
+    private static ReplicaUnderTest Start(Lineage lineage, bool isEmpty = false, TimeSpan? lease = null)
+    {
+        GroupConfiguration group = Groups.Majority(3);
+        HistoryEvent[] records = [new EpochPromised(new(4), default, new(1)), new EntriesAppended(isEmpty ? [] : [Entry(At(4, 1))])];
+        var recovered = RecoveredReplica.Fold(group, new(1), records, new(2), guarded: null, damage: null);
+        recovered.Metadata = new ReplicaMetadata(group, "kv", SessionLimits.Default, lease ?? new LineOptions().LeaseDuration, lineage);
+        recovered.SettingsHash = Peer.Settings;
+        var replica = new ReplicaUnderTest(recovered);
+        replica.Persist();
+        return replica;
+    }
+}
