@@ -29,6 +29,9 @@ internal sealed class PhysicsCluster : IAsyncDisposable
     /// <summary>Whether a node's machine throws at a number.</summary>
     public Func<int, long, bool> IsPoison { get; set; } = static (_, _) => false;
 
+    /// <summary>HOCON laid over the settings of the systems that start from now on.</summary>
+    public string Edit { get; set; } = "";
+
     public ActorSystem this[int node] => _systems[node];
 
     public string DatabaseOf(int node) => $"{_folder}/node-{node}.db";
@@ -107,7 +110,7 @@ internal sealed class PhysicsCluster : IAsyncDisposable
             ReplicaPicture? leader = pictures.Where(picture => picture.Role == LineRole.Leader).MaxBy(picture => picture.Epoch);
             if (leader is not null)
             {
-                return (int)leader.Replica.Value;
+                return (int)leader.Node.Value;
             }
 
             await Task.Delay(20, deadline.Token);
@@ -124,7 +127,7 @@ internal sealed class PhysicsCluster : IAsyncDisposable
     private ActorSystem Create(int node, int[] ports)
     {
         string nodes = string.Join(", ", ports.Select((port, index) => $"{{ id = {index + 1}, address = \"127.0.0.1:{port}\" }}"));
-        Config config = ConfigurationFactory.ParseString(_settings).WithFallback(ConfigurationFactory.ParseString(
+        Config config = ConfigurationFactory.ParseString(Edit).WithFallback(_settings).WithFallback(ConfigurationFactory.ParseString(
             $$"""
             actorphysics {
               cluster { id = specs, nodes = [ {{nodes}} ] }

@@ -50,6 +50,7 @@ public sealed class PhysicsSerializerTests : IDisposable
             new RecordsAppended(7, new JournalSequence(5), [new JournalRecord(Bytes, true), new JournalRecord(Bytes, false)]),
             new RecordsDiscarded(7, new JournalSequence(5), new JournalSequence(3), Bytes, VoidThrough: 4),
             new SnapshotPart(Bytes),
+            new StoredManifest(new byte[] { 1, 2 }),
             new SnapshotCatalogue([new SnapshotEntry(new LogPosition(new LeaderEpoch(1), new LogIndex(2)), 3, IsComplete: true, Bytes, 4, 5, default)]),
             new PageWritten(new GroupId(2), new HostingPage(null, new ReplicaId(3), new ReplicaId(4), new GroupIncarnation(5))),
         ];
