@@ -16,7 +16,7 @@ public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator
     /// <summary>The machine's name in settings: <c>config</c>.</summary>
     public const string Name = "config";
 
-    public static StateMachineDefinition Definition { get; } = new(Name, 1, () => new ConfigMachine());
+    public static StateMachineDefinition Definition { get; } = new(Name, 1, () => new ConfigMachine()) { VerifiesSnapshots = false };
 
     public ConfigState State { get; private set; } = ConfigState.Empty;
 

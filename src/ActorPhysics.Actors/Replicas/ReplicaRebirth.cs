@@ -97,6 +97,7 @@ public static class ReplicaRebirth
     {
         GroupConfiguration configuration = recovery.Configuration;
         using ReplicatedStateCapture capture = state.Capture(SnapshotHeaderCodec.EncodeConfiguration(configuration));
+        capture.PrepareVerification().Invoke();
         using ISnapshotWriter writer = snapshots.Create(
             new SnapshotName(recovery.Group, newcomer, recovery.At), SnapshotHeaderCodec.Encode(recovery.At, configuration));
         using (var output = new SnapshotOutput(writer))

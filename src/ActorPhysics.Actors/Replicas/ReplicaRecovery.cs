@@ -29,6 +29,7 @@ public sealed class UnrecoverableReplicaException(string message) : Exception(me
 public static class ReplicaRecovery
 {
     /// <exception cref="UnrecoverableReplicaException">A record was written by a later version, or the settings contradict the journal.</exception>
+    /// <exception cref="NotSupportedException">The group is new, and a type of its state machine cannot round-trip.</exception>
     /// <param name="ranBefore">Whether this replica is known to have run on this node, whatever its journal remembers.</param>
     public static RecoveredState Recover(
         ReplicaSettings settings, GroupConfiguration founding, IJournal journal, ISnapshotStore snapshots, bool ranBefore)
@@ -41,6 +42,12 @@ public static class ReplicaRecovery
         var notices = new List<string>();
         JournalReplay replay = journal.Replay(stream);
         JournalDamage? damage = DamageOf(replay, notices) ?? AmnesiaOf(replay, founding, ranBefore, notices);
+        bool joinsData = founding.Epoch != ConfigEpoch.Founding || founding.Find(settings.Self) is null || settings.Keys is { Range: null };
+        if (settings.Machine.CheckAtStart(hasData: ranBefore || joinsData || replay.Next != JournalSequence.First) is { } warning)
+        {
+            notices.Add($"{stream}: {warning}");
+        }
+
         if (replay.Next == JournalSequence.First && damage is null)
         {
             var unborn = RecoveredReplica.Fresh(founding, ranBefore ? default(ReplicaRun).Next : default);
@@ -207,6 +214,11 @@ public static class ReplicaRecovery
             : ReplicatedState.Restore(settings.Machine, input, out _);
         if (replica.RestoreFrom(proof, snapshot))
         {
+            if (state.RestoreWarning is { } warning)
+            {
+                notices.Add($"snapshot {reader.Name} {warning}");
+            }
+
             return state;
         }
 

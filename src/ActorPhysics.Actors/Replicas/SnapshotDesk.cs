@@ -38,7 +38,7 @@ internal sealed class SnapshotDesk(
     public void Save(ReplicatedStateCapture capture, CaptureSnapshot order)
     {
         _isHasty = false;
-        worker.Start(new SaveJob(this, capture, order), loop);
+        worker.Start(new SaveJob(this, capture, capture.PrepareVerification(), order), loop);
     }
 
     public void Hasten() => _isHasty = true;
@@ -96,7 +96,7 @@ internal sealed class SnapshotDesk(
 
     private void OnJobDone(ReplicaMail mail) => replica.Signal(mail);
 
-    private sealed class SaveJob(SnapshotDesk desk, ReplicatedStateCapture capture, CaptureSnapshot order) : Job(desk)
+    private sealed class SaveJob(SnapshotDesk desk, ReplicatedStateCapture capture, Action verify, CaptureSnapshot order) : Job(desk)
     {
         public override bool CanWait => !Desk._isHasty;
 
@@ -104,6 +104,7 @@ internal sealed class SnapshotDesk(
         {
             using (capture)
             {
+                verify();
                 using ISnapshotWriter writer = Desk.NewWriter(order.Position, order.Configuration);
                 using (var output = new SnapshotOutput(writer, Desk.Rest))
                 {

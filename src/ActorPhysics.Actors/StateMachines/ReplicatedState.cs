@@ -96,6 +96,9 @@ public sealed partial class ReplicatedState
     /// <summary>Nothing is materialized: commands are passed and not carried out, there is nothing to be asked, and a capture has no body.</summary>
     public bool IsLogOnly { get; private init; }
 
+    /// <summary>What the snapshot that this state came from did not contain; null if nothing is known to be missing.</summary>
+    internal string? RestoreWarning { get; init; }
+
     /// <summary>The machine itself, for who lives beside the replica and only looks.</summary>
     internal IReplicatedStateMachine Machine => _machine;
 
@@ -218,7 +221,7 @@ public sealed partial class ReplicatedState
     {
         RequireSound();
         return new ReplicatedStateCapture(
-            Definition, Applied, Digest, _sessions.Capture(), _machine.Capture(), _keys?.Capture(), _parts.Capture(), configuration)
+            Definition, Applied, Digest, _sessions.Capture(), Definition.Verifier.Capture(_machine), _keys?.Capture(), _parts.Capture(), configuration)
         { IsLogOnly = IsLogOnly };
     }
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Core.Coordinates;
@@ -11,7 +12,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// </summary>
 public sealed class ReplicatedStateCapture : IDisposable
 {
-    private readonly IStateCapture _machine;
+    private IStateCapture _machine;
 
     internal ReplicatedStateCapture(
         StateMachineDefinition definition,
@@ -60,5 +61,22 @@ public sealed class ReplicatedStateCapture : IDisposable
         _machine.Dispose();
     }
 
-    internal void WriteMachineTo(Stream output) => _machine.WriteTo(output);
+    /// <summary>Called by whoever took the capture, before the state moves on.</summary>
+    /// <returns>The verification, for any thread. It throws <see cref="UnrestorableStateException"/> unless the machine's state restores.</returns>
+    internal Action PrepareVerification()
+    {
+        if (!Definition.VerifiesSnapshots || IsLogOnly)
+        {
+            return static () => { };
+        }
+
+        _machine = Definition.Verifier.Verified(_machine);
+        return () => _machine.WriteTo(Stream.Null);
+    }
+
+    internal void WriteMachineTo(Stream output)
+    {
+        using CaptureScope scope = Definition.Verifier.Enter();
+        _machine.WriteTo(output);
+    }
 }

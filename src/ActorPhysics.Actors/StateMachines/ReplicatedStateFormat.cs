@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Core.Coordinates;
@@ -83,6 +84,7 @@ internal static class ReplicatedStateFormat
 
         ReadHeader(definition, hashed.Section(MaxHeaderBytes).Span, out Coordinate applied, out StateDigest digest);
         SessionTable sessions = ReadSessions(hashed);
+        using CaptureScope scope = definition.Verifier.Enter();
         IReplicatedStateMachine machine = ReadMachine(definition, hashed);
         var parts = StateParts.OfNewGroup();
         bool hasKeys = version == VersionWithParts ? hashed.UInt32() != 0 : version == VersionWithKeys;
@@ -96,7 +98,7 @@ internal static class ReplicatedStateFormat
         hashed.Restart(stateHash);
         configuration = hashed.Section(MaxConfigurationBytes).ToArray();
         hashed.CheckHash("configuration");
-        return new ReplicatedState(definition, machine, sessions, applied, digest, keys, parts);
+        return new ReplicatedState(definition, machine, sessions, applied, digest, keys, parts) { RestoreWarning = scope.Warning };
     }
 
     /// <summary>Writes a table in sections, as <see cref="ReadSessions"/> reads it.</summary>
@@ -114,7 +116,7 @@ internal static class ReplicatedStateFormat
         }
     }
 
-    private static void WriteChunks(HashingWriter output, Action<Stream> write)
+    internal static void WriteChunks(HashingWriter output, Action<Stream> write)
     {
         using var chunks = new ChunkWriteStream(output);
         write(chunks);

@@ -1,9 +1,11 @@
 using System.Text.Json;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <summary>Ready ways to capture a state.</summary>
+/// <summary>Ready ways to capture a state. What JSON captures keep and refuse is listed in docs/serialization.md.</summary>
 public static class StateCapture
 {
     /// <summary>
@@ -11,19 +13,11 @@ public static class StateCapture
     /// immutable collections, records of such.
     /// </summary>
     /// <exception cref="NotSupportedException">The type holds a collection whose order is that of hashes; see <see cref="JsonPayload"/>.</exception>
-    public static IStateCapture Json<T>(T picture)
-    {
-        JsonPayload.RequireOrdered<T>();
-        return new LaterJson<T>(picture);
-    }
+    public static IStateCapture Json<T>(T picture) => JsonCapture.Of(picture, ValueRole.ImmutableState);
 
     /// <summary>Writes <paramref name="state"/> as JSON at once, while the replica waits: safe for mutable states, dear for large ones.</summary>
     /// <exception cref="NotSupportedException">As for <see cref="Json{T}"/>.</exception>
-    public static IStateCapture JsonNow<T>(T state)
-    {
-        JsonPayload.RequireOrdered<T>();
-        return new Bytes(JsonSerializer.SerializeToUtf8Bytes(state, JsonPayload.Lenient));
-    }
+    public static IStateCapture JsonNow<T>(T state) => JsonCapture.Of(state, ValueRole.MutableState);
 
     /// <summary>Keeps bytes that nobody changes any more.</summary>
     public static IStateCapture OfBytes(ReadOnlyMemory<byte> bytes) => new Bytes(bytes);
@@ -34,20 +28,11 @@ public static class StateCapture
     {
         try
         {
-            return JsonSerializer.Deserialize<T>(snapshot, JsonPayload.Lenient) ?? throw new InvalidDataException($"The snapshot is no {typeof(T).Name} but null.");
+            return JsonCapture.Read<T>(snapshot) ?? throw new InvalidDataException($"The snapshot is no {typeof(T).Name} but null.");
         }
         catch (JsonException fault)
         {
             throw new InvalidDataException($"The snapshot is no {typeof(T).Name}: {fault.Message}", fault);
-        }
-    }
-
-    private sealed class LaterJson<T>(T picture) : IStateCapture
-    {
-        public void WriteTo(Stream output) => JsonSerializer.Serialize(output, picture, JsonPayload.Lenient);
-
-        public void Dispose()
-        {
         }
     }
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 
@@ -10,6 +11,7 @@ public sealed class StateMachineDefinition
 {
     private readonly Func<IReplicatedStateMachine> _create;
     private readonly Lazy<bool> _isPartitioned;
+    private readonly Lazy<SnapshotVerifier> _verifier;
 
     /// <param name="name">1 to 64 of a-z, 0-9, '-' and '.', beginning with a letter.</param>
     /// <param name="version">Of the state's format, from 1. A snapshot of a later version is refused by an earlier build.</param>
@@ -27,6 +29,7 @@ public sealed class StateMachineDefinition
         Version = version;
         _create = create;
         _isPartitioned = new Lazy<bool>(() => Create() is IPartitionedStateMachine);
+        _verifier = new Lazy<SnapshotVerifier>(() => new SnapshotVerifier(this, VerifiesSnapshots));
     }
 
     public string Name { get; }
@@ -34,6 +37,17 @@ public sealed class StateMachineDefinition
 
     /// <summary>Whether its state is divided by keys, so that a space of it may have more than one shard.</summary>
     public bool IsPartitioned => _isPartitioned.Value;
+
+    /// <summary>
+    /// Whether each snapshot is restored into a second instance before the log is trimmed behind it. Turn it off only for a machine that cannot exist twice
+    /// in a process.
+    /// </summary>
+    public bool VerifiesSnapshots { get; init; } = true;
+
+    /// <summary>The member of a command, result, query or answer that cannot round-trip, with the remedy; null if there is none.</summary>
+    internal string? PayloadProblem { get; init; }
+
+    internal SnapshotVerifier Verifier => _verifier.Value;
 
     public IReplicatedStateMachine Create() => _create();
 
@@ -47,39 +61,42 @@ public sealed class StateMachineDefinition
     }
 
     /// <summary>
-    /// Captures the initial state, restores it into another instance and captures that: a machine that cannot do this would fail at its
-    /// first snapshot, long after its author went home. Called once, when a group of this kind starts.
+    /// Checks that the machine's JSON types can round-trip, and that its initial state comes back from a capture. For tests; hosts check this when a replica starts.
     /// </summary>
     /// <exception cref="InvalidOperationException">Says what went wrong.</exception>
     public void RequireRestorable()
     {
-        byte[] first;
-        byte[] second;
-        try
+        SnapshotVerifier verifier = VerifiesSnapshots ? Verifier : new SnapshotVerifier(this, triesInitialState: true);
+        if (TypeProblem(verifier) is { } problem)
         {
-            first = Captured(Create());
-            IReplicatedStateMachine restored = Create();
-            restored.Restore(new MemoryStream(first, writable: false));
-            second = Captured(restored);
-        }
-        catch (Exception fault)
-        {
-            throw new InvalidOperationException($"State machine '{Name}' cannot capture and restore its initial state: {fault.Message}", fault);
+            throw new InvalidOperationException(problem, new NotSupportedException(problem));
         }
 
-        if (!first.AsSpan().SequenceEqual(second))
+        if (verifier.InitialFault is { } fault)
         {
-            throw new InvalidOperationException($"State machine '{Name}' captures other bytes after it was restored: equal states must have equal bytes.");
+            throw new InvalidOperationException(Describe(fault), fault);
         }
     }
 
-    private static byte[] Captured(IReplicatedStateMachine machine)
+    /// <summary>A warning for a replica that starts; null if there is nothing to warn of.</summary>
+    /// <param name="hasData">Whether the group has data already, here or elsewhere. Such a group is never refused.</param>
+    /// <exception cref="NotSupportedException">A type cannot round-trip, and the group is new.</exception>
+    internal string? CheckAtStart(bool hasData)
     {
-        using var bytes = new MemoryStream();
-        using IStateCapture capture = machine.Capture();
-        capture.WriteTo(bytes);
-        return bytes.ToArray();
+        if (TypeProblem(Verifier) is { } problem)
+        {
+            return hasData ? $"{problem} The group has data already, so it starts." : throw new NotSupportedException(problem);
+        }
+
+        return Verifier.InitialFault is { } fault ? $"{Describe(fault)} The log is not trimmed until a snapshot restores." : null;
     }
+
+    internal StateMachineDefinition WithoutSnapshotVerification() => new(Name, Version, _create) { PayloadProblem = PayloadProblem, VerifiesSnapshots = false };
+
+    private string? TypeProblem(SnapshotVerifier verifier) =>
+        (PayloadProblem ?? verifier.Problem) is { } problem ? $"State machine '{Name}' would lose data: {problem}" : null;
+
+    private string Describe(Exception initialFault) => $"State machine '{Name}' cannot capture and restore its initial state: {initialFault.Message}";
 
     private static bool IsName(string name) =>
         name.Length is >= 1 and <= 64 && char.IsAsciiLetterLower(name[0])

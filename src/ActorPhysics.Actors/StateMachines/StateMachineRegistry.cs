@@ -38,8 +38,24 @@ public sealed class StateMachineRegistry
         int version = 1)
     {
         codecs ??= StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
-        return Add(new StateMachineDefinition(name, version, () => Wrap(create(), codecs)));
+        codecs = codecs with { Result = ForReplies(codecs.Result), Answer = ForReplies(codecs.Answer) };
+        return Add(new StateMachineDefinition(name, version, () => Wrap(create(), codecs))
+        {
+            PayloadProblem = ProblemOf(codecs.Command) ?? ProblemOf(codecs.Result) ?? ProblemOf(codecs.Query) ?? ProblemOf(codecs.Answer),
+        });
     }
+
+    /// <summary>Turns <see cref="StateMachineDefinition.VerifiesSnapshots"/> off for a registered machine.</summary>
+    /// <exception cref="ArgumentException">No machine has that name.</exception>
+    public StateMachineRegistry WithoutSnapshotVerification(string name)
+    {
+        _byName[name] = Find(name, keys: null, out string? complaint)?.WithoutSnapshotVerification() ?? throw new ArgumentException(complaint, nameof(name));
+        return this;
+    }
+
+    private static ICommandCodec<T> ForReplies<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.ForReplies() ?? codec;
+
+    private static string? ProblemOf<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.Problem;
 
     private static IReplicatedStateMachine Wrap<TCommand, TResult, TQuery, TAnswer>(
         StateMachine<TCommand, TResult, TQuery, TAnswer> machine, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) =>

@@ -89,7 +89,7 @@ public sealed class Node : IAsyncDisposable
         catch (Exception fault)
         {
             await ReleaseAsync().ConfigureAwait(false);
-            if (fault is StorageException or TransportConfigurationException or UnrecoverableReplicaException)
+            if (fault is StorageException or TransportConfigurationException or UnrecoverableReplicaException or NotSupportedException)
             {
                 throw new NodeStartException(fault.Message, fault);
             }

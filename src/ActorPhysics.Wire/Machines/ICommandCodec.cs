@@ -24,9 +24,9 @@ public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
     ICommandCodec<TCommand> Command, ICommandCodec<TResult> Result, ICommandCodec<TQuery> Query, ICommandCodec<TAnswer> Answer)
 {
     /// <summary>JSON for everything; commands and queries are read strictly.</summary>
-    public static StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> Json { get; } = new(
+    public static StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> Json => field ??= new(
         new JsonCommandCodec<TCommand>(JsonPayload.Strict),
-        new JsonCommandCodec<TResult>(JsonPayload.Lenient),
+        new JsonCommandCodec<TResult>(JsonPayload.Lenient) { AllowsNull = true },
         new JsonCommandCodec<TQuery>(JsonPayload.Strict),
-        new JsonCommandCodec<TAnswer>(JsonPayload.Lenient));
+        new JsonCommandCodec<TAnswer>(JsonPayload.Lenient) { AllowsNull = true });
 }

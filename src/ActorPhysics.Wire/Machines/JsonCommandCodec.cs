@@ -1,39 +1,88 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.ExceptionServices;
+using System.Text;
 using System.Text.Json;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>
-/// Payloads as JSON in UTF-8 (RFC 8259). The types decide what may be read: no type names travel, and a hierarchy takes part only through
-/// the derived types that it declares itself with <c>JsonDerivedType</c>.
+/// Payloads as JSON in UTF-8 (RFC 8259). A value comes back equal or is refused when it is encoded (docs/serialization.md). The types decide what may be
+/// read: no type names travel, and a hierarchy takes part only through the derived types that it declares itself with <c>JsonDerivedType</c>.
 /// </summary>
 public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 {
+    private const int LongestKeptScratchBytes = 64 * 1024;
+
     private static readonly string NotOfType = $"The payload is no JSON of {typeof(TValue).Name}.";
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _scratch;
+
     private readonly JsonSerializerOptions _options;
+    private readonly Lazy<bool> _isSimple;
 
     /// <param name="options"><see cref="JsonPayload.Strict"/>, <see cref="JsonPayload.Lenient"/> or the user's own.</param>
     /// <exception cref="NotSupportedException">The type cannot be JSON, or holds a collection whose order is that of hashes.</exception>
     public JsonCommandCodec(JsonSerializerOptions options)
     {
+        if (options.TypeInfoResolver is null)
+        {
+            options.MakeReadOnly(populateMissingResolver: true);
+        }
+
         JsonPayload.RequireOrdered(typeof(TValue), options);
         _options = options;
+        _isSimple = new Lazy<bool>(() => Contract.IsSimple(typeof(TValue)));
     }
 
+    /// <summary>Whether null is a value, as it is for a client that reads a result.</summary>
+    internal bool AllowsNull { get; init; }
+
+    /// <summary>The member of the type that cannot round-trip, with the remedy; null if there is none.</summary>
+    internal string? Problem => RoundTrip.IsAvailable ? Contract.ProblemOf(typeof(TValue)) : null;
+
+    private bool DefersRefusal { get; init; }
+
+    private JsonContract Contract => field ??= JsonContract.Of(_options);
+
+    /// <exception cref="NotSupportedException">The value would not come back equal. The message names the member and the remedy.</exception>
+    /// <exception cref="JsonException">The value breaks a rule of the options, such as null in a member that is not nullable.</exception>
     public void Encode(TValue value, IBufferWriter<byte> output)
     {
-        using var writer = new Utf8JsonWriter(output, new JsonWriterOptions { MaxDepth = _options.MaxDepth });
-        JsonSerializer.Serialize(writer, value, _options);
+        if (!RoundTrip.IsAvailable || value is null)
+        {
+            RoundTrip.Serialize(value, _options, output);
+        }
+        else if (!_isSimple.Value || !TryEncodeSimple(value, output))
+        {
+            EncodeChecked(value, output);
+        }
     }
 
     public bool TryDecode(ReadOnlySpan<byte> encoded, [MaybeNullWhen(false)] out TValue value, [NotNullWhen(false)] out string? refusal)
     {
+        JsonForm form = JsonTrailer.Of(encoded).Form;
+        if (form == JsonForm.Refused && encoded.IndexOf((byte)'\n') is var end and >= 0)
+        {
+            if (!DefersRefusal)
+            {
+                (value, refusal) = (default, Encoding.UTF8.GetString(encoded[..end]));
+                return false;
+            }
+
+            encoded = encoded[(end + 1)..^JsonTrailer.LengthBytes];
+            form = JsonTrailer.Of(encoded).Form;
+        }
+
         bool isRead;
         try
         {
-            value = JsonSerializer.Deserialize<TValue>(encoded, _options);
-            isRead = value is not null;
+            value = form == JsonForm.Plain
+                ? JsonSerializer.Deserialize<TValue>(encoded, _options)!
+                : Contract.Read<TValue>(new ReadOnlySequence<byte>(encoded.ToArray()), hints: null, out _)!;
+            isRead = value is not null || AllowsNull;
         }
         catch (Exception fault) when (SaysNoValue(fault))
         {
@@ -47,9 +96,55 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     }
 
     /// <summary>
+    /// The codec for a replica's results. The command has been applied by then, and an exception would halt the group, so a result that does not round-trip
+    /// is encoded with the reason, and the client's decoder refuses it.
+    /// </summary>
+    internal JsonCommandCodec<TValue> ForReplies() => new(_options) { DefersRefusal = true };
+
+    /// <summary>
     /// The serializer throws <see cref="JsonException"/>; the others are what a type's own constructor or converter throws to refuse its
     /// arguments. Anything else (out of memory, say) may strike one replica alone and must not pass for a refusal.
     /// </summary>
     private static bool SaysNoValue(Exception fault) =>
         fault is JsonException or ArgumentException or FormatException or OverflowException or InvalidOperationException;
+
+    /// <summary>The usual case: one pass, and nothing is read back.</summary>
+    private bool TryEncodeSimple(TValue value, IBufferWriter<byte> output)
+    {
+        ArrayBufferWriter<byte> scratch = _scratch ?? new();
+        _scratch = null;
+        try
+        {
+            RoundTrip.Serialize(value, Contract.Guarded, scratch);
+        }
+        catch (Exception fault) when (fault is NotSupportedException || SaysNoValue(fault))
+        {
+            return false;
+        }
+
+        // The writer turns a lone surrogate into the replacement character.
+        bool isExact = scratch.WrittenSpan.IndexOf("\\uFFFD"u8) < 0;
+        output.Write(isExact ? scratch.WrittenSpan : default);
+        scratch.ResetWrittenCount();
+        _scratch = scratch.Capacity <= LongestKeptScratchBytes ? scratch : null;
+        return isExact;
+    }
+
+    private void EncodeChecked(TValue value, IBufferWriter<byte> output)
+    {
+        WrittenJson written = Contract.Write(value, JsonRules.Payload);
+        if (written.Loss is not null && !DefersRefusal)
+        {
+            bool breaksOptions = written is { Bytes.IsEmpty: true, Cause: JsonException, Fingerprint.Suspect: null };
+            ExceptionDispatchInfo.Throw(breaksOptions ? written.Cause! : written.Refusal());
+        }
+
+        output.Write(written.Loss is null ? [] : Encoding.UTF8.GetBytes(written.Loss.ReplaceLineEndings(" ") + "\n"));
+        foreach (ReadOnlyMemory<byte> segment in written.Bytes)
+        {
+            output.Write(segment.Span);
+        }
+
+        output.Write(written.Loss is null ? [] : new JsonTrailer(JsonForm.Refused, 0).ToBytes());
+    }
 }

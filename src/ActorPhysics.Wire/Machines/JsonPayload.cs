@@ -3,6 +3,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Wire.Machines;
 
@@ -13,6 +14,8 @@ namespace ActorPhysics.Wire.Machines;
 /// </summary>
 public static class JsonPayload
 {
+    internal const string HashOrderProblem = "whose order differs between replicas. Use a sorted collection, a list or an array.";
+
     private const int StrictDepth = 32;
     private const int LenientDepth = 64;
 
@@ -48,11 +51,11 @@ public static class JsonPayload
 
         if (IsHashOrdered(type))
         {
-            throw new NotSupportedException($"{path} is a {type.Name}, whose order differs between replicas. Use a sorted collection, a list or an array.");
+            throw new NotSupportedException($"{path} is a {type.Name}, {HashOrderProblem}");
         }
 
-        JsonTypeInfo info = options.GetTypeInfo(type);
-        foreach (JsonPropertyInfo property in info.Properties)
+        JsonTypeInfo info = ContractOf(type, path, options);
+        foreach (JsonPropertyInfo property in info.Properties.Where(property => property.Get is not null || property.Set is not null))
         {
             Walk(property.PropertyType, $"{path}.{property.Name}", options, seen);
         }
@@ -71,7 +74,21 @@ public static class JsonPayload
         }
     }
 
-    private static bool IsHashOrdered(Type type)
+    private static JsonTypeInfo ContractOf(Type type, string path, JsonSerializerOptions options)
+    {
+        try
+        {
+            return options.GetTypeInfo(type);
+        }
+        catch (InvalidOperationException fault)
+        {
+            string member = type.GetProperties().FirstOrDefault(each => fault.Message.Contains($"'{each.PropertyType}'", StringComparison.Ordinal)) is { } named
+                ? $"{path}.{named.Name}" : path;
+            throw new NotSupportedException($"{member} cannot be JSON. {TypeRules.Remedy} ({fault.Message})", fault);
+        }
+    }
+
+    internal static bool IsHashOrdered(Type type)
     {
         for (Type? current = type; current is not null; current = current.BaseType)
         {

@@ -19,7 +19,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
     private readonly KvPageReader _pages = new();
     private CowTree<KvValue> _tree = new();
 
-    public static StateMachineDefinition Definition { get; } = new("kv", 1, () => new KvMachine());
+    public static StateMachineDefinition Definition { get; } = new("kv", 1, () => new KvMachine()) { VerifiesSnapshots = false };
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

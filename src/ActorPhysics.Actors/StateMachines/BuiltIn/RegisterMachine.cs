@@ -15,7 +15,7 @@ internal sealed class RegisterMachine : IReplicatedStateMachine, IPayloadValidat
     private byte[]? _value;
     private ValueVersion _version;
 
-    public static StateMachineDefinition Definition { get; } = new("register", 1, () => new RegisterMachine());
+    public static StateMachineDefinition Definition { get; } = new("register", 1, () => new RegisterMachine()) { VerifiesSnapshots = false };
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -126,6 +127,7 @@ internal sealed class KeyDesk
         sessions.Share(order.Version);
         var header = new ParcelHeader(
             order.Id, order.Space, Ownership.Kind, order.Range, order.Version, order.Taker, self, _definition.Name, _definition.Version);
+        using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         using IStateCapture part = _machine.Partition(order.Range, Ownership.Kind);
         using CapturedParts parts = _parts.Partition(order.Range, Ownership.Kind);
         _outgoing = ParcelFormat.Write(header, sessions.Capture(), part, parts);
@@ -203,6 +205,7 @@ internal sealed class KeyDesk
         }
 
         using Stream parcel = _incoming.Picture().OpenRead();
+        using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         SessionTable brought = ParcelFormat.Absorb(parcel, _machine!, _parts);
 
         // What the giver has forgotten because of its time, a tombstone for one, must count as past here too.

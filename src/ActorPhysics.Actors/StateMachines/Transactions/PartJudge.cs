@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Transactions;
@@ -251,6 +252,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
             return fork;
         }
 
+        using CaptureScope scope = definition.Verifier.Enter();
         using var bytes = new MemoryStream();
         using (IStateCapture capture = machine.Capture())
         {

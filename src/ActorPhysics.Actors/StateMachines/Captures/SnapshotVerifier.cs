@@ -1,0 +1,174 @@
+using System.Buffers;
+using System.Runtime.ExceptionServices;
+using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Core;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Actors.StateMachines.Captures;
+
+/// <summary>Captures and restores the machines of one definition, and checks that a capture restores the state that it was taken from.</summary>
+internal sealed class SnapshotVerifier
+{
+    private const string Remedy = "Restore must bring back all that Capture writes. If it does, JSON loses this member. " + TypeRules.Remedy;
+
+    private readonly StateMachineDefinition _definition;
+    private readonly ComparerHints _hints = new();
+
+    /// <summary>Tries the initial state, which also shows the state's type and comparers.</summary>
+    public SnapshotVerifier(StateMachineDefinition definition, bool triesInitialState)
+    {
+        _definition = definition;
+        if (triesInitialState)
+        {
+            using var scope = new CaptureScope(_hints) { CollectsHints = true };
+            InitialFault = RoundTrip.Attempt(() =>
+            {
+                using IStateCapture capture = definition.Create().Capture();
+                Restorable(Write(capture));
+            });
+            Problem ??= scope.Problem;
+        }
+    }
+
+    /// <summary>Why the initial state does not come back; null if it does.</summary>
+    public Exception? InitialFault { get; }
+
+    /// <summary>The member of the state's type that JSON cannot restore, with the remedy; null if there is none.</summary>
+    public string? Problem { get; private set; }
+
+    public CaptureScope Enter(bool isPart = false) => new(_hints) { IsPart = isPart };
+
+    /// <summary>A state that JSON refuses fails the snapshot and not the replica, so the refusal is thrown when the capture is written.</summary>
+    public IStateCapture Capture(IReplicatedStateMachine machine)
+    {
+        using CaptureScope scope = Enter();
+        try
+        {
+            return machine.Capture();
+        }
+        catch (NotSupportedException refusal) when (scope.Problem is not null)
+        {
+            return new DelegatingCapture(_ => ExceptionDispatchInfo.Throw(refusal));
+        }
+    }
+
+    /// <summary>
+    /// A capture that writes nothing unless it restores, and throws <see cref="UnrestorableStateException"/> otherwise. Call it before the machine applies
+    /// another command.
+    /// </summary>
+    public IStateCapture Verified(IStateCapture capture)
+    {
+        IStateCapture? ofFresh = null;
+        Exception? notCreated = RoundTrip.Attempt(() => ofFresh = Capture(_definition.Create()));
+        var verified = new Lazy<ParcelBytes>(() => Verify(capture, ofFresh ?? throw Unrestorable(notCreated!)));
+        return new DelegatingCapture(output => verified.Value.Picture().WriteTo(output), capture, ofFresh);
+    }
+
+    private ParcelBytes Verify(IStateCapture capture, IStateCapture ofFresh)
+    {
+        try
+        {
+            // If a new instance has this state already, it is the initial one, which has been tried; or the factory hands out
+            // the running machine's state, and Restore would set that machine back.
+            Written state = Write(capture);
+            Written? fresh = null;
+            bool isFresh = RoundTrip.Attempt(() => fresh = Write(ofFresh)) is null && state.DifferenceFrom(fresh!) is null;
+            return !isFresh ? Restorable(state) : InitialFault is null ? state.Bytes : throw Unrestorable(InitialFault);
+        }
+        catch (Exception fault) when (fault is not (UnrestorableStateException or InvariantViolationException or OutOfMemoryException))
+        {
+            throw Unrestorable(fault);
+        }
+    }
+
+    private UnrestorableStateException Unrestorable(Exception cause) =>
+        new($"State machine '{_definition.Name}' does not restore its own snapshot, so the log is kept: {cause.Message}", cause);
+
+    /// <summary>The bytes from which a new instance gets this state.</summary>
+    private ParcelBytes Restorable(Written state)
+    {
+        if (RoundTrip.Attempt(() => RequireRestores(state.Bytes, state)) is not { } fault)
+        {
+            return state.Bytes;
+        }
+
+        // A Restore may make up for what plain JSON does, for example by reversing a stack. It must be given plain JSON.
+        ParcelBytes? plain = WithoutTrailer(state.Bytes);
+        if (plain is null || RoundTrip.Attempt(() => RequireRestores(plain, state)) is not null)
+        {
+            ExceptionDispatchInfo.Throw(fault);
+        }
+
+        return plain;
+    }
+
+    private void RequireRestores(ParcelBytes bytes, Written expected)
+    {
+        // In chunks, as in a snapshot: Restore must meet the stream that it will meet after a restart.
+        var framed = new ParcelBytes();
+        using var output = new ParcelOutput(framed);
+        ReplicatedStateFormat.WriteChunks(new HashingWriter(output), bytes.Picture().WriteTo);
+        using Stream source = framed.Picture().OpenRead();
+        using var input = new ChunkReadStream(new HashingReader(source));
+
+        IReplicatedStateMachine restored = _definition.Create();
+        using CaptureScope scope = Enter();
+        try
+        {
+            restored.Restore(input);
+        }
+        finally
+        {
+            Problem ??= scope.Problem;
+        }
+
+        using IStateCapture again = restored.Capture();
+        if ((expected.DifferenceFrom(Write(again)) ?? (input.AtEnd() ? null : "Restore leaves a part of the snapshot unread.")) is { } difference)
+        {
+            throw new InvalidDataException(difference);
+        }
+    }
+
+    private static ParcelBytes? WithoutTrailer(ParcelBytes bytes)
+    {
+        using Stream input = bytes.Picture().OpenRead();
+        ReadOnlySequence<byte> whole = SegmentedBuffer.ReadAll(input);
+        if (RoundTrip.TrailerOf(whole).Form != JsonForm.Values)
+        {
+            return null;
+        }
+
+        var plain = new ParcelBytes();
+        foreach (ReadOnlyMemory<byte> segment in whole.Slice(0, whole.Length - JsonTrailer.LengthBytes))
+        {
+            plain.Append(segment.Span);
+        }
+
+        return plain;
+    }
+
+    private Written Write(IStateCapture capture)
+    {
+        using CaptureScope scope = Enter();
+        var bytes = new ParcelBytes();
+        using var output = new ParcelOutput(bytes);
+        capture.WriteTo(output);
+        return new Written(bytes, scope.Fingerprints, IsFullyDescribed: capture is JsonCapture && !scope.Fingerprints[0].IsPartial);
+    }
+
+    /// <param name="IsFullyDescribed">Whether the fingerprints cover all of it. Its bytes may then differ, as a computed property's do that reads the clock.</param>
+    private sealed record Written(ParcelBytes Bytes, List<Fingerprint> Fingerprints, bool IsFullyDescribed)
+    {
+        public string? DifferenceFrom(Written copy) =>
+            Fingerprints.Zip(copy.Fingerprints).SelectMany(pair => pair.First.LossesIn(pair.Second, Remedy)).FirstOrDefault()
+            ?? ((IsFullyDescribed && copy.IsFullyDescribed) || Bytes.Seal == copy.Bytes.Seal ? null
+                : "It captures other bytes after it was restored. Restore must bring back all that Capture writes, and equal states must have equal bytes.");
+    }
+
+    private sealed class DelegatingCapture(Action<Stream> write, params IStateCapture?[] owned) : IStateCapture
+    {
+        public void WriteTo(Stream output) => write(output);
+
+        public void Dispose() => Array.ForEach(owned, capture => capture?.Dispose());
+    }
+}

@@ -1,0 +1,90 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace ActorPhysics.Wire.Machines.Json;
+
+/// <summary>The serializer options for each <see cref="JsonForm"/>, derived from the user's options.</summary>
+internal sealed class JsonContract
+{
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonContract> ByOptions = [];
+
+    private readonly ConcurrentDictionary<Type, TypeShape> _shapes = new();
+    private readonly JsonSerializerOptions _plain;
+
+    // A source-generated resolver does not know the types of private fields.
+    private readonly JsonSerializerOptions _reflecting;
+    private readonly JsonSerializerOptions _values;
+    private readonly JsonSerializerOptions _fields;
+
+    private JsonContract(JsonSerializerOptions plain)
+    {
+        _plain = plain;
+        _reflecting = plain.TypeInfoResolver is DefaultJsonTypeInfoResolver ? plain
+            : new JsonSerializerOptions(plain) { TypeInfoResolver = JsonTypeInfoResolver.Combine(plain.TypeInfoResolver, new DefaultJsonTypeInfoResolver()) };
+        _reflecting.MakeReadOnly();
+        _values = Extended(JsonForm.Values);
+        _fields = Extended(JsonForm.Fields);
+        Guarded = new JsonSerializerOptions(plain) { TypeInfoResolver = plain.TypeInfoResolver!.WithAddedModifier(RejectSubclasses) };
+        Inferring = new JsonSerializerOptions(_reflecting) { Converters = { new Factory(this, onlyComparers: true) } };
+        Recovering = new JsonSerializerOptions(Inferring)
+        {
+            TypeInfoResolver = Inferring.TypeInfoResolver!.WithAddedModifier(info => PlainSnapshots.AddSetters(info, ShapeOf(info.Type))),
+        };
+    }
+
+    /// <summary>Writes the plain form, but throws on an undeclared subclass.</summary>
+    public JsonSerializerOptions Guarded { get; }
+
+    /// <summary>Reads the plain form of a state and infers its comparers.</summary>
+    public JsonSerializerOptions Inferring { get; }
+
+    /// <summary>See <see cref="PlainSnapshots"/>.</summary>
+    public JsonSerializerOptions Recovering { get; }
+
+    public static JsonContract Of(JsonSerializerOptions options) => ByOptions.GetValue(options, static plain => new JsonContract(plain));
+
+    public JsonSerializerOptions OptionsOf(JsonForm form) => form switch { JsonForm.Values => _values, JsonForm.Fields => _fields, _ => _plain };
+
+    /// <summary>A nullable value type has the shape of its value.</summary>
+    public TypeShape ShapeOf(Type type) => _shapes.GetOrAdd(type, static (type, self) =>
+        Nullable.GetUnderlyingType(type) is { } inner && !self._plain.Converters.Any(each => each.CanConvert(type))
+            ? self.ShapeOf(inner)
+            : new TypeShape(type, self._reflecting), this);
+
+    private static void RejectSubclasses(JsonTypeInfo info)
+    {
+        if (!info.Type.IsSealed && (info.Kind == JsonTypeInfoKind.Object || (info.Kind == JsonTypeInfoKind.Enumerable && info.Type.IsClass)))
+        {
+            info.OnSerializing += value =>
+            {
+                if (value.GetType() != info.Type)
+                {
+                    throw new NotSupportedException($"{value.GetType().Name} is not a declared subtype of {info.Type.Name}.");
+                }
+            };
+        }
+    }
+
+    private JsonSerializerOptions Extended(JsonForm form) => new(_reflecting)
+    {
+        TypeInfoResolver = _reflecting.TypeInfoResolver!.WithAddedModifier(info => ObjectContracts.Extend(info, this, form)),
+        NumberHandling = _plain.NumberHandling | JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        ReferenceHandler = null,
+        Converters = { new Factory(this, onlyComparers: false) },
+    };
+
+    private sealed class Factory(JsonContract contract, bool onlyComparers) : JsonConverterFactory
+    {
+        public override bool CanConvert(Type typeToConvert) => onlyComparers
+            ? CollectionKind.Of(typeToConvert) is { HasComparer: true } && contract.ShapeOf(typeToConvert).Info?.Kind != JsonTypeInfoKind.Object
+            : ScalarConverters.For(typeToConvert) is not null || typeToConvert.IsVariableBoundArray || CollectionKind.Of(typeToConvert) is not null;
+
+        public override JsonConverter? CreateConverter(Type typeToConvert, JsonSerializerOptions options) =>
+            ScalarConverters.For(typeToConvert) ?? (JsonConverter?)(CollectionKind.Of(typeToConvert) is { } kind
+                ? Activator.CreateInstance(typeof(CollectionConverter<,>).MakeGenericType(typeToConvert, kind.KeyType), kind, contract._reflecting)
+                : Activator.CreateInstance(typeof(GridConverter<,>).MakeGenericType(typeToConvert, typeToConvert.GetElementType()!)));
+    }
+}
