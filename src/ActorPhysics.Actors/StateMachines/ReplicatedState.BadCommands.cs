@@ -7,8 +7,10 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <content>Commands that the machine cannot decode or apply. See docs/design/bad-commands.md.</content>
 public sealed partial class ReplicatedState
 {
-    /// <summary>Why the machine cannot decode the command; null when it can.</summary>
-    internal string? Validate(in CommandView command) => CommandValidation.Validate(_machine, command, isInSpace: _keys is not null);
+    /// <summary>Why the machine cannot decode the command, or cannot hand out its keys; null when it can.</summary>
+    internal string? Validate(in CommandView command) => command.Kind == CommandKind.HandOut
+        ? _keys?.LossOnHandOut(command.Payload, Time)
+        : CommandValidation.Validate(_machine, command, isInSpace: _keys is not null);
 
     private void ApplyOrHalt(in ApplyContext context, in CommandView command, AppliedBatch results)
     {

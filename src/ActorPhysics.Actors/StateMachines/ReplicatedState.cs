@@ -12,6 +12,7 @@ using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Space;
 
@@ -397,6 +398,8 @@ public sealed partial class ReplicatedState
         _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, TakeEffects);
         try
         {
+            // A vote depends on the bytes of answers and results, so a transaction that release 0.1.0 logged must see the bytes that it saw then.
+            using var json = new PlainJsonScope(!command.IsValidated && _machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind));
             int start = results.Results.Count;
             CommandStatus status = _transactions.Obey(context, command, _keys, _sessions, results.Results);
             if (results.Results.Count <= AppliedBatch.MaxResultBytes)

@@ -13,6 +13,7 @@ internal sealed class SnapshotVerifier
 
     private readonly StateMachineDefinition _definition;
     private readonly ComparerHints _hints = new();
+    private bool _usesJson;
 
     /// <summary>Tries the initial state, which also shows the state's type and comparers.</summary>
     public SnapshotVerifier(StateMachineDefinition definition, bool triesInitialState)
@@ -24,7 +25,9 @@ internal sealed class SnapshotVerifier
             InitialFault = RoundTrip.Attempt(() =>
             {
                 using IStateCapture capture = definition.Create().Capture();
-                Restorable(Write(capture));
+                Written initial = Write(capture);
+                _usesJson = initial.Fingerprints.Count > 0;
+                Restorable(initial);
             });
             Problem ??= scope.Problem;
         }
@@ -63,6 +66,17 @@ internal sealed class SnapshotVerifier
         var verified = new Lazy<ParcelBytes>(() => Verify(capture, ofFresh ?? throw Unrestorable(notCreated!)));
         return new DelegatingCapture(output => verified.Value.Picture().WriteTo(output), capture, ofFresh);
     }
+
+    /// <summary>What JSON loses of a running machine's state; null if nothing. The replica waits, so only a state with unusual members is restored.</summary>
+    public string? JsonLossIn(IReplicatedStateMachine machine) => !_usesJson ? null : RoundTrip.Attempt(() =>
+    {
+        using IStateCapture capture = Capture(machine);
+        if (Write(capture).Fingerprints.Exists(each => each.MayNeedFields || each.Suspect is not null))
+        {
+            using IStateCapture verified = Verified(Capture(machine));
+            verified.WriteTo(Stream.Null);
+        }
+    })?.Message;
 
     private ParcelBytes Verify(IStateCapture capture, IStateCapture ofFresh)
     {

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Space;
@@ -18,6 +19,8 @@ internal sealed class KeyDesk
 {
     private static ReadOnlySpan<byte> NamesNoKey => "The command names no key, and in a sharded space every command names one."u8;
 
+    private const ulong RecheckAfterMs = 60_000;
+
     private readonly StateMachineDefinition _definition;
     private readonly IPartitionedStateMachine? _machine;
     private readonly StateParts _parts;
@@ -27,6 +30,9 @@ internal sealed class KeyDesk
 
     /// <summary>Null unless something is coming in; as long as the ownership says.</summary>
     private ParcelBytes? _incoming;
+
+    // Not replicated: the last answer of LossOnHandOut, which is expensive and is asked again with every retry.
+    private (HandoffId Id, LogTime At, string? Loss)? _checked;
 
     public KeyDesk(
         StateMachineDefinition definition,
@@ -99,6 +105,22 @@ internal sealed class KeyDesk
         }
 
         return owned;
+    }
+
+    /// <summary>What JSON would lose of the state on its way to another shard; null if nothing. Asked before the order is proposed: applying it cannot be undone.</summary>
+    public string? LossOnHandOut(ReadOnlySpan<byte> payload, LogTime now)
+    {
+        if (_machine is null || !HandoffCodec.TryDecode(payload, out HandOut? order) || Ownership.FindGiven(order.Id) is not null)
+        {
+            return null;
+        }
+
+        if (_checked is not { } last || last.Id != order.Id || (last.Loss is not null && now.MillisecondsSince(last.At) > RecheckAfterMs))
+        {
+            _checked = (order.Id, now, _definition.Verifier.JsonLossIn(_machine));
+        }
+
+        return _checked.Value.Loss;
     }
 
     public HandoffAnswer Obey(HandOut order, GroupId self, ConfigEpoch at, SessionTable sessions)

@@ -11,7 +11,7 @@ internal sealed class FieldShape
     // Private fields of these types serve an object without being part of its value.
     private static readonly string[] ServicePrefixes =
     [
-        "System.Lazy`", "System.WeakReference", "System.Threading.", "System.IO.", "System.Diagnostics.", "System.Buffers.", "System.Reflection.",
+        "System.Lazy`", "System.WeakReference", "System.Threading.", "System.IO.TextWriter", "System.Diagnostics.", "System.Buffers.", "System.Reflection.",
         "System.Text.RegularExpressions.", "System.Text.Encoding", "System.Text.Json.JsonSerializerOptions", "System.Globalization.",
         "System.Security.", "Microsoft.Extensions.",
     ];

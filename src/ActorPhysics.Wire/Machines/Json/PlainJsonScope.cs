@@ -1,0 +1,16 @@
+namespace ActorPhysics.Wire.Machines.Json;
+
+/// <summary>While it lasts, this thread writes plain, unchecked JSON, as release 0.1.0 did.</summary>
+internal readonly struct PlainJsonScope : IDisposable
+{
+    [ThreadStatic]
+    private static bool _isActive;
+
+    private readonly bool _wasActive;
+
+    public PlainJsonScope(bool isActive) => (_wasActive, _isActive) = (_isActive, isActive);
+
+    public static bool IsActive => _isActive;
+
+    public void Dispose() => _isActive = _wasActive;
+}

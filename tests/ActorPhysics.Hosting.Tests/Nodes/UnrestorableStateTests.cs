@@ -1,0 +1,67 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Client;
+using ActorPhysics.Hosting.Nodes;
+
+namespace ActorPhysics.Hosting.Tests.Nodes;
+
+[Collection(NodeTestCollection.Name)]
+public sealed class UnrestorableStateTests
+{
+    private const string Settings = "groups = [ { id = 1, name = sum, machine = sum } ], snapshots.every-entries = 5";
+
+    [Fact]
+    public async Task The_log_is_kept_behind_a_snapshot_that_does_not_restore()
+    {
+        await using TestCluster cluster = await new TestCluster(nodes: 1, Settings, _ => Register<int>()).StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        for (int i = 0; i < 20; i++)
+        {
+            await FragileCounter.Of(client).ApplyAsync(1);
+        }
+
+        await cluster.Log.SeesAsync("a snapshot could not be written");
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+
+        Assert.Equal(21, (await FragileCounter.Of(await cluster.ConnectAsync()).ApplyAsync(1)).Result);
+    }
+
+    [Fact]
+    public async Task A_lossy_type_stops_a_new_group_and_only_warns_a_group_with_data()
+    {
+        StateMachineRegistry machines = Register<Lossy>();
+        await using var cluster = new TestCluster(nodes: 1, Settings, _ => machines);
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            await using Node refused = cluster.Make(cluster.OptionsOf(1));
+            Assert.Contains("Lossy.Key", (await Assert.ThrowsAsync<NodeStartException>(() => refused.StartAsync())).Message, StringComparison.Ordinal);
+        }
+
+        machines = Register<int>();
+        await cluster.StartAsync(1);
+        await FragileCounter.Of(await cluster.ConnectAsync()).ApplyAsync(5);
+        await cluster.StopAsync(1);
+
+        machines = Register<Lossy>();
+        await cluster.StartAsync(1);
+        await cluster.Log.SeesAsync("Lossy.Key");
+        Assert.Equal(6, (await FragileCounter.Of(await cluster.ConnectAsync()).ApplyAsync(1)).Result);
+    }
+
+    private static StateMachineRegistry Register<TQuery>() => StateMachineRegistry.WithBuiltIns().Add("sum", () => new ForgetfulSum<TQuery>());
+
+    private sealed record Lossy(IComparable Key);
+
+    private sealed class ForgetfulSum<TQuery> : StateMachine<int, int, TQuery, int>
+    {
+        private int _sum;
+
+        public override int Apply(in ApplyContext context, int command) => _sum += command;
+
+        public override int Query(TQuery query) => _sum;
+
+        public override IStateCapture Capture() => StateCapture.Json(_sum);
+
+        public override void Restore(Stream snapshot) => _sum = StateCapture.ReadJson<int>(snapshot) / 2;
+    }
+}
