@@ -152,7 +152,8 @@ internal sealed class PhysicsCluster : IAsyncDisposable
             }
             """));
         return ActorSystem.Create("specs", BootstrapSetup.Create().WithConfig(config).WithActorPhysics(
-            machines => machines.Add("counter", () => new Counter(amount => IsPoison(node, amount))).Add("payouts", () => new Payouts()),
+            machines => machines.Add("counter", () => new Counter(amount => IsPoison(node, amount))).Add("payouts", () => new Payouts())
+                .Add("forgetful", () => new ForgetfulCounter<AskTotal>()).Add("lossy", () => new ForgetfulCounter<IComparable>()),
             effects => Deliverers?.Invoke(node, effects)));
     }
 

@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -141,11 +140,7 @@ internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica
 
     public void SnapshotFailed(Exception fault)
     {
-        // Disks fail in simulations all the time; only the machine's own faults count.
-        if (fault is UnrestorableStateException)
-        {
-            replica.Group.Observatory.Report(Symptom.StatesDiverged, InvariantNames.StateMachineSafety, fault.Message);
-        }
+        // Disks fail in simulations all the time.
     }
 
     private bool IsForDoor(RequestToken request)

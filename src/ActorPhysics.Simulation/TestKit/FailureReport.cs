@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Simulation.Shrinking;
@@ -50,6 +51,8 @@ internal static class FailureReport
         { Symptom: Symptom.StatesDiverged } => $"Replicas that applied the same commands differ. {Contract}",
         { Symptom: Symptom.InvariantThrown, Invariant: "StateMachineTotal" } =>
             "Apply threw, and the replica stopped. Whatever may go wrong in the application is a result, not an exception.",
+        { Symptom: Symptom.InvariantThrown, Invariant: nameof(UnrestorableStateException) } =>
+            "Restore does not bring back the state that was captured. A node would keep its log and never trim it.",
         { Symptom: Symptom.InvariantThrown } =>
             "Something threw that nobody expected. If it came out of Capture, WriteTo or Restore, a replica could not have come back from its snapshot.",
         { Symptom: Symptom.LeftBehind or Symptom.StrandedBelowCliff or Symptom.ChangeUnfinished } =>
