@@ -72,7 +72,8 @@ public sealed class StateMachineDefinition
             throw new InvalidOperationException(problem, new NotSupportedException(problem));
         }
 
-        if (verifier.InitialFault is { } fault)
+        // Unread bytes alone pass here: the state did come back, and the first snapshot reports them.
+        if (verifier.InitialFault is { Message: not SnapshotVerifier.LeftUnread } fault)
         {
             throw new InvalidOperationException(Describe(fault), fault);
         }

@@ -9,6 +9,8 @@ namespace ActorPhysics.Actors.StateMachines.Captures;
 /// <summary>Captures and restores the machines of one definition, and checks that a capture restores the state that it was taken from.</summary>
 internal sealed class SnapshotVerifier
 {
+    public const string LeftUnread = "Restore leaves a part of the snapshot unread.";
+
     private const string Remedy = "Restore must bring back all that Capture writes. If it does, JSON loses this member. " + TypeRules.Remedy;
 
     private readonly StateMachineDefinition _definition;
@@ -137,7 +139,7 @@ internal sealed class SnapshotVerifier
         }
 
         using IStateCapture again = restored.Capture();
-        if ((expected.DifferenceFrom(Write(again)) ?? (input.AtEnd() ? null : "Restore leaves a part of the snapshot unread.")) is { } difference)
+        if ((expected.DifferenceFrom(Write(again)) ?? (input.AtEnd() ? null : LeftUnread)) is { } difference)
         {
             throw new InvalidDataException(difference);
         }
