@@ -17,6 +17,9 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
     /// <summary>A younger transaction waits for an older one, unless nobody seems to look after it any more.</summary>
     private static readonly TimeSpan PatienceWithOlder = TimeSpan.FromSeconds(1);
 
+    /// <summary>Where round trips are slow, this ends the patient rounds early: a waiting transaction holds its other keys, and more queue up behind it.</summary>
+    private static readonly TimeSpan PatienceWithYounger = TimeSpan.FromMilliseconds(50);
+
     private static readonly Backoff Pauses = new(TimeSpan.Zero, TimeSpan.Zero, Random.Shared);
 
     private readonly Lock _gate = new();
@@ -57,7 +60,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
     public async Task<PartReply> BeginAsync(CommandKind kind, PartAnchor anchor, PartOrder order, TimeLimit deadline, CancellationToken cancellation)
     {
         byte[] payload = TransactionCodec.Encode(order);
-        long began = Clock.GetTimestamp();
+        (TransactionId Id, long Since) holder = default;
         for (int round = 0; ; round++)
         {
             Conclusions.Accompany(anchor);
@@ -69,11 +72,16 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
             }
 
             Conclusions.Hurry();
-            bool mayWound = answer.Obstacle == TransactionObstacle.Locked && round >= PatientRounds
-                && (order.Id.Transaction.IsOlderThan(answer.Holder) || Clock.GetElapsedTime(began) > PatienceWithOlder);
+            holder = answer.Holder == holder.Id ? holder : (answer.Holder, Clock.GetTimestamp());
+            TimeSpan held = Clock.GetElapsedTime(holder.Since);
+            bool mayWound = answer.Obstacle == TransactionObstacle.Locked && (order.Id.Transaction.IsOlderThan(answer.Holder)
+                ? round >= PatientRounds || held > PatienceWithYounger
+                : round >= PatientRounds && held > PatienceWithOlder);
             if (mayWound)
             {
-                await SettleAsync(new TransactionHandle(answer.Holder, answer.HolderParts)).WaitAsync(deadline.Remaining, Clock, cancellation).ConfigureAwait(false);
+                // The key is free some round trips before the settlement ends, so a slow one is not waited out.
+                Task settled = SettleAsync(new TransactionHandle(answer.Holder, answer.HolderParts));
+                await Task.WhenAny(settled, Task.Delay(PatienceWithYounger, Clock, cancellation)).Unwrap().WaitAsync(deadline.Remaining, Clock, cancellation).ConfigureAwait(false);
             }
 
             await PauseForLockAsync(round, cancellation).ConfigureAwait(false);
