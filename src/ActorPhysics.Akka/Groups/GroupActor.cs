@@ -28,6 +28,10 @@ internal sealed class GroupActor : UntypedActor
     // A node that says nothing for so long is asked no more, until somebody names it again.
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
 
+    // Akka.Remote drops messages to a lost node without notice, so silence from a node that is down or not the leader is not waited out.
+    private static readonly TimeSpan SuspectPatience = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(40);
+
     private readonly GroupId _group;
     private readonly NodeRoster _roster;
     private readonly GroupSession _session;
@@ -38,6 +42,7 @@ internal sealed class GroupActor : UntypedActor
     private ulong _lastSending;
     private (NodeId Node, LeaderEpoch Epoch) _leader;
     private int _nextCandidate;
+    private MonotonicTime _nextLeaderPoll;
     private ICancelable? _beat;
 
     private readonly IActorRef _space;
@@ -203,12 +208,18 @@ internal sealed class GroupActor : UntypedActor
             pending.OpenAttempts--;
         }
 
-        if (!_roster.IsUp(pending.AskedAt))
+        NodeId responder = _roster.Find(Sender.Path.Address);
+        if (!_roster.IsUp(responder))
         {
-            _roster.Door.Tell(new SignOfLife(pending.AskedAt), Self);
+            _roster.Door.Tell(new SignOfLife(responder), Self);
         }
 
         Learn(response);
+        if (response.RequestId.Value != pending.Sendings[^1] && NeedsAnotherNode(response.Outcome))
+        {
+            // A later attempt is under way, and this says nothing about the node that it went to.
+            return;
+        }
 
         if (ReferenceEquals(pending, _session.Opening))
         {
@@ -274,7 +285,7 @@ internal sealed class GroupActor : UntypedActor
                 Doubt(pending.AskedAt);
                 Send(pending);
                 break;
-            case ResponseOutcome.NotLeader or ResponseOutcome.NoSuchGroup or ResponseOutcome.Unavailable or ResponseOutcome.Unknown or ResponseOutcome.NoLease:
+            case var outcome when NeedsAnotherNode(outcome):
                 Doubt(pending.AskedAt);
                 Postpone(pending, pending.Trouble);
                 break;
@@ -307,6 +318,11 @@ internal sealed class GroupActor : UntypedActor
         }
     }
 
+    private static bool NeedsAnotherNode(ResponseOutcome outcome) =>
+        outcome is ResponseOutcome.NotLeader or ResponseOutcome.NoSuchGroup or ResponseOutcome.Unavailable or ResponseOutcome.Unknown or ResponseOutcome.NoLease;
+
+    private TimeSpan PatienceWith(NodeId node) => _roster.IsUp(node) && (_leader.Node == default || _leader.Node == node) ? AnswerPatience : SuspectPatience;
+
     private void Postpone(PendingOperation pending, string trouble)
     {
         TimeSpan pause = ShortestPause * Math.Pow(2, Math.Min(pending.Postponements++, 10));
@@ -338,7 +354,13 @@ internal sealed class GroupActor : UntypedActor
             {
                 Send(pending);
             }
-            else if (pending.AskedAt != default && now.Since(pending.AskedSince) >= AnswerPatience)
+            else if (pending.SendAt != MonotonicTime.Never && now >= _nextLeaderPoll && _leader.Node == default)
+            {
+                // One operation cuts its back-off short to look for the leader. The answer that names one wakes the others.
+                _nextLeaderPoll = now + LeaderPollInterval;
+                Send(pending);
+            }
+            else if (pending.AskedAt != default && now.Since(pending.AskedSince) >= PatienceWith(pending.AskedAt))
             {
                 Doubt(pending.AskedAt);
                 Postpone(pending, $"{pending.AskedAt} did not answer");
