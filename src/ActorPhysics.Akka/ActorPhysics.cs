@@ -35,7 +35,7 @@ public sealed class ActorPhysics : ExtensionIdProvider<PhysicsNode>
 public static class PhysicsSetupExtensions
 {
     /// <summary>Adds the state machines of ActorPhysics to what a system is created with.</summary>
-    /// <param name="setup">What it is created with so far.</param>
+    /// <param name="setup">What it is created with so far. The configuration may be added before or after this call.</param>
     /// <param name="machines">Registers the machines of the groups.</param>
     /// <param name="effects">Registers who carries out the effects that the machines emit, by destination; null: only those whom the settings name.</param>
     public static ActorSystemSetup WithActorPhysics(this ActorSystemSetup setup, Action<StateMachineRegistry> machines, Action<EffectDeliverers>? effects = null)
@@ -46,7 +46,7 @@ public static class PhysicsSetupExtensions
         machines(registry);
         var deliverers = new EffectDeliverers();
         effects?.Invoke(deliverers);
-        return SqliteDurability.AddTo(setup).And(new PhysicsSetup(registry, deliverers));
+        return DatabaseSetup.AddTo(setup).And(new PhysicsSetup(registry, deliverers));
     }
 
     /// <summary>As the other one, for a setup that holds nothing but a configuration.</summary>

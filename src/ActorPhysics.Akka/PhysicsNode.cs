@@ -41,6 +41,11 @@ public sealed class PhysicsNode : IExtension
         _system = system;
         system.Settings.InjectTopLevelFallback(PhysicsSettings.ReferenceFor(system.Settings.Config));
         Settings = PhysicsSettings.Read(system.Settings.Config);
+        if (system.Settings.Setup.Get<Persistence.DatabaseSetup>() is { HasValue: true } databases)
+        {
+            Settings = Settings with { SqliteJournal = databases.Value.Apply(system, Settings) };
+        }
+
         (PhysicsSettings settings, TaskCompletionSource started, TaskCompletionSource ended) = (Settings, _started, _ended);
         _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
         Transactions = new TransactionClient(new ActorTransactionCarrier(_actor, ViewOf));
@@ -93,6 +98,15 @@ public sealed class PhysicsNode : IExtension
             entity => GroupActor.PropsOf(ShardMapExtractor.GroupOf(entity), roster, router),
             ClusterShardingSettings.Create(_system),
             new ShardMapExtractor(view)).ConfigureAwait(false);
+    }
+
+    /// <summary>As <see cref="Transactions"/>, but the commands for one space go through its shard region. Keep the client: it batches across transactions.</summary>
+    /// <param name="region">From <see cref="ShardRegionAsync"/>.</param>
+    public TransactionClient TransactionsThrough(string space, IActorRef region)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(space);
+        ArgumentNullException.ThrowIfNull(region);
+        return new TransactionClient(new ActorTransactionCarrier(_actor, ViewOf, (space, region)));
     }
 
     /// <summary>A space, addressed in its machine's types.</summary>

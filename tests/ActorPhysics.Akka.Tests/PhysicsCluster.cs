@@ -142,7 +142,7 @@ internal sealed class PhysicsCluster : IAsyncDisposable
             }
             akka {
               loglevel = WARNING
-              actor.provider = remote
+              actor.provider = cluster
               cluster.seed-nodes = [ "akka.tcp://specs@127.0.0.1:{{ports[0]}}" ]
               cluster.sharding.state-store-mode = ddata
               remote.retry-gate-closed-for = 100 ms

@@ -2,12 +2,14 @@ using System.Text;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
+using Akka.Cluster.Sharding;
 
 namespace ActorPhysics.Akka.Tests;
 
@@ -37,11 +39,19 @@ public sealed class SpaceSpecs
 
     [Fact]
     [Trait("Seed", "5.1")]
-    public async Task Cluster_sharding_finds_the_group_of_a_key_by_the_shard_map()
+    public async Task Cluster_sharding_routes_operations_and_transactions_by_the_shard_map()
     {
-        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, Settings + "\nakka.actor.provider = cluster");
+        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, Settings);
         IActorRef[] regions = await Task.WhenAll(cluster.Running.Select(node => ActorPhysics.Get(cluster[node]).ShardRegionAsync("orders", Patience)));
 
+        TransactionOutcome outcome = await ActorPhysics.Get(cluster[2]).TransactionsThrough("orders", regions[1]).ExecuteAsync(
+            [.. Enumerable.Range(0, 20).Select(key => TransactionStep.Do("orders", Encoding.UTF8.GetBytes($"{key}"), KvCommands.Add($"{key}", 1)))], Patience * 3);
+        CurrentShardRegionState[] states = await Task.WhenAll(regions.Select(region => region.Ask<CurrentShardRegionState>(GetShardRegionState.Instance, Patience)));
+
+        Assert.True(outcome.IsCommitted, $"{outcome.Reason} {outcome.Detail}");
+        Assert.Equal(
+            outcome.Handle.Parts.Select(part => $"{part.Group.Value}").ToHashSet(),
+            states.SelectMany(state => state.Shards).SelectMany(shard => shard.EntityIds).ToHashSet());
         Assert.True(await WriteAndReadAsync(regions[0], regions[2]) > 1);
     }
 

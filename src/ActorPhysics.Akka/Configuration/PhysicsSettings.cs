@@ -56,6 +56,9 @@ public sealed record PhysicsSettings
     /// <summary>Whether trimmed messages leave the journal. Only where a former system of the node can never write again.</summary>
     public bool DeletesTrimmed { get; init; }
 
+    /// <summary>The journal's SQLite file, where fencing checks may read it directly.</summary>
+    internal Persistence.PluginDatabase? SqliteJournal { get; init; }
+
     /// <summary>The defaults of all settings, and the bindings of the serializer.</summary>
     public static Config Reference => ConfigurationFactory.FromResource("akka-reference.conf", typeof(PhysicsSettings).Assembly);
 

@@ -21,11 +21,18 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
 {
     private const int MostMessages = 256;
 
+    private readonly PluginDatabase? _sqlite;
     private Look _look = new(0, 0);
     private bool _isLooking;
     private string? _trouble;
     private StreamEvent? _later;
     private int _read;
+
+    /// <param name="sqlite">
+    /// The journal's file, if it has one. Nearly every look finds no other writer, and one plain query shows that at a fraction of the cost of a replay. The query blocks.
+    /// </param>
+    public JournalReader(IActorRef journal, string persistenceId, TimeSpan beat, PluginDatabase? sqlite)
+        : this(journal, persistenceId, beat) => _sqlite = sqlite;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -40,6 +47,9 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
     {
         switch (message)
         {
+            case Look look when _sqlite?.ConfirmsSoleWriter(persistenceId, look.AfterNumber, look.Incarnation) == true:
+                Context.Parent.Tell(new StreamSeen(Later: null, HasGap: false, IsWhole: true));
+                break;
             case Look look:
                 (_look, _isLooking, _later, _read) = (look, true, null, 0);
                 Watch();

@@ -148,8 +148,8 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
 
     private IActorRef NewReader()
     {
-        (IActorRef journal, string id) = (Journal, PersistenceId);
-        return Context.ActorOf(Props.Create(() => new JournalReader(journal, id, LookBeat)).WithDispatcher(PhysicsDispatcher.Id));
+        (IActorRef journal, string id, PluginDatabase? sqlite) = (Journal, PersistenceId, _node.Settings.SqliteJournal);
+        return Context.ActorOf(Props.Create(() => new JournalReader(journal, id, LookBeat, sqlite)));
     }
 
     private void Begin()

@@ -13,7 +13,8 @@ namespace ActorPhysics.Akka.Transactions;
 /// <summary>Transactions of this system's own callers: the actors of spaces and groups bring their commands to wherever the keys are.</summary>
 /// <param name="node">The node's actor.</param>
 /// <param name="viewOf">What is known of a space's shard map.</param>
-internal sealed class ActorTransactionCarrier(IActorRef node, Func<string, ShardMapView> viewOf) : ITransactionCarrier
+/// <param name="sharded">A space that is reached through its shard region.</param>
+internal sealed class ActorTransactionCarrier(IActorRef node, Func<string, ShardMapView> viewOf, (string Space, IActorRef Region)? sharded = null) : ITransactionCarrier
 {
     // The actors themselves say what is known when the patience ends; only their own end goes unanswered.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
@@ -46,10 +47,16 @@ internal sealed class ActorTransactionCarrier(IActorRef node, Func<string, Shard
         object message = anchor.Space.Length == 0
             ? new ToGroup(anchor.Group, operation)
             : new ToSpace(viewOf(anchor.Space), new SpaceOperation(anchor.Space, anchor.Key, operation));
+        IActorRef target = node;
+        if (message is ToSpace keyed && sharded is { } route && route.Space == anchor.Space)
+        {
+            (target, message) = (route.Region, keyed.Message);
+        }
+
         OperationReply reply;
         try
         {
-            reply = await node.Ask<OperationReply>(message, operation.Patience + Grace, cancellation).ConfigureAwait(false);
+            reply = await target.Ask<OperationReply>(message, operation.Patience + Grace, cancellation).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -15,7 +15,7 @@ public sealed class PhysicsSerializerTests : IDisposable
     private static readonly byte[] Bytes = [1, 2, 3];
     private static readonly byte[] Proof = [4, 5];
 
-    private readonly ActorSystem _system = ActorSystem.Create("serializer");
+    private readonly ActorSystem _system = ActorSystem.Create("serializer", ClusterProvider.Settings);
     private readonly PhysicsSerializer _serializer;
 
     public PhysicsSerializerTests() => _serializer = new PhysicsSerializer((ExtendedActorSystem)_system);

@@ -15,7 +15,7 @@ internal static class SqlSystems
 
     public static ActorSystem CreateWith(string settings)
     {
-        Config journal = ConfigurationFactory.ParseString($"akka.loglevel = ERROR, {settings}");
+        Config journal = ConfigurationFactory.ParseString(ClusterProvider.Settings + settings);
         return ActorSystem.Create("conformance", journal.WithFallback(PhysicsSettings.ReferenceFor(journal)));
     }
 

@@ -1,9 +1,4 @@
-using System.Configuration;
 using ActorPhysics.Akka.Persistence;
-using Akka.Actor;
-using Akka.Actor.Setup;
-using Akka.Persistence.Sql.Config;
-using LinqToDB;
 using LinqToDB.Data;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
@@ -25,32 +20,6 @@ public sealed class SqliteDurabilityTests
         finally
         {
             SqlSystems.Delete(folder);
-        }
-    }
-
-    [Fact]
-    public void A_setup_without_a_configuration_goes_by_the_applications_own_file_as_its_system_will()
-    {
-        string file = ConfigurationManager.OpenExeConfiguration(ConfigurationUserLevel.None).FilePath;
-        File.WriteAllText(file, """
-            <configuration>
-              <configSections><section name="akka" type="Akka.Configuration.Hocon.AkkaConfigurationSection, Akka" /></configSections>
-              <akka><hocon><![CDATA[ actorphysics.journal.connection-string = "Data Source=elsewhere.db" ]]></hocon></akka>
-            </configuration>
-            """);
-        try
-        {
-            ConfigurationManager.RefreshSection("akka");
-
-            ActorSystemSetup setup = BootstrapSetup.Create().WithActorPhysics(static _ => { });
-
-            Assert.True(setup.Get<MultiDataOptionsSetup>().Value.TryGetDataOptionsFor("actorphysics.journal", out DataOptions? options));
-            Assert.Equal("Data Source=elsewhere.db", options?.ConnectionOptions.ConnectionString);
-        }
-        finally
-        {
-            File.Delete(file);
-            ConfigurationManager.RefreshSection("akka");
         }
     }
 

@@ -1,0 +1,91 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Akka.Configuration;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Persistence.Sql.Config;
+using LinqToDB;
+using Microsoft.Data.Sqlite;
+
+namespace ActorPhysics.Akka.Persistence;
+
+/// <summary>
+/// Gives the plugins their SQLite connection options. These override the configuration, so they are derived only when the system exists and its configuration
+/// is final. The plugins read them when they start, which is later still.
+/// </summary>
+/// <param name="early">The setup's configuration when <c>WithActorPhysics</c> was called; see <see cref="MisplacedData"/>.</param>
+internal sealed class DatabaseSetup(Config early) : Setup
+{
+    /// <summary>The options that were made here. Any others are the application's, and are left alone.</summary>
+    private static readonly ConditionalWeakTable<DataOptions, PluginDatabase> Derived = [];
+
+    public static ActorSystemSetup AddTo(ActorSystemSetup setup)
+    {
+        Config config = setup.Get<BootstrapSetup>().FlatSelect(bootstrap => bootstrap.Config).GetOrElse(ConfigurationFactory.Load());
+        return setup.And(setup.Get<MultiDataOptionsSetup>().GetOrElse(new MultiDataOptionsSetup())).And(setup.Get<DatabaseSetup>().GetOrElse(new DatabaseSetup(config)));
+    }
+
+    /// <returns>The journal's database if it is an SQLite file that may be read beside the plugin, otherwise null.</returns>
+    /// <exception cref="PhysicsConfigurationException">It is not certain which database holds the node's data.</exception>
+    public PluginDatabase? Apply(ActorSystem system, PhysicsSettings settings)
+    {
+        MultiDataOptionsSetup options = system.Settings.Setup.Get<MultiDataOptionsSetup>().Value;
+        PluginDatabase journal = PluginDatabase.Of(system.Settings.Config, PluginDatabase.Journal);
+        PluginDatabase snapshots = PluginDatabase.Of(system.Settings.Config, PluginDatabase.SnapshotStore);
+        bool IsOurs(string plugin) => !options.TryGetDataOptionsFor(IdOf(system, plugin), out DataOptions? present) || Derived.TryGetValue(present!, out _);
+
+        lock (options)
+        {
+            bool usesJournal = IsOurs(journal.Plugin) && settings.Journal == journal.Plugin;
+            PluginDatabase located = usesJournal ? MisplacedData.Locate(journal, early, $"actorphysics/{settings.Cluster}/{settings.Node}/", system.Log) : journal;
+            if (located != journal)
+            {
+                snapshots = snapshots.MovedTo(early);
+            }
+            else if (IsOurs(snapshots.Plugin) && settings.SnapshotStore == snapshots.Plugin && snapshots.MovedTo(early) != snapshots && (!usesJournal || journal.MovedTo(early) == journal))
+            {
+                // Only the snapshot store's setting came late.
+                snapshots = MisplacedData.Locate(snapshots, early, $"actorphysics/{settings.Cluster}/", system.Log);
+            }
+
+            foreach (PluginDatabase database in new[] { located, snapshots }.Where(each => IsOurs(each.Plugin)))
+            {
+                Register(system, options, database);
+            }
+
+            if (!usesJournal || located.FilePath is null || new SqliteConnectionStringBuilder(located.ConnectionString).Cache == SqliteCacheMode.Shared)
+            {
+                return null;
+            }
+
+            // At every other level Microsoft.Data.Sqlite takes the write lock for a read. Without a shared cache this one reads only committed rows too.
+            system.Settings.InjectTopLevelFallback($"{journal.Plugin}.read-isolation-level = read-uncommitted");
+            return located;
+        }
+    }
+
+    private static string IdOf(ActorSystem system, string plugin) => system.Settings.Config.GetString($"{plugin}.plugin-id");
+
+    private static void Register(ActorSystem system, MultiDataOptionsSetup options, PluginDatabase database)
+    {
+        // Systems that are created from one setup share its options. Each database then needs a plugin id of its own.
+        string id = IdOf(system, database.Plugin);
+        if (options.TryGetDataOptionsFor(id, out DataOptions? present) && Derived.TryGetValue(present!, out PluginDatabase? taken) && taken != database)
+        {
+            id = $"{id}-{Guid.NewGuid():n}";
+            system.Settings.InjectTopLevelFallback($"{database.Plugin}.plugin-id = \"{id}\"");
+            if (IdOf(system, database.Plugin) != id)
+            {
+                throw new PhysicsConfigurationException(
+                    $"another system with the same setup and {database.Plugin}.plugin-id uses another database: call WithActorPhysics once for each system");
+            }
+        }
+
+        if (database.IsSqlite)
+        {
+            DataOptions derived = SqliteDurability.OptionsFor(database.Provider, database.ConnectionString);
+            Derived.Add(derived, database);
+            options.AddDataOptions(id, derived);
+        }
+    }
+}
