@@ -46,8 +46,6 @@ internal sealed class BankCluster : IBankHost
         }
     }
 
-    public string Kind => "node processes";
-
     public PaymentProcess Payments { get; }
 
     public ImmutableArray<Trouble> Troubles =>

@@ -41,7 +41,7 @@ internal sealed class Demonstration(DemonstrationPlan plan)
     {
         TransferFile file = plan.File is { } path ? await TransferFile.ReadAsync(path) : TransferFile.Empty;
         ImmutableArray<IBank> branches = await OpenAsync(host);
-        AnsiConsole.WriteLine($"Three {host.Kind} run. {plan.Tellers} tellers in {branches.Length} branches share {plan.Accounts:N0} accounts.");
+        AnsiConsole.WriteLine($"{plan.Tellers} tellers in {branches.Length} branches share {plan.Accounts:N0} accounts.");
 
         Teller[] tellers = TellersOf(branches, payOut: host.Payments is not null);
         BookWatch? watch = branches[0] is ISnapshots snapshots ? new BookWatch(snapshots, _accounts) : null;

@@ -22,6 +22,13 @@ internal enum BankHostKind
 /// <summary>Opens the bank.</summary>
 internal static class Hosts
 {
+    public static string Describe(BankHostKind kind) => kind switch
+    {
+        BankHostKind.AkkaProcesses => "three Akka.NET cluster processes with Akka.Persistence.Sql on SQLite and Cluster Sharding",
+        BankHostKind.Akka => "three Akka.NET actor systems in this process with Akka.Persistence.Sql on SQLite and Cluster Sharding",
+        _ => "three standalone node processes",
+    };
+
     public static async Task<IBankHost> OpenAsync(BankHostKind kind, string folder) =>
         kind is BankHostKind.Akka or BankHostKind.AkkaOneGroup or BankHostKind.AkkaProcesses
             ? await AkkaBank.StartAsync(folder, areProcesses: kind == BankHostKind.AkkaProcesses, isOneGroup: kind == BankHostKind.AkkaOneGroup)

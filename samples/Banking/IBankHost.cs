@@ -73,9 +73,6 @@ internal interface IBankHost : IAsyncDisposable
 {
     const int VaultCount = 3;
 
-    /// <summary>What the vaults are, for people.</summary>
-    string Kind { get; }
-
     /// <summary>Members, quorums and failure model of the only group, where there is only one.</summary>
     GroupConfiguration? Configuration => null;
 
@@ -108,7 +105,7 @@ internal interface IBankHost : IAsyncDisposable
 
 internal static class BankHostExtensions
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     /// <summary>Waits until all replicas of all vaults are in service.</summary>

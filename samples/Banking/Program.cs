@@ -14,14 +14,14 @@ var keep = new Option<string?>("--keep")
 };
 var host = new Option<string>("--host")
 {
-    Description = "Where the bank runs: standalone (three node processes), akka (three Akka.NET actor systems), or akka-processes (three processes, killed with kill -9).",
-    DefaultValueFactory = _ => "standalone",
+    Description = "Where the bank runs: akka-processes (three Akka.NET cluster processes), akka (three actor systems in this process), or standalone (three node processes without Akka.NET).",
+    DefaultValueFactory = _ => "akka-processes",
 };
 var compare = new Option<bool>("--compare") { Description = "Measures standalone nodes and akka one after the other, with all accounts in one group and without troubles, and gives the ratio." };
 var vault = new Option<int?>("--vault") { Description = "Runs only this vault's Akka.NET actor system, 1 to 3, until it is stopped; --keep names its folder, which may be in use again." };
 var ports = new Option<int[]>("--ports") { Description = "With --vault: the ports of the three vaults, the tellers and the payment service, instead of those of hocon/akka-bank.conf.", AllowMultipleArgumentsPerToken = true };
 var root = new RootCommand(
-    "A bank whose accounts are spread over many groups. Its nodes are killed, paused and cut off, and its payment service is killed, while money is transferred and paid out; then it is audited. "
+    "A bank whose accounts are spread over many groups. Its nodes are killed (standalone ones also paused and cut off), and its payment service is killed, while money is transferred and paid out; then it is audited. "
     + "Exit code 0: the books are in order.")
 {
     seconds, minutes, file, clients, accounts, seed, keep, host, compare, vault, ports,
@@ -101,6 +101,8 @@ static Task<int> PartOfTheShow(Func<Task<int>> run)
 
 static async Task<int> DemonstrateAsync(DemonstrationPlan plan, BankHostKind kind, string folder)
 {
+    // Not through AnsiConsole, which would wrap the line.
+    Console.WriteLine($"The bank runs on {Hosts.Describe(kind)}.");
     await using IBankHost bank = await Hosts.OpenAsync(kind, folder);
     return await new Demonstration(plan).RunAsync(bank) ? 0 : 1;
 }

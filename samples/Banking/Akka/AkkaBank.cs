@@ -3,6 +3,7 @@ using ActorPhysics.Akka;
 using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Akka.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
@@ -15,7 +16,7 @@ namespace ActorPhysics.Samples.Banking;
 internal sealed class AkkaBank : IBankHost
 {
     private const string Space = "bank";
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(3);
     private static readonly ImmutableArray<NodeId> Vaults = [.. Enumerable.Range(1, IBankHost.VaultCount).Select(vault => new NodeId((ulong)vault))];
 
     private readonly IVaults _vaults;
@@ -23,13 +24,11 @@ internal sealed class AkkaBank : IBankHost
     private readonly ActorSystem _tellers;
     private readonly PhysicsNode _physics;
 
-    private AkkaBank(IVaults vaults, ActorSystem tellers, PaymentProcess payments, string kind, bool isOneGroup)
+    private AkkaBank(IVaults vaults, ActorSystem tellers, PaymentProcess payments, bool isOneGroup)
     {
-        (_vaults, _tellers, Payments, Kind, _isOneGroup) = (vaults, tellers, payments, kind, isOneGroup);
+        (_vaults, _tellers, Payments, _isOneGroup) = (vaults, tellers, payments, isOneGroup);
         _physics = tellers.GetActorPhysics();
     }
-
-    public string Kind { get; }
 
     public PaymentProcess Payments { get; }
 
@@ -39,7 +38,7 @@ internal sealed class AkkaBank : IBankHost
         int[] ports = BankCluster.FreePorts(AkkaVaults.Tellers + 1);
         IVaults vaults = areProcesses ? new ProcessVaults(folder, ports) : new SystemVaults(folder, ports);
         var payments = new PaymentProcess(ports[^1], Path.Combine(folder, "payments.db"));
-        var bank = new AkkaBank(vaults, AkkaVaults.Create(AkkaVaults.Tellers, folder, ports), payments, areProcesses ? "processes" : "actor systems", isOneGroup);
+        var bank = new AkkaBank(vaults, AkkaVaults.Create(AkkaVaults.Tellers, folder, ports), payments, isOneGroup);
         try
         {
             await Task.WhenAll([payments.StartAsync(), .. Vaults.Select(bank.StartAsync)]);
@@ -52,7 +51,7 @@ internal sealed class AkkaBank : IBankHost
         }
     }
 
-    /// <summary>All branches use the actors of their system that speak for the groups.</summary>
+    /// <summary>Every command, query and transaction goes through the shard region, whose entities are the groups of the space.</summary>
     public async Task<ImmutableArray<IBank>> OpenBranchesAsync(int count)
     {
         if (_isOneGroup)
@@ -60,11 +59,12 @@ internal sealed class AkkaBank : IBankHost
             return [.. Enumerable.Repeat<IBank>(new AkkaOneGroupBranch(await _physics.MachineAsync<BankCommand, BankResult, AuditQuery, AuditPage>("one-group")), count)];
         }
 
-        var accounts = await _physics.MachineSpaceAsync<BankCommand, BankResult, AuditQuery, AuditPage>(Space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value);
+        IActorRef region = await _physics.ShardRegionAsync(Space, StartPatience);
+        var accounts = new MachineSpaceRef<BankCommand, BankResult, AuditQuery, AuditPage>(region, Space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value);
 
         // The space is founded when the vaults have found each other, and then anybody is told that he has no account.
         await accounts.QueryAsync(new AuditQuery("", 0), patience: StartPatience);
-        return [.. Enumerable.Repeat<IBank>(new AkkaBranch(accounts, _physics.Transactions), count)];
+        return [.. Enumerable.Repeat<IBank>(new AkkaBranch(accounts, _physics.TransactionsThrough(Space, region)), count)];
     }
 
     public async Task WaitForPayoutsAsync()

@@ -21,6 +21,7 @@ internal static class AkkaVaults
         string own = string.Create(CultureInfo.InvariantCulture, $$"""
             actorphysics.node { id = {{node}}, takes-replicas = {{(node == Tellers ? "off" : "on")}} }
             actorphysics.journal.connection-string = "Data Source={{database}}"
+            akka.cluster.roles = [ {{(node == Tellers ? "tellers" : "vault")}} ]
             akka.remote.dot-netty.tcp.port = {{port}}
             akka.coordinated-shutdown.run-by-actor-system-terminate = off
             """);
@@ -33,7 +34,8 @@ internal static class AkkaVaults
                 # Of a system that is killed on purpose the others would say a great deal.
                 akka.loglevel = OFF
                 akka.stdout-loglevel = OFF
-                akka.cluster.seed-nodes = [ {{string.Join(", ", ports.Take(3).Select(each => $"\"akka.tcp://bank@127.0.0.1:{each}\""))}} ]
+                # The only system that is never killed: a restarted vault cannot found a second cluster.
+                akka.cluster.seed-nodes = [ "akka.tcp://bank@127.0.0.1:{{ports[Tellers - 1]}}" ]
                 """;
         }
 
