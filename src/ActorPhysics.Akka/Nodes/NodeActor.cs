@@ -83,7 +83,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        (string probe, string journal) = ($"actorphysics/{_settings.Cluster}/{_settings.Node}/probe", _settings.Journal);
+        (string probe, string journal) = (JournalProbe.IdOf(_settings), _settings.Journal);
         Context.ActorOf(Props.Create(() => new JournalProbe(probe, journal)), "probe");
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
         if (((ExtendedActorSystem)Context.System).Provider is IClusterActorRefProvider)

@@ -5,7 +5,6 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
-using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -53,14 +52,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 Register(system, options, database);
             }
 
-            if (!usesJournal || located.FilePath is null || new SqliteConnectionStringBuilder(located.ConnectionString).Cache == SqliteCacheMode.Shared)
-            {
-                return null;
-            }
-
-            // At every other level Microsoft.Data.Sqlite takes the write lock for a read. Without a shared cache this one reads only committed rows too.
-            system.Settings.InjectTopLevelFallback($"{journal.Plugin}.read-isolation-level = read-uncommitted");
-            return located;
+            return usesJournal && located.FilePath is not null ? located : null;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Akka.Configuration;
 using Akka.Actor;
 using Akka.Persistence;
 
@@ -50,6 +51,8 @@ internal sealed class JournalProbe : UntypedActor
     {
         public static Fit Instance { get; } = new();
     }
+
+    public static string IdOf(PhysicsSettings settings) => $"actorphysics/{settings.Cluster}/{settings.Node}/probe";
 
     protected override void PreStart() => Begin();
 

@@ -17,28 +17,24 @@ internal sealed record StreamUnreadable(string Reason) : INoSerializationVerific
 /// the last one, and is told of when the beat comes, so that nobody who tries again does it in a rush.
 /// </summary>
 /// <param name="beat">A look may take one to two of them.</param>
-internal sealed class JournalReader(IActorRef journal, string persistenceId, TimeSpan beat) : UntypedActor, IWithTimers
+/// <param name="sqlite">Tried before the plugin; null for a journal that is no SQLite file.</param>
+internal sealed class JournalReader(IActorRef journal, string persistenceId, TimeSpan beat, SqliteFenceCheck? sqlite) : UntypedActor, IWithTimers
 {
     private const int MostMessages = 256;
 
-    private readonly PluginDatabase? _sqlite;
+    private static readonly TimeSpan TakeoverPause = TimeSpan.FromMilliseconds(500);
+
     private Look _look = new(0, 0);
     private bool _isLooking;
     private string? _trouble;
     private StreamEvent? _later;
     private int _read;
 
-    /// <param name="sqlite">
-    /// The journal's file, if it has one. Nearly every look finds no other writer, and one plain query shows that at a fraction of the cost of a replay. The query blocks.
-    /// </param>
-    public JournalReader(IActorRef journal, string persistenceId, TimeSpan beat, PluginDatabase? sqlite)
-        : this(journal, persistenceId, beat) => _sqlite = sqlite;
-
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Look behind this message.</summary>
     /// <param name="Incarnation">That of the asker; 0 while it is not known to be the only one of its number: then whatever is there is somebody else's.</param>
-    internal sealed record Look(long AfterNumber, ulong Incarnation) : INoSerializationVerificationNeeded;
+    internal sealed record Look(long AfterNumber, ulong Incarnation, bool WasDelayed = false) : INoSerializationVerificationNeeded;
 
     /// <summary>Time has passed since this look was under way.</summary>
     private sealed record Beat(Look Then) : INoSerializationVerificationNeeded;
@@ -47,7 +43,11 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
     {
         switch (message)
         {
-            case Look look when _sqlite?.ConfirmsSoleWriter(persistenceId, look.AfterNumber, look.Incarnation) == true:
+            case Look { WasDelayed: false } look when sqlite?.IsSuccessorStarting() == true:
+                // A successor must read the journal and append to it between two of our writes. Delayed acknowledgements leave it that gap.
+                Timers.StartSingleTimer(nameof(Look), look with { WasDelayed = true }, TakeoverPause);
+                break;
+            case Look look when sqlite?.Confirms(look) == true:
                 Context.Parent.Tell(new StreamSeen(Later: null, HasGap: false, IsWhole: true));
                 break;
             case Look look:

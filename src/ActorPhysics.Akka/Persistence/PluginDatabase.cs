@@ -58,6 +58,21 @@ internal sealed record PluginDatabase(
             && Scalar(connection, $"SELECT 1 FROM [{Table}] WHERE instr([{IdColumn}], $value) = 1 LIMIT 1", idPrefix) is not null;
     }
 
+    /// <summary>The highest sequence number of a persistence id in the SQLite file; null when there is none or the query fails.</summary>
+    public long? TryReadHighestSequenceNr(string persistenceId)
+    {
+        try
+        {
+            using var connection = new SqliteConnection(ConnectionString) { DefaultTimeout = 1 };
+            connection.Open();
+            return Scalar(connection, $"SELECT max([{SequenceColumn}]) FROM [{Table}] WHERE [{IdColumn}] = $value", persistenceId) as long?;
+        }
+        catch (Exception failure) when (failure is SqliteException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Whether the journal's SQLite file has this event, followed without a gap by nothing but events of the same incarnation. False proves nothing.</summary>
     public bool ConfirmsSoleWriter(string persistenceId, long sequenceNr, ulong incarnation)
     {

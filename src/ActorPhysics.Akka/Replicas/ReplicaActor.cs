@@ -148,7 +148,8 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
 
     private IActorRef NewReader()
     {
-        (IActorRef journal, string id, PluginDatabase? sqlite) = (Journal, PersistenceId, _node.Settings.SqliteJournal);
+        (IActorRef journal, string id) = (Journal, PersistenceId);
+        SqliteFenceCheck? sqlite = _node.Settings.SqliteJournal is { } file ? new SqliteFenceCheck(file, id, JournalProbe.IdOf(_node.Settings)) : null;
         return Context.ActorOf(Props.Create(() => new JournalReader(journal, id, LookBeat, sqlite)));
     }
 

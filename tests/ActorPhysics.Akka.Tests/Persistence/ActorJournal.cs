@@ -24,7 +24,7 @@ internal sealed class StreamActor : UntypedPersistentActor, IStreamPersister
         _history = new StreamHistory(stream);
         (JournalPluginId, SnapshotPluginId) = ("actorphysics.journal", "actorphysics.snapshot-store");
         (IActorRef journal, string id) = (Journal, PersistenceId);
-        _reader = Context.ActorOf(Props.Create(() => new JournalReader(journal, id, TimeSpan.FromSeconds(20))));
+        _reader = Context.ActorOf(Props.Create(() => new JournalReader(journal, id, TimeSpan.FromSeconds(20), null)));
         _fence = new JournalFence(() => _reader.Tell(new JournalReader.Look(LastSequenceNr, _incarnation)), takesFreedNumbers: true);
     }
 

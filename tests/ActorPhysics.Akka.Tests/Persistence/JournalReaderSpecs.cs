@@ -66,7 +66,7 @@ public sealed class JournalReaderSpecs : TestKit
     private IActorRef BeginToLook()
     {
         IActorRef journal = _journal;
-        IActorRef reader = _replica.ChildActorOf(Props.Create(() => new JournalReader(journal, "replica", Beat)));
+        IActorRef reader = _replica.ChildActorOf(Props.Create(() => new JournalReader(journal, "replica", Beat, null)));
         _replica.Send(reader, new JournalReader.Look(6, 3));
         Assert.Equal(7, _journal.ExpectMsg<ReplayMessages>().FromSequenceNr);
         return reader;
