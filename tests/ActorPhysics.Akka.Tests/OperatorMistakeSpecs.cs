@@ -14,8 +14,14 @@ public sealed class OperatorMistakeSpecs
     [Fact]
     public async Task Unsafe_edits_are_refused_and_the_data_is_there_when_they_are_undone()
     {
-        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1);
-        await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(7), Patience);
+        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, "actorphysics.snapshots.every-entries = 2");
+        var counter = await PhysicsCluster.CounterAsync(cluster[1]);
+        int added = 0;
+        for (; added < 10_000 && !HasTrimmed(cluster.DatabaseOf(1)); added++)
+        {
+            await counter.ApplyAsync(new Add(1), Patience);
+        }
+
         (string Edit, string Advice)[] edits =
         [
             ("groups = [ { id = 1, name = counter, machine = counter, members = [1, 2, 3] } ]", "founded with { members = [1],"),
@@ -24,7 +30,7 @@ public sealed class OperatorMistakeSpecs
             ("groups = [ { id = 2, name = counter, machine = counter, members = [1] } ]", "Set id = 1"),
             ("cluster.id = other", "node 1 of cluster 'specs'"),
             ($"node.id = 2, cluster.nodes = [ {{ id = 2, address = \"127.0.0.1:{cluster.AddressOf(1).Port}\" }} ], groups = [ {{ id = 1, members = [2] }} ]", "As node 2"),
-            ($"snapshot-store.connection-string = \"Data Source={cluster.DatabaseOf(9)}\"", "not the one that belongs to this journal"),
+            ($"snapshot-store.connection-string = \"Data Source={cluster.DatabaseOf(9)}\"", "lacks the snapshot"),
         ];
 
         foreach ((string edit, string advice) in edits)
@@ -39,7 +45,7 @@ public sealed class OperatorMistakeSpecs
         await cluster.KillAsync(1);
         cluster.Edit = $"actorphysics.journal.connection-string = \"Data Source={cluster.DatabaseOf(1)};Default Timeout=40\"";
         await cluster.StartNodeAsync(1);
-        Assert.Equal(new Total(8, 2), (await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1), Patience)).Result);
+        Assert.Equal(new Total(added + 1, added + 1), (await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1), Patience)).Result);
     }
 
     [Theory]
@@ -75,6 +81,14 @@ public sealed class OperatorMistakeSpecs
     private static bool Votes(ReplicaPicture replica, ulong idAbove) =>
         replica is { Leader.Value: > 0, RetiredBecause: null, Configuration.Stage: MembershipStage.Settled }
         && replica.Configuration.MayLead(replica.Replica) && replica.Replica.Value > idAbove;
+
+    private static bool HasTrimmed(string database)
+    {
+        using var connection = new SqliteConnection($"Data Source={database};Pooling=false");
+        connection.Open();
+        using var query = new SqliteCommand("select 1 from journal where manifest = 'discard.1'", connection);
+        return query.ExecuteScalar() is not null;
+    }
 
     private static void Copy(string from, string to)
     {

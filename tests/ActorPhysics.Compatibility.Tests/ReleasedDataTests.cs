@@ -47,6 +47,24 @@ public sealed class ReleasedDataTests : IDisposable
     }
 
     [Theory]
+    [InlineData("write-ahead")]
+    [InlineData("akka")]
+    public async Task Data_without_stored_founders_is_not_adopted_by_other_founders(string store)
+    {
+        var set = new DataSet(store, Nodes: 3);
+        await ZipFile.ExtractToDirectoryAsync(Release.PathOf("0.1.0", $"{set.Name}.zip"), _folder);
+        await using (Cluster shrunk = (set with { Nodes = 1 }).ClusterIn(_folder))
+        {
+            Exception refusal = await Assert.ThrowsAnyAsync<Exception>(shrunk.StartAsync);
+            Assert.Contains("founded with { members = [1, 2, 3],", refusal.Message, StringComparison.Ordinal);
+        }
+
+        await using Cluster cluster = set.ClusterIn(_folder);
+        await cluster.StartAsync();
+        Assert.Equal(2145, await cluster.BalanceAsync("b"));
+    }
+
+    [Theory]
     [MemberData(nameof(Release.All), MemberType = typeof(Release))]
     public async Task A_receiver_keeps_its_receipts_and_its_fence(string version)
     {

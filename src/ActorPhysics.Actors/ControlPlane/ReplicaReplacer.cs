@@ -101,9 +101,7 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
     {
         GroupConfiguration configuration = leader.Configurations.Newest;
         var order = new HostReplicaOperation(ProposeId(configuration, member), replicas.CharterOf(leader.Group), configuration.Incarnation);
-
-        // A founder or a learner may not be hosted yet. Any other member got its vote by catching up.
-        var operation = new ReplaceReplicaOperation(order, member.Replica, configuration.HighestReplica, member.Votes && !leader.IsFounder(member.Replica));
+        var operation = new ReplaceReplicaOperation(order, member.Replica, configuration.HighestReplica, leader.IsFounder(member.Replica));
         round.UnderWay++;
         requests.Ask(
             member.Node, leader.Group, RequestKind.ReplaceLostReplica, ProtoEncoding.ToArray<ReplaceReplicaOperation, ReplaceReplicaOperation>(operation),
@@ -121,16 +119,12 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
 
     private void Replace(IOrderAsker asker, GroupId group, in ReplaceReplicaOperation replace)
     {
-        ReplicaActor? present = replicas.ActorOf(group);
-        ReplicaId highest = replicas.HighestOf(group);
-        if (!IsLost(replace, present, highest))
+        if (Choose(replace, replicas.ActorOf(group), replicas.HighestOf(group)) is not { } replacement)
         {
             asker.Answer(ResponseOutcome.Refused, $"{replace.Silent} of {group} is not known to be lost");
             return;
         }
 
-        bool isHostedAlready = present is { Role: not LineRole.Retired } && present.Replica.CompareTo(replace.HighestUsed) > 0;
-        ReplicaId replacement = isHostedAlready ? present!.Replica : new ReplicaId(Math.Max(replace.Order.Replica.Value, highest.Value + 1));
         hosting.Host(group, replace.Order with { Replica = replacement }, hosted =>
         {
             if (hosted.Outcome == ResponseOutcome.Ok)
@@ -144,14 +138,29 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
         });
     }
 
-    private static bool IsLost(in ReplaceReplicaOperation replace, ReplicaActor? present, ReplicaId highest) => present switch
+    /// <summary>The replica that should run here instead of the silent one; null when that one is not lost.</summary>
+    /// <param name="highest">The highest id that this node has any record of.</param>
+    private static ReplicaId? Choose(in ReplaceReplicaOperation replace, ReplicaActor? present, ReplicaId highest)
     {
-        // A replica that halted keeps its place: its data is intact, and an operator must look at it.
-        { IsStopped: true } => false,
-        { IsLost: true } => true,
-        _ when present?.Replica == replace.Silent || highest == replace.Silent => false,
-        _ => replace.HasRun || highest.CompareTo(replace.Silent) > 0,
-    };
+        var fresh = new ReplicaId(Math.Max(replace.Order.Replica.Value, highest.Value + 1));
+        return present switch
+        {
+            // Its data is intact, and an operator must look at why it stopped.
+            { IsStopped: true } => null,
+            { IsLost: true } => fresh,
+            _ when present?.Replica == replace.Silent || highest == replace.Silent => null,
+
+            // Another change used up the id of the replacement before it could join.
+            { NeverBegan: true, Replica: var unused } when unused.CompareTo(replace.HighestUsed) <= 0 => fresh,
+
+            // The replacement that an earlier request hosted, or the old member, whose right disk is back.
+            { Role: not LineRole.Retired, Replica: var running } => running,
+
+            // A founder may never have been hosted. If it did run before, its peers will tell it.
+            null when replace.IsFounder && highest.IsNone => replace.Silent,
+            _ => fresh,
+        };
+    }
 
     private sealed class Round(Queue<(ReplicaActor Leader, Member Member)> waiting)
     {

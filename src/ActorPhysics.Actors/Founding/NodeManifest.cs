@@ -35,11 +35,11 @@ internal sealed record NodeManifest(string Cluster, NodeId Node, GroupId ConfigG
                     + "To give the name to a new group, first start once without it.";
             }
 
-            if (!group.IsFounder && byId[group.Id].Any(before => before.IsFounder))
+            if (byId[group.Id].Any(before => before.IsFounder != group.IsFounder))
             {
-                return $"Node {Node.Value} is a founder of group '{group.Name}', and the group's 'members' no longer lists it. 'members' never changes: "
-                    + "put it back and change the membership of the running group (docs/operations/settings.md). If this node was a founder by "
-                    + "mistake, start it on empty storage.";
+                return $"Node {Node.Value} is {(group.IsFounder ? "not " : "")}a founder of group '{group.Name}', and the group's 'members' "
+                    + $"{(group.IsFounder ? "now" : "no longer")} lists it. 'members' never changes: put it back and change the membership of the running "
+                    + "group (docs/operations/settings.md). If the earlier setting was the mistake, first start once without the group, or on empty storage.";
             }
         }
 

@@ -227,7 +227,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 OnLink(link);
                 break;
             case TransferMail transfer:
-                _engine.Step(new TransferRequested(Loop.Now, transfer.Request, ReplicaOn(transfer.Target)));
+                _engine.Step(new TransferRequested(Loop.Now, transfer.Request, ReplicasOn(transfer.Target).LastOrDefault()));
                 break;
             case MembershipMail change:
                 _engine.Step(new MembershipRequested(Loop.Now, change.Request, change.Expected, change.Target));
@@ -302,15 +302,15 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             _unreachable.Add(link.Node);
         }
 
-        ReplicaId peer = ReplicaOn(link.Node);
-        if (!peer.IsNone)
+        foreach (ReplicaId peer in ReplicasOn(link.Node))
         {
             _engine.Step(link.Connected ? new PeerConnected(Loop.Now, peer) : new PeerDisconnected(Loop.Now, peer));
         }
     }
 
-    // While a lost member is replaced, its node is listed twice; the higher id is the one that runs.
-    private ReplicaId ReplicaOn(NodeId node) => _engine.Configurations.Newest.Members.LastOrDefault(member => member.Node == node).Replica;
+    // While a lost member is replaced, its node is listed twice.
+    private IEnumerable<ReplicaId> ReplicasOn(NodeId node) =>
+        _engine.Configurations.Newest.Members.Where(member => member.Node == node).Select(member => member.Replica);
 
     private bool OpenDoor()
     {

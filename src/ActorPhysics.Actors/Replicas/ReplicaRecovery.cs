@@ -13,7 +13,11 @@ namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>What a replica starts from.</summary>
 /// <param name="Notices">What recovery met on the way, for the operator.</param>
-public sealed record RecoveredState(RecoveredReplica Replica, ReplicatedState State, IReadOnlyList<string> Notices);
+public sealed record RecoveredState(RecoveredReplica Replica, ReplicatedState State, IReadOnlyList<string> Notices)
+{
+    /// <summary>Whether the snapshot under the log is missing, so that the replica's first record will discard the log.</summary>
+    internal bool DiscardsLog => Replica.Corrections.Exists(record => record is RepairBegun { LogGivenUp: true });
+}
 
 /// <summary>A replica cannot start from what is on its disk, and no peer could help.</summary>
 public sealed class UnrecoverableReplicaException(string message) : Exception(message)

@@ -37,13 +37,13 @@ internal sealed class HostedReplica(ReplicaPlan plan)
     /// <summary>Why it takes no part any more; null while it does.</summary>
     public string? RetiredBecause { get; set; }
 
-    /// <summary>Ends with its first recovery: with the reason if the settings contradict its journal, else with null.</summary>
+    /// <summary>Why the settings contradict its journal, or null. Canceled if its first recovery fails for another reason.</summary>
     public TaskCompletionSource<string?> SettingsConflict { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Its actor ended, and with it what lived beside the replica.</summary>
     public void Leave()
     {
-        SettingsConflict.TrySetResult(null);
+        SettingsConflict.TrySetCanceled();
         Actor = null;
         Outbox?.Stop();
         Outbox = null;

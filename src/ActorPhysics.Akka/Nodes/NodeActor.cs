@@ -25,6 +25,8 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class NodeActor : UntypedActor, IWithTimers
 {
+    private const int MaxFailedOpenings = 30;
+
     private readonly PhysicsSettings _settings;
     private readonly TaskCompletionSource _started;
     private readonly TaskCompletionSource _ended;
@@ -48,6 +50,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     /// <summary>The incarnation in which this system had its book open last; 0 before it was opened.</summary>
     private ulong _bookIncarnation;
+    private int _failedOpenings;
 
     /// <param name="started">Completed when the groups of the settings are recovered, or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
@@ -60,11 +63,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _requests = new NodeRequests(_roster, _loop);
         var random = new ActorChance();
         _homes = new ReplicaHomes(settings, setup.Machines, Context, _log);
-        _homes.Services = new NodeServices(settings, setup.Machines, _roster, _worker, random, _homes);
+        _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
+        _homes.Services = new NodeServices(settings, setup.Machines, _roster, _worker, random, _homes, _manifest);
         _homes.Duties = _duties = new LeaderDuties(settings, setup.Effects, _roster, _requests, _loop, random, _homes.All, Context);
         _homes.Hosting = new HostingDesk(_homes, _worker, _loop);
         _replacer = new ReplicaReplacer(_loop, _requests, _homes, _homes.Hosting);
-        _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
         if (settings.ConfigGroup != default && settings.TakesReplicas)
         {
             _homes.Desk = _desk = new NodeDesk(settings, _roster, _requests, _loop, _homes.Hosting, _homes.All, _log);
@@ -233,6 +236,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 _bookIncarnation = opened.Incarnation;
                 Begin(opened);
                 break;
+            case BookClosed closed when !_homes.IsOpen && ++_failedOpenings >= MaxFailedOpenings:
+                Fail(new JournalUnfitException($"The list of this node's replicas cannot be opened: {closed.Reason}"));
+                break;
             case BookClosed closed:
                 _log.Warning("{0}: the list of its replicas is opened again: {1}", _settings.Node, closed.Reason);
                 Timers.StartSingleTimer(OpenBook.Instance, OpenBook.Instance, _settings.RestartPause);
@@ -376,7 +382,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             {
                 _duties.Start();
                 _replacer.Start();
-                _ = CompleteStartAsync(configured).PipeTo(Self);
+                _ = CompleteStartAsync(_manifest.HasSnapshotStoreChanged ? [.. _homes.All.Values] : configured).PipeTo(Self);
             }
         }
         catch (PhysicsConfigurationException wrong)
@@ -385,17 +391,30 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         }
     }
 
-    private async Task CompleteStartAsync(IReadOnlyList<HostedReplica> configured)
+    private async Task CompleteStartAsync(IReadOnlyList<HostedReplica> replicas)
     {
-        foreach (HostedReplica replica in configured)
+        bool isChecked = true;
+        foreach (HostedReplica replica in replicas)
         {
-            if (await replica.SettingsConflict.Task.ConfigureAwait(false) is { } conflict)
+            try
             {
-                throw new PhysicsConfigurationException(conflict);
+                if (await replica.SettingsConflict.Task.ConfigureAwait(false) is { } conflict)
+                {
+                    throw new PhysicsConfigurationException(conflict);
+                }
+            }
+            catch (OperationCanceledException)
+            {
+                // The replica checks again when it returns. Until then these settings are not stored as good.
+                isChecked = false;
             }
         }
 
-        await _manifest.SaveAsync().ConfigureAwait(false);
+        if (isChecked)
+        {
+            await _manifest.SaveAsync().ConfigureAwait(false);
+        }
+
         _started.TrySetResult();
     }
 

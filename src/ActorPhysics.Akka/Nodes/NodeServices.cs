@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using Akka.Actor;
 
@@ -9,7 +10,7 @@ namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>What a node lends to its replicas. Used on the system's physics thread, but for the worker.</summary>
 internal sealed record NodeServices(
-    PhysicsSettings Settings, StateMachineRegistry Machines, NodeRoster Roster, IBackgroundWorker Worker, IRandomSource Random, IReplicaFollower Follower);
+    PhysicsSettings Settings, StateMachineRegistry Machines, NodeRoster Roster, IBackgroundWorker Worker, IRandomSource Random, IReplicaFollower Follower, ManifestStore Manifest);
 
 /// <summary>Hears what the replicas of a node do. Called on the system's physics thread.</summary>
 internal interface IReplicaFollower

@@ -2,7 +2,6 @@ using ActorPhysics.Actors.Founding;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using Akka.Actor;
-using Akka.Persistence;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -13,7 +12,6 @@ namespace ActorPhysics.Akka.Persistence;
 internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings settings)
 {
     private const int MaxAttempts = 5;
-    private static readonly TimeSpan SnapshotTimeout = TimeSpan.FromSeconds(30);
 
     private readonly string _byNode = $"actorphysics/{settings.Cluster}/{settings.Node}/manifest";
     private readonly string _byAddress = $"actorphysics/{system.Provider.DefaultAddress.Host}:{system.Provider.DefaultAddress.Port}/manifest";
@@ -28,12 +26,15 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
     private NodeManifest? _ofNode;
     private NodeManifest? _ofAddress;
 
+    /// <summary>Whether the snapshot store's settings differ from those of the last start. Known after <see cref="CheckAsync"/>.</summary>
+    public bool HasSnapshotStoreChanged => _ofNode is not null && _ofNode.SnapshotStore != _wanted.SnapshotStore;
+
     /// <exception cref="PhysicsConfigurationException">The settings would hide data that is in the database.</exception>
     public async Task CheckAsync()
     {
         _ofNode = await ExchangeAsync(_byNode, update: null).ConfigureAwait(false);
         _ofAddress = await ExchangeAsync(_byAddress, update: null).ConfigureAwait(false);
-        string? conflict = _ofNode is null ? IdentityConflict() : _wanted.ConflictWith(_ofNode) ?? await SnapshotConflictAsync(_ofNode).ConfigureAwait(false);
+        string? conflict = _ofNode is null ? IdentityConflict() : _wanted.ConflictWith(_ofNode);
         if (conflict is not null)
         {
             throw new PhysicsConfigurationException(conflict);
@@ -45,10 +46,7 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
     {
         if (_wanted.UpdateOf(_ofNode) is { } update)
         {
-            // A snapshot store that takes no marker is not guarded; the replicas report its failures.
-            var marker = new SaveSnapshot(new SnapshotMetadata(_byNode, 1, TimeProvider.System.GetUtcNow().UtcDateTime), new StoredManifest(update));
-            bool isMarked = await AskSnapshotStoreAsync(marker).ConfigureAwait(false) is SaveSnapshotSuccess;
-            await ExchangeAsync(_byNode, isMarked ? update : (_wanted with { SnapshotStore = 0 }).UpdateOf(_ofNode)).ConfigureAwait(false);
+            await ExchangeAsync(_byNode, update).ConfigureAwait(false);
         }
 
         if ((_ofAddress?.Cluster, _ofAddress?.Node) != (_wanted.Cluster, _wanted.Node))
@@ -63,25 +61,6 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
             ? $"The journal holds the data of node {former.Node.Value} of cluster '{former.Cluster}' for this address. As node {_wanted.Node.Value} of "
                 + $"cluster '{_wanted.Cluster}' it would start empty. Put node.id and cluster.id back, or give a new node a database of its own."
             : null;
-
-    /// <summary>A replica that misses its snapshot gives its log up, so a wrong store on all nodes would lose the group.</summary>
-    private async Task<string?> SnapshotConflictAsync(NodeManifest stored)
-    {
-        if (stored.SnapshotStore == 0 || stored.SnapshotStore == _wanted.SnapshotStore)
-        {
-            return null;
-        }
-
-        return await AskSnapshotStoreAsync(new LoadSnapshot(_byNode, SnapshotSelectionCriteria.Latest, long.MaxValue)).ConfigureAwait(false) switch
-        {
-            LoadSnapshotResult { Snapshot: not null } => null,
-            LoadSnapshotFailed failed => $"The settings of the snapshot store '{settings.SnapshotStore}' have changed, and it cannot be read: {failed.Cause.Message}",
-            _ => $"The snapshot store '{settings.SnapshotStore}' is not the one that belongs to this journal. Put its settings back, or copy its contents first.",
-        };
-    }
-
-    private Task<object> AskSnapshotStoreAsync(object request) =>
-        global::Akka.Persistence.Persistence.Instance.Apply(system).SnapshotStoreFor(settings.SnapshotStore).Ask<object>(request, SnapshotTimeout);
 
     private async Task<NodeManifest?> ExchangeAsync(string id, byte[]? update, int attempt = 1)
     {

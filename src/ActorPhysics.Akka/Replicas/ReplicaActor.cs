@@ -380,9 +380,15 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
                 return;
             }
 
-            actor._hosted.SettingsConflict.TrySetResult(_fault is UnrecoverableReplicaException { IsCausedBySettings: true } ? _fault.Message : null);
-            if (_recovered is { } recovered)
+            if (SettingsConflict() is { } conflict)
             {
+                actor._hosted.SettingsConflict.TrySetResult(conflict);
+                actor.End(conflict, mayReturn: false);
+                Context.Stop(actor._self);
+            }
+            else if (_recovered is { } recovered)
+            {
+                actor._hosted.SettingsConflict.TrySetResult(null);
                 Live(recovered);
             }
             else
@@ -390,6 +396,18 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
                 actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException);
                 Context.Stop(actor._self);
             }
+        }
+
+        private string? SettingsConflict()
+        {
+            // One replica can be repaired from its peers, but a wrong store on all nodes would discard every copy of the log.
+            if (_recovered is { DiscardsLog: true } && actor._node.Manifest.HasSnapshotStoreChanged)
+            {
+                return $"The settings of the snapshot store have changed, and it lacks the snapshot of group '{actor._hosted.Plan.Name}'. "
+                    + "Put the settings back, or copy the old store's contents first.";
+            }
+
+            return _fault is UnrecoverableReplicaException { IsCausedBySettings: true } ? _fault.Message : null;
         }
 
         /// <summary>The loop would only tell of a fault, and the replica would be taken for one that is still being recovered.</summary>

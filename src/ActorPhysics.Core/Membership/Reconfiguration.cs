@@ -25,12 +25,12 @@ public static class Reconfiguration
 
     /// <summary>
     /// The first step of giving a lost member's node, role and weight to a new replica, or null when that cannot begin. Until the change ends
-    /// the configuration lists both on that node, although only the new one runs.
+    /// the configuration lists both on that node, although only the new one runs. Swapping the two takes the change back.
     /// </summary>
     internal static GroupConfiguration? TryReplaceInPlace(GroupConfiguration current, ReplicaId lost, ReplicaId replacement)
     {
         MembershipTarget end = current.Target ?? new MembershipTarget(current.Members, current.Quorums.Rule);
-        if (end.Find(lost) is not { } member || replacement.CompareTo(current.HighestReplica) <= 0)
+        if (end.Find(lost) is not { } member || end.Find(replacement) is not null)
         {
             return null;
         }

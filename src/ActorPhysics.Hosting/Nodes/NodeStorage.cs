@@ -151,7 +151,8 @@ internal sealed class NodeStorage : IDisposable
     {
         bool hasSqlite = File.Exists(Path.Combine(folder, SqliteJournal.FileName));
         bool hasWriteAhead = PromiseBook.Exists(PhysicalDisk.Instance, folder);
-        if (kind != JournalKind.Memory && hasSqlite != hasWriteAhead && hasSqlite != (kind == JournalKind.Sqlite))
+        bool hasThisKind = kind == JournalKind.Sqlite ? hasSqlite : kind != JournalKind.Memory && hasWriteAhead;
+        if ((hasSqlite || hasWriteAhead) && !hasThisKind)
         {
             throw new NodeStartException(
                 $"The journal in '{folder}' is of another kind: set journal.kind = {(hasSqlite ? "sqlite" : "write-ahead")}. "

@@ -91,7 +91,8 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Whether the replica has forgotten what it promised, so that only a new member can take its place.</summary>
     internal bool IsLost => _state.Damage is { PromiseLost: true };
 
-    internal bool IsFounder(ReplicaId replica) => _state.Metadata?.Founding.Find(replica) is not null;
+    internal bool IsFounder(ReplicaId replica) =>
+        _state.Metadata?.Founding is { } founding && founding.Epoch == ConfigEpoch.Founding && founding.Find(replica) is not null;
 
     /// <summary>On a leader: the members whose nodes are connected and who have not been heard for an election timeout.</summary>
     internal IEnumerable<ReplicaId> SilentPeers => _role is LeaderRole { IsAsleep: false } leader ? leader.SilentPeers : [];

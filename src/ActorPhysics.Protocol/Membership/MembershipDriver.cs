@@ -41,8 +41,8 @@ internal sealed class MembershipDriver(ReplicaState state)
     }
 
     /// <summary>The configuration that begins to replace a lost member on its own node, or null when no change may begin now.</summary>
-    public GroupConfiguration? Replace(ReplicaId lost, ReplicaId replacement) =>
-        MayGoOn ? Reconfiguration.TryReplaceInPlace(state.Configuration, lost, replacement) : null;
+    public GroupConfiguration? Replace(ReplicaId lost, ReplicaId replacement, IReadOnlyList<PeerProgress> peers) =>
+        MayGoOn && Reconfiguration.TryReplaceInPlace(state.Configuration, lost, replacement) is { } next && HasLivingQuorum(next, peers) ? next : null;
 
     /// <summary>The configuration that is due next, or null.</summary>
     public GroupConfiguration? NextStep(IReadOnlyList<PeerProgress> peers)

@@ -7,8 +7,8 @@ namespace ActorPhysics.Wire.Requests;
 /// <param name="Order">The replica that the leader proposes.</param>
 /// <param name="Silent">The member.</param>
 /// <param name="HighestUsed">The highest replica id that the group has used.</param>
-/// <param name="HasRun">Whether the member is known to have run, so that a node without a trace of it has lost it.</param>
-internal readonly record struct ReplaceReplicaOperation(HostReplicaOperation Order, ReplicaId Silent, ReplicaId HighestUsed, bool HasRun)
+/// <param name="IsFounder">Whether the member is a founder. Every other member was hosted before it joined.</param>
+internal readonly record struct ReplaceReplicaOperation(HostReplicaOperation Order, ReplicaId Silent, ReplicaId HighestUsed, bool IsFounder)
     : IProtoEncoder<ReplaceReplicaOperation>
 {
     public static void Encode<TSink>(ref TSink sink, in ReplaceReplicaOperation message)
@@ -17,7 +17,7 @@ internal readonly record struct ReplaceReplicaOperation(HostReplicaOperation Ord
         sink.Message<HostReplicaOperation.Encoder, HostReplicaOperation>(1, message.Order);
         sink.UInt64(2, message.Silent.Value);
         sink.UInt64(3, message.HighestUsed.Value);
-        sink.UInt64(4, message.HasRun ? 1u : 0u);
+        sink.UInt64(4, message.IsFounder ? 1u : 0u);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ReplaceReplicaOperation replace)
@@ -29,7 +29,7 @@ internal readonly record struct ReplaceReplicaOperation(HostReplicaOperation Ord
             return false;
         }
 
-        replace = new ReplaceReplicaOperation(order, new ReplicaId(message.Silent), new ReplicaId(message.HighestUsed), message.HasRun);
+        replace = new ReplaceReplicaOperation(order, new ReplicaId(message.Silent), new ReplicaId(message.HighestUsed), message.IsFounder);
         return true;
     }
 }

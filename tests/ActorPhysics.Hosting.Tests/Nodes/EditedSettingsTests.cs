@@ -17,6 +17,7 @@ public sealed class EditedSettingsTests
     [InlineData("groups = [ { id = 1, name = renamed, members = [1] } ]", "another name")]
     [InlineData("groups = [ { id = 2, name = main, members = [1] } ]", "Set id = 1")]
     [InlineData("group-defaults.members = [1], journal.kind = sqlite", "journal.kind = write-ahead")]
+    [InlineData("group-defaults { members = [1], failure-model = crash-stop }, journal.kind = memory", "journal.kind = write-ahead")]
     public async Task An_unsafe_edit_is_refused_and_the_data_is_there_once_the_founder_is_named(string edit, string advice)
     {
         await using var cluster = new TestCluster();
@@ -45,6 +46,16 @@ public sealed class EditedSettingsTests
 
         Assert.Contains("members = [1],", await RefusalAsync(cluster, ""), StringComparison.Ordinal);
         Assert.Contains("machine = kv", await RefusalAsync(cluster, "group-defaults { members = [1], machine = register }"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_does_not_become_a_founder_of_a_group_that_it_knew_already()
+    {
+        await using var cluster = new TestCluster();
+        await cluster.StartEditedAsync(1, "group-defaults.members = [3]");
+        await cluster.KillAsync(1);
+
+        Assert.Contains("is not a founder", await RefusalAsync(cluster, "group-defaults.members = [1, 2, 3]"), StringComparison.Ordinal);
     }
 
     [Fact]

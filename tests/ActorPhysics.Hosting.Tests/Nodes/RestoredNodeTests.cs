@@ -47,7 +47,8 @@ public sealed class RestoredNodeTests
 
             await cluster.StartAsync(3);
             before = await VotersOnThirdNodeAsync(cluster, before);
-            Assert.Contains((await cluster.GroupAsync(3)).Replicas, replica => replica.StoppedBecause.Contains("went back", StringComparison.Ordinal));
+            ReplicaStatus retired = Assert.Single((await cluster.GroupAsync(3)).Replicas, replica => replica.Role == ReplicaRole.Retired);
+            Assert.Matches(round == 1 ? "went back" : "went back|was removed", retired.StoppedBecause);
         }
 
         Assert.Contains(cluster.Log.Lines, entry => entry.Line.Contains("r3 no longer votes", StringComparison.Ordinal));

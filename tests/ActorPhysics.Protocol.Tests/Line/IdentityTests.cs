@@ -144,6 +144,13 @@ public sealed class IdentityTests
         Assert.Equal(new Member(new(6), new(2), MemberRole.Learner), next.Find(new(6)));
         Assert.Equal(group.Quorums.Rule, next.Quorums.Rule);
         Assert.Equal(new WeightedRule([new(new(1), 2), new(new(6), 3), new(new(3), 2)], 4, 4), next.Target!.Quorums);
+
+        // The right disk is back before the replacement has caught up.
+        leader.Persist();
+        leader.Hear(new AppendAccepted(leader.From(3, 5), new LogIndex(2)));
+        leader.Step(new ReplacementHosted(leader.Now, new ReplicaId(6), new ReplicaId(2)));
+
+        Assert.Equal<Member>(group.Members, leader.Single<ConfigurationChanged>().Configuration.Members);
     }
 
     [Theory]

@@ -20,7 +20,7 @@ internal sealed partial class LeaderRole
     public void OnReplacementHosted(ReplacementHosted hosted)
     {
         Stir();
-        if (_transfer is null && _membership.Replace(hosted.Lost, hosted.Replacement) is { } configuration)
+        if (_transfer is null && _membership.Replace(hosted.Lost, hosted.Replacement, _peers) is { } configuration)
         {
             Configure(configuration, []);
         }
