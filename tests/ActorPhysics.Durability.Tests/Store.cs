@@ -1,0 +1,141 @@
+using System.Data.Common;
+using System.Net;
+using System.Net.Sockets;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Receivers;
+using Akka.Actor;
+using Akka.Configuration;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorPhysics.Durability.Tests;
+
+/// <param name="Padding">Fills the log.</param>
+public sealed record Item(int Number, string Padding);
+
+/// <summary>Remembers the numbers that it was sent.</summary>
+public sealed class NumberList : StateMachine<Item, int, int, int[]>
+{
+    private int[] _numbers = [];
+
+    public override int Apply(in ApplyContext context, Item command) => (_numbers = [.. _numbers, command.Number]).Length;
+
+    public override int[] Query(int query) => _numbers;
+
+    public override IStateCapture Capture() => StateCapture.Json(_numbers);
+
+    public override void Restore(Stream snapshot) => _numbers = StateCapture.ReadJson<int[]>(snapshot);
+}
+
+/// <summary>Something that acknowledges durable writes. Groups have one voter, so that no peer can hide a loss.</summary>
+internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<int[]>> ReadAsync, Func<Task> CloseAsync) : IAsyncDisposable
+{
+    public static TimeSpan Patience => TimeSpan.FromSeconds(60);
+
+    /// <summary>Fails when a standalone node stops itself.</summary>
+    public Task? Completion { get; init; }
+
+    /// <param name="kind"><c>akka</c>, <c>akka-two-files</c>, <c>receiver</c>, or the journal kind of a standalone node.</param>
+    public static Task<Store> OpenAsync(string kind, string folder) => kind switch
+    {
+        "akka" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(folder)),
+        "akka-two-files" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(Path.Combine(folder, "snapshots"))),
+        "receiver" => OpenReceiverAsync(DatabaseIn(folder)),
+        _ => OpenNodeAsync(kind, folder),
+    };
+
+    public async ValueTask DisposeAsync() => await CloseAsync();
+
+    private static async Task<Store> OpenNodeAsync(string journal, string folder)
+    {
+        int port = FreePort();
+        var options = NodeOptions.FromText($$"""
+            {{CommonSettings(port)}}
+            actorphysics.node.data-dir = "{{folder}}"
+            actorphysics.journal { kind = {{journal}}, segment-bytes = 8 MiB, disk-reserve-bytes = 0 B }
+            """);
+        var machines = StateMachineRegistry.WithBuiltIns();
+        Register(machines);
+        var node = new Node(options, machines, NullLoggerFactory.Instance);
+        await node.StartAsync();
+        var client = await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [new NodeAddress("127.0.0.1", port)], RequestTimeout = Patience });
+        var list = new MachineClient<Item, int, int, int[]>(client, new GroupId(1));
+        return new Store(async (item, timeout) => await list.ApplyAsync(item, timeout), async () => (await list.QueryAsync(0)).Result, async () =>
+        {
+            await client.DisposeAsync();
+            await node.DisposeAsync();
+        })
+        {
+            Completion = node.Completion,
+        };
+    }
+
+    private static async Task<Store> OpenAkkaAsync(string database, string snapshots)
+    {
+        int port = FreePort();
+        Config config = ConfigurationFactory.ParseString($$"""
+            {{CommonSettings(port)}}
+            actorphysics.node.restart-pause = 100 ms
+            actorphysics.journal { connection-string = "Data Source={{database}}", circuit-breaker.reset-timeout = 100 ms }
+            actorphysics.snapshot-store { connection-string = "Data Source={{snapshots}}", circuit-breaker.reset-timeout = 100 ms }
+            akka.loglevel = OFF
+            akka.actor.provider = cluster
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
+            akka.coordinated-shutdown.run-by-actor-system-terminate = off
+            """);
+        var system = ActorSystem.Create("faults", BootstrapSetup.Create().WithConfig(config).WithActorPhysics(Register));
+        await system.GetActorPhysics().Started;
+        var list = await system.GetActorPhysics().MachineAsync<Item, int, int, int[]>("main");
+        return new Store((item, timeout) => list.ApplyAsync(item, timeout), async () => (await list.QueryAsync(0, patience: Patience)).Result, system.Terminate);
+    }
+
+    private static async Task<Store> OpenReceiverAsync(string database)
+    {
+        var store = new SqliteReceiptStore(database);
+        await store.PrepareAsync(default);
+        var receiver = new FencedReceiver(store, new ReceiverOptions { RequireCertificate = false });
+        return new Store(ReceiveAsync, ReadKeysAsync, () =>
+        {
+            store.Dispose();
+            return Task.CompletedTask;
+        });
+
+        Task ReceiveAsync(Item item, TimeSpan timeout) => receiver.ReceiveAsync(
+            new IncomingEffect("", $"{item.Number}", Token: null, new LogTime(1), Body: default),
+            (_, _) => Task.FromResult(new EffectAnswer(200, "", new byte[item.Padding.Length])));
+
+        async Task<int[]> ReadKeysAsync()
+        {
+            await using IReceiptTransaction transaction = await store.BeginAsync("", "", default);
+            await using DbCommand command = transaction.Connection.CreateCommand();
+            command.CommandText = "SELECT CAST(effect_key AS INTEGER) FROM effect_answers";
+            await using DbDataReader rows = await command.ExecuteReaderAsync();
+            return [.. rows.Cast<DbDataRecord>().Select(row => (int)row.GetInt64(0))];
+        }
+    }
+
+    private static void Register(StateMachineRegistry machines) => machines.Add("numbers", () => new NumberList());
+
+    private static string CommonSettings(int port) => $$"""
+        actorphysics {
+          cluster.nodes = [ { id = 1, name = one, address = "127.0.0.1:{{port}}" } ]
+          groups = [ { id = 1, name = main, machine = numbers, members = [1] } ]
+          snapshots.every-entries = 5
+          protocol.lease.enabled = false
+        }
+        """;
+
+    private static string DatabaseIn(string folder) => Path.Combine(Directory.CreateDirectory(folder).FullName, "store.db");
+
+    private static int FreePort()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        return ((IPEndPoint)listener.LocalEndpoint).Port;
+    }
+}
