@@ -9,7 +9,7 @@ using LinqToDB;
 namespace ActorPhysics.Akka.Persistence;
 
 /// <summary>
-/// Gives the plugins their SQLite connection options. These override the configuration, so they are derived only when the system exists and its configuration
+/// Gives the plugins the connection options that make commits durable. These override the configuration, so they are derived only when the system exists and its configuration
 /// is final. The plugins read them when they start, which is later still.
 /// </summary>
 /// <param name="early">The setup's configuration when <c>WithActorPhysics</c> was called; see <see cref="MisplacedData"/>.</param>
@@ -47,9 +47,11 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 snapshots = MisplacedData.Locate(snapshots, early, $"actorphysics/{settings.Cluster}/", system.Log);
             }
 
+            DataOptions? ofJournal = DurableOptionsFor(located);
             foreach (PluginDatabase database in new[] { located, snapshots }.Where(each => IsOurs(each.Plugin)))
             {
-                Register(system, options, database);
+                bool sharesJournal = database.Provider == located.Provider && database.ConnectionString == located.ConnectionString;
+                Register(system, options, database, sharesJournal ? ofJournal : DurableOptionsFor(database));
             }
 
             return usesJournal && located.FilePath is not null ? located : null;
@@ -58,7 +60,12 @@ internal sealed class DatabaseSetup(Config early) : Setup
 
     private static string IdOf(ActorSystem system, string plugin) => system.Settings.Config.GetString($"{plugin}.plugin-id");
 
-    private static void Register(ActorSystem system, MultiDataOptionsSetup options, PluginDatabase database)
+    private static DataOptions? DurableOptionsFor(PluginDatabase database) =>
+        database.IsSqlite ? SqliteDurability.OptionsFor(database.Provider, database.ConnectionString)
+        : database.Provider.StartsWith(ProviderName.PostgreSQL, StringComparison.OrdinalIgnoreCase) ? PostgresDurability.OptionsFor(database.Provider, database.ConnectionString)
+        : null;
+
+    private static void Register(ActorSystem system, MultiDataOptionsSetup options, PluginDatabase database, DataOptions? durable)
     {
         // Systems that are created from one setup share its options. Each database then needs a plugin id of its own.
         string id = IdOf(system, database.Plugin);
@@ -73,9 +80,9 @@ internal sealed class DatabaseSetup(Config early) : Setup
             }
         }
 
-        if (database.IsSqlite)
+        if (durable is not null)
         {
-            DataOptions derived = SqliteDurability.OptionsFor(database.Provider, database.ConnectionString);
+            var derived = new DataOptions(durable.ConnectionOptions);
             Derived.Add(derived, database);
             options.AddDataOptions(id, derived);
         }

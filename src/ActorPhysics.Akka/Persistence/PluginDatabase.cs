@@ -54,6 +54,9 @@ internal sealed record PluginDatabase(
 
         using var connection = new SqliteConnection(new SqliteConnectionStringBuilder(ConnectionString) { Pooling = false }.ToString());
         connection.Open();
+
+        // Closing the only connection runs a checkpoint, which must reach the medium on macOS too.
+        Scalar(connection, "PRAGMA fullfsync = ON", "");
         return Scalar(connection, "SELECT 1 FROM sqlite_master WHERE name = $value COLLATE NOCASE", Table) is not null
             && Scalar(connection, $"SELECT 1 FROM [{Table}] WHERE instr([{IdColumn}], $value) = 1 LIMIT 1", idPrefix) is not null;
     }

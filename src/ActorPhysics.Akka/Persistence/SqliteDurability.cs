@@ -1,23 +1,25 @@
 using System.Data.Common;
+using ActorPhysics.Actors.Platform;
 using LinqToDB;
+using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Akka.Persistence;
 
-/// <summary>
-/// Makes SQLite fsync every commit, and once for each: a write-ahead log with <c>synchronous = FULL</c>. Both are set on every connection of this library's plugins,
-/// because no connection string can say them. (Without this SQLite is as careful by default, and needs more fsyncs for it.)
-/// </summary>
+/// <summary>Passes every connection of this library's plugins through <see cref="SqliteSync"/>, whose settings no connection string can express.</summary>
 internal static class SqliteDurability
 {
-    private const string Pragmas = "PRAGMA busy_timeout = 5000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;";
+    /// <summary>Plugins on one database must share the result, so that a failed checkpoint stops them all.</summary>
+    public static DataOptions OptionsFor(string provider, string connection)
+    {
+        var sync = new SqliteSync(static fault => (((fault as SqliteException)?.SqliteErrorCode ?? fault.ErrorCode) & 0xFF) == SQLitePCL.raw.SQLITE_IOERR);
+        return new DataOptions().UseConnectionString(provider, connection).UseAfterConnectionOpened(opened => Prepare(opened, sync), afterConnectionOpenedAsync: null);
+    }
 
-    public static DataOptions OptionsFor(string provider, string connection) =>
-        new DataOptions().UseConnectionString(provider, connection).UseAfterConnectionOpened(Prepare, afterConnectionOpenedAsync: null);
-
-    private static void Prepare(DbConnection connection)
+    private static void Prepare(DbConnection connection, SqliteSync sync)
     {
         using DbCommand command = connection.CreateCommand();
-        command.CommandText = Pragmas;
+        command.CommandText = "PRAGMA busy_timeout = 5000";
         command.ExecuteNonQuery();
+        sync.Prepare(connection);
     }
 }

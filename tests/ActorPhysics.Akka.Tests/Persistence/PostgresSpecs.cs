@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Groups;
 using ActorPhysics.Hosting.Tests.Journal;
 using ActorPhysics.Receivers.Tests;
 using Akka.Actor;
+using Npgsql;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
 
@@ -68,6 +69,29 @@ public sealed class PostgresSpecs
             await Assert.ThrowsAsync<OperationException>(() => older.ApplyAsync(new Add(100), TimeSpan.FromSeconds(1)));
 
             Assert.Equal(new Total(11, 2), (await later.QueryAsync(new AskTotal())).Result);
+        }
+        finally
+        {
+            PostgresServer.DropSchema(connection);
+        }
+    }
+
+    [PostgresFact]
+    public async Task The_journal_commits_synchronously_where_the_default_is_off()
+    {
+        string connection = PostgresServer.CreateSchema();
+        try
+        {
+            await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, SettingsOf($"{connection};Options=-c synchronous_commit=off"));
+            await using var source = NpgsqlDataSource.Create(connection);
+            await using NpgsqlCommand command = source.CreateCommand(
+                "ALTER TABLE journal ADD mode TEXT; ALTER TABLE journal ALTER mode SET DEFAULT current_setting('synchronous_commit')");
+            await command.ExecuteNonQueryAsync();
+
+            await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1));
+
+            command.CommandText = "SELECT string_agg(DISTINCT mode, ' ') FROM journal";
+            Assert.Equal("on", await command.ExecuteScalarAsync());
         }
         finally
         {

@@ -15,6 +15,7 @@ public sealed class SqliteDurabilityTests
             await using var connection = new DataConnection(SqliteDurability.OptionsFor("SQLite.MS", $"Data Source={folder}/journal.db"));
 
             Assert.Equal(2, await connection.ExecuteAsync<int>("PRAGMA synchronous"));
+            Assert.Equal(1, await connection.ExecuteAsync<int>("PRAGMA fullfsync"));
             Assert.Equal("wal", await connection.ExecuteAsync<string>("PRAGMA journal_mode"));
         }
         finally
