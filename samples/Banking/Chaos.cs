@@ -27,11 +27,17 @@ internal sealed class Chaos(IBankHost bank)
             tell("all is well");
             await Task.Delay(PeaceTime);
             NodeId vault = await bank.WaitUntilWellAsync();
+            if (Incidents.Count > 0 && isOver())
+            {
+                break;
+            }
+
             Trouble trouble = troubles[Incidents.Count % troubles.Length];
             Incidents.Add(new Incident(vault, trouble.Name, Stopwatch.GetTimestamp()));
             tell($"vault-{vault.Value} is {trouble.Name}");
             await trouble.BeginAsync(vault);
             await Task.Delay(TroubleTime);
+            tell($"vault-{vault.Value} recovers");
             await trouble.EndAsync(vault);
         }
     }

@@ -145,6 +145,9 @@ internal sealed class PhysicsCluster : IAsyncDisposable
               actor.provider = cluster
               cluster.seed-nodes = [ "akka.tcp://specs@127.0.0.1:{{ports[0]}}" ]
               cluster.sharding.state-store-mode = ddata
+              # Specs kill majorities, and systems in the middle of a handshake.
+              cluster.split-brain-resolver.stable-after = 10 m
+              remote.dot-netty.tcp.connection-timeout = 5 s
               remote.retry-gate-closed-for = 100 ms
               remote.dot-netty.tcp.batching.enabled = off
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{ports[node - 1]}}, maximum-frame-size = 4 MiB }
