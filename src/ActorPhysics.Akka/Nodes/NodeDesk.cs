@@ -1,14 +1,12 @@
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Event;
