@@ -79,7 +79,7 @@ public sealed class NodeFaultTests
 
     [FaultTheory]
     [Trait("Pitfall", "28")]
-    [InlineData("write-ahead", "/new /parent /folder.owner.part /data /hosting /journal /promises.? /snapshots")]
+    [InlineData("write-ahead", "/new /parent /folder.owner.part /data /hosting /journal /promises.? /snapshots /manifest /manifest")]
     [InlineData("sqlite", "/journal /frontier.?")]
     [InlineData("receiver", "/new /parent /data")]
     public async Task A_failed_fsync_at_start_is_reported_also_when_the_folder_exists_by_then(string kind, string paths)

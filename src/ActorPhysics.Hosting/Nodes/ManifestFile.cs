@@ -36,6 +36,10 @@ internal sealed class ManifestFile(IDisk disk, string folder, NodeOptions option
             {
                 log.Rewrite([update]);
             }
+            else
+            {
+                disk.SyncFolder(folder);
+            }
         }
         catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
         {

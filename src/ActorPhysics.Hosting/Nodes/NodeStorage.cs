@@ -47,14 +47,17 @@ internal sealed class NodeStorage : IDisposable
             RequireJournalKind(folder.Subfolder(JournalFolder), options.Journal.Kind);
             HostingBook hosting = HostingBook.Open(disk, folder.Subfolder(HostingFolder), GroupPlan.ClusterOf(options.Cluster).Value);
             hosting.MakeDurable();
-            return options.Journal.Kind switch
+            if (options.Journal.Kind == JournalKind.Memory)
             {
-                JournalKind.Memory => new NodeStorage(folder, hosting, new MemoryJournal(), new MemorySnapshotStore()),
-                JournalKind.Sqlite => new NodeStorage(
-                    folder, hosting, SqliteJournal.Open(disk, folder.Subfolder(JournalFolder), logger), NewSnapshots(disk, folder, logger)),
-                _ => new NodeStorage(
-                    folder, hosting, WriteAheadJournal.Open(disk, folder.Subfolder(JournalFolder), OptionsOf(options.Journal), logger), NewSnapshots(disk, folder, logger)),
-            };
+                return new NodeStorage(folder, hosting, new MemoryJournal(), new MemorySnapshotStore());
+            }
+
+            // The journal is opened last: a failure after it would leave it locked.
+            FileSnapshotStore snapshots = NewSnapshots(disk, folder, logger);
+            IJournal journal = options.Journal.Kind == JournalKind.Sqlite
+                ? SqliteJournal.Open(disk, folder.Subfolder(JournalFolder), logger)
+                : WriteAheadJournal.Open(disk, folder.Subfolder(JournalFolder), OptionsOf(options.Journal), logger);
+            return new NodeStorage(folder, hosting, journal, snapshots);
         }
         catch
         {
@@ -96,7 +99,7 @@ internal sealed class NodeStorage : IDisposable
         return [.. book.Pages.Values.Select(page => page.Recovery).OfType<GroupRecovery>()];
     }
 
-    public ManifestFile ManifestFor(NodeOptions options) => new(PhysicalDisk.Instance, _folder.Subfolder(ManifestFolder), options);
+    public ManifestFile ManifestFor(NodeOptions options) => new(_folder.Disk, _folder.Subfolder(ManifestFolder), options);
 
     /// <summary>Whether the replica is known to have run from this folder.</summary>
     public bool HasRun(JournalStreamId replica) => File.Exists(MarkOf(replica));
@@ -118,7 +121,7 @@ internal sealed class NodeStorage : IDisposable
         }
 
         // A mark that exists already may never have been synced.
-        _folder.SyncSubfolder(BirthFolder);
+        _folder.Disk.SyncFolder(_folder.Subfolder(BirthFolder));
     }
 
     /// <summary>Deletes what is kept of a replica that will never run again; that it promised something stays known. It blocks.</summary>

@@ -16,12 +16,11 @@ public sealed class DataFolder : IDisposable
     private const string OwnerName = "folder.owner";
     private const string ProcessName = "folder.process";
 
-    private readonly IDisk _disk;
     private readonly IDisposable _lock;
 
     private DataFolder(IDisk disk, string path, IDisposable heldLock)
     {
-        _disk = disk;
+        Disk = disk;
         Path = path;
         _lock = heldLock;
         TakenAt = MonotonicClock.Read();
@@ -33,11 +32,14 @@ public sealed class DataFolder : IDisposable
     /// <summary>When it was this process's: no other one used it any more.</summary>
     public MonotonicTime TakenAt { get; }
 
+    /// <summary>For all writes in the folder, so that a failed fsync of any subfolder stops the node.</summary>
+    internal IDisk Disk { get; }
+
     /// <summary>A folder inside it, created when it is missing.</summary>
     public string Subfolder(string name)
     {
         string path = System.IO.Path.Combine(Path, name);
-        Create(_disk, path);
+        Create(Disk, path);
         return path;
     }
 
@@ -78,9 +80,6 @@ public sealed class DataFolder : IDisposable
             throw;
         }
     }
-
-    /// <summary>Makes the entries of a folder inside it durable.</summary>
-    internal void SyncSubfolder(string name) => _disk.SyncFolder(Subfolder(name));
 
     public void Dispose() => _lock.Dispose();
 
