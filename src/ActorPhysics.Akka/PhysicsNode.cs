@@ -8,6 +8,8 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Spaces;
 using ActorPhysics.Akka.Transactions;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Recovery;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -126,6 +128,22 @@ public sealed class PhysicsNode : IExtension
     /// <summary>What a group of the settings owes to the outside world, and what was given up.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings name no such group.</exception>
     public async Task<GroupOutbox> OutboxAsync(string group) => new(await GroupAsync(group).ConfigureAwait(false));
+
+    /// <summary>
+    /// Quarantines the command at which every replica of the group has halted: the log records that all refuse it, and each rebuilds its state without it.
+    /// The other commands of the entry are applied. Calling it again is harmless. See docs/operations/halted-replicas.md.
+    /// </summary>
+    /// <param name="group">The halted group.</param>
+    /// <param name="entry">The entry that the halt message names.</param>
+    /// <param name="acceptLoss">Go on although the entry may have been applied and acknowledged before a restart, or by a former member.</param>
+    /// <param name="timeout">30 seconds by default.</param>
+    /// <param name="cancellation">Ends the wait. A quarantine that was begun stays pending until the next call.</param>
+    /// <returns>The command's place in the entry.</returns>
+    /// <exception cref="RequestRefusedException">A replica applied the entry, or that cannot be ruled out.</exception>
+    /// <exception cref="OutcomeUnknownException">The quarantine was begun and did not finish in time: call again.</exception>
+    public Task<EntryOrdinal> QuarantineAsync(GroupId group, LogIndex entry, bool acceptLoss = false, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        new QuarantineRun(new QuarantineTransport(_actor, group).AskAsync, group, entry, acceptLoss, TimeProvider.System)
+            .RunAsync(Settings.Nodes.Select(node => node.Node).Append(Settings.Node), timeout ?? TimeSpan.FromSeconds(30), cancellation);
 
     /// <summary>What a node's replica of a group is at.</summary>
     /// <param name="node"><c>default</c>: this one.</param>

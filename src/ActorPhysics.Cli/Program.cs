@@ -43,6 +43,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     TransferCommand.Create(),
     MembersCommand.Create(),
     RecoverCommand.Create(),
+    QuarantineCommand.Create(),
     OutboxCommand.Create(),
     NodesCommand.Create(),
     NodesCommand.CreateDrain(),

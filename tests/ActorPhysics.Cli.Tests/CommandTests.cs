@@ -27,6 +27,17 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     }
 
     [Fact]
+    public async Task An_applied_entry_is_not_quarantined()
+    {
+        await Cluster.RunAsync("put", "applied-key", "value");
+
+        CliResult quarantine = await Cluster.RunAsync("quarantine", "1", "1", "--accept-loss");
+
+        Assert.Equal(1, quarantine.ExitCode);
+        Assert.Contains("has applied the entry", quarantine.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_follower_answers_a_read_of_its_own_level()
     {
         await Cluster.RunAsync("put", "follower-key", "value");

@@ -134,7 +134,7 @@ public sealed class OrderDesk(
     private void ReadParcel(IOrderAsker asker, GroupId group, ReadParcelOperation read)
     {
         ReadOnlyMemory<byte> piece = default;
-        bool isKept = find(group) is { IsStopped: false } giver
+        bool isKept = find(group) is { IsStopped: false, IsStateBroken: false } giver
             && giver.TryReadParcel(read.Handoff, read.OffsetBytes, Math.Min(read.MaxBytes, MostPieceBytes), out piece);
         if (isKept)
         {

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
@@ -22,6 +23,11 @@ namespace ActorPhysics.Actors.Replicas;
 internal sealed class EffectInterpreter(
     ReplicaEngine engine, ReplicaId self, ConfigurationTrail configurations, ReplicatedState state, RequestIntake intake, ReplicaPorts ports)
 {
+    /// <summary>The token of requests that the replica makes itself.</summary>
+    public static readonly RequestToken Unanswered = new(ulong.MaxValue - 1, 0);
+
+    private readonly QuarantineIndex _quarantines = new(engine.Log);
+    private LogIndex _restored = state.Applied.Index;
     private readonly Queue<(RecordNumber After, IReadOnlyList<LineMessage> Messages)> _gated = new();
     private readonly List<HistoryEvent> _records = [];
     private readonly AppliedBatch _results = new();
@@ -41,6 +47,9 @@ internal sealed class EffectInterpreter(
 
     /// <summary>Entries that became trunk and are not applied yet; the stepper hands out no further ones meanwhile.</summary>
     private ApplyEntries? _toApply;
+
+    /// <summary>Null while the replica applies its log.</summary>
+    public Halt? Halt { get; private set; }
 
     public bool HasToApply => _toApply is not null;
 
@@ -91,6 +100,16 @@ internal sealed class EffectInterpreter(
         }
     }
 
+    public QuarantineIndex ScanQuarantines()
+    {
+        // A witness passes entries without applying them.
+        _quarantines.Refresh(_restored, State.IsLogOnly ? _restored : State.Applied.Index, engine.Boundaries.Committed);
+        return _quarantines;
+    }
+
+    /// <summary>Ends a halt with a sound state.</summary>
+    public void Resume(ReplicatedState sound) => (State, Halt) = (sound, null);
+
     public void Prepare(SnapshotDescription snapshot, ReplicatedState prepared) => _prepared.Add((snapshot, prepared));
 
     private void Interpret(LineEffect effect)
@@ -112,6 +131,8 @@ internal sealed class EffectInterpreter(
                 break;
             case RefuseRequests refuse:
                 Refuse(refuse);
+                break;
+            case TransferCompleted own when own.Request == Unanswered:
                 break;
             case TransferCompleted transfer:
                 ports.Replies.TransferCompleted(transfer.Request, HintAt(transfer.Leader));
@@ -199,6 +220,7 @@ internal sealed class EffectInterpreter(
         Coordinate frontier = apply.Certificate.Coordinate;
         LastCommit = apply.Certificate;
         int commands = 0;
+        ScanQuarantines();
         foreach (EntryToApply item in apply.Entries)
         {
             LogPosition position = item.Entry.Position;
@@ -216,11 +238,17 @@ internal sealed class EffectInterpreter(
                 continue;
             }
 
-            State.ApplyCommands(at, entry.Time, entry.Commands.Span, _results);
+            Halt = TryApply(at, entry);
+            if (Halt is not null)
+            {
+                GiveBack(apply, at.Index, commands);
+                return;
+            }
+
             Invariant.Require(_results.Count == entry.CommandCount, "EntryDecodable", (at, entry, _results),
                 static x => $"entry {x.at} holds {x._results.Count} commands and says {x.entry.CommandCount}");
             commands += entry.CommandCount;
-            if (item.Waiting.Count == 0)
+            if (item.Waiting.Count == 0 || item.Waiting[0] == Unanswered)
             {
                 continue;
             }
@@ -235,6 +263,34 @@ internal sealed class EffectInterpreter(
 
         ports.Observer.Applied(apply.Entries.Count, commands);
         engine.Step(new EntriesApplied(ports.Clock.Now, apply.Entries[^1].Entry.Position.Index));
+    }
+
+    /// <returns>Null when the entry was applied.</returns>
+    private Halt? TryApply(in Coordinate at, CommandEntry entry)
+    {
+        if (_quarantines.PendingFor(at.Index) is { } proposal)
+        {
+            return new Halt(at.Index, proposal.Order.Ordinal, Fault: null, engine.Log.RetainedBytes);
+        }
+
+        try
+        {
+            State.ApplyExcept(at, entry.Time, entry.Commands.Span, _quarantines.QuarantinedIn(at.Index), _results);
+            return null;
+        }
+        catch (InvariantViolationException fault) when (State.FailedCommand is { } failed && ports.Observer is IHaltObserver)
+        {
+            return new Halt(at.Index, failed.Ordinal, fault, engine.Log.RetainedBytes);
+        }
+    }
+
+    /// <summary>The entries from <paramref name="first"/> on stay in the log and may be applied later, so their outcome is unknown.</summary>
+    private void GiveBack(ApplyEntries apply, LogIndex first, int appliedCommands)
+    {
+        EntryToApply[] left = [.. apply.Entries.Where(item => item.Entry.Position.Index >= first)];
+        Refuse(new RefuseRequests([.. left.SelectMany(item => item.Waiting)], Refusal.OutcomeUnknown, ReplicaId.None));
+        engine.Step(new ApplyHalted(ports.Clock.Now, first.Previous));
+        ports.Observer.Applied(apply.Entries.Count - left.Length, appliedCommands);
     }
 
     /// <summary>
@@ -283,9 +339,9 @@ internal sealed class EffectInterpreter(
                 throw new InvariantViolationException("ClosedEffects", "a command's request was served as a read");
             }
 
-            if (State.IsLogOnly)
+            if (State.IsLogOnly || Halt is not null)
             {
-                ports.Replies.Refused(read.Request, Refusal.Unavailable, HintAt(engine.Leader), "a witness keeps no state");
+                ports.Replies.Refused(read.Request, Refusal.Unavailable, HintAt(engine.Leader), State.IsLogOnly ? "a witness keeps no state" : "the replica is halted");
                 continue;
             }
 
@@ -306,7 +362,7 @@ internal sealed class EffectInterpreter(
     private void Refuse(RefuseRequests refuse)
     {
         LeaderHint leader = HintAt(refuse.LeaderHint);
-        foreach (RequestToken token in refuse.Requests)
+        foreach (RequestToken token in refuse.Requests.Where(token => token != Unanswered))
         {
             RequestToken request = intake.TryTakeRead(token, out RequestIntake.PendingRead read) ? read.Request : token;
             ports.Replies.Refused(request, refuse.Refusal, leader, refuse.Detail);
@@ -332,6 +388,7 @@ internal sealed class EffectInterpreter(
         int ready = _prepared.FindIndex(prepared => prepared.Snapshot.IsSameAs(adopt.Snapshot));
         Invariant.Require(ready >= 0, "StateMachineSafety", adopt, static x => $"no state stands ready for the snapshot at {x.Snapshot.Position}");
         State = Begun(_prepared[ready].State, _configuration);
+        (_restored, Halt) = (State.Applied.Index, null);
     }
 
     private static ReplicatedState Begun(ReplicatedState state, GroupConfiguration configuration)

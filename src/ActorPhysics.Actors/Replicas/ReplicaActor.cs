@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -43,6 +44,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly ReplicaEngine _engine;
     private readonly JournalRecordLog _log;
     private readonly LoopTimers _timers;
+    private readonly HaltHandler _halts;
+    private readonly QuarantineRequests _quarantines;
     private readonly IReplicaClock _clock;
     private readonly ITransport<LineMessage> _transport;
     private readonly SortedSet<NodeId> _unreachable = [];
@@ -67,14 +70,25 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock);
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, ports, randomSeed);
         _members = recovered.Replica.Configuration;
+        _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
+        _quarantines = new QuarantineRequests(Replica, _engine, host);
     }
 
     public GroupId Group { get; }
     public ReplicaId Replica { get; }
     public LineStatus Status => _engine.Status;
-    public LineRole Role => IsStopped ? LineRole.Retired : _engine.Role;
+    public LineRole Role => IsStopped || IsHalted ? LineRole.Retired : _engine.Role;
     public LeaderEpoch Epoch => _engine.Epoch;
     public BoundariesView Boundaries => _engine.Boundaries;
+
+    /// <summary>Whether the replica still votes and replicates, but applies nothing. To clients and to the leader's duties it looks stopped.</summary>
+    internal bool IsHalted => !IsStopped && _engine.Halt is not null && _engine.Role != LineRole.Retired;
+
+    /// <inheritdoc cref="HaltHandler.Reason"/>
+    internal string? HaltReason => _halts.Reason;
+
+    /// <summary>Whether a command failed half way, so that the state must not be read.</summary>
+    internal bool IsStateBroken => _engine.Halt?.Fault is not null;
 
     /// <summary>How far the state has been built, and what the commands and results on the way amount to: equal on every replica at the same place.</summary>
     public (Coordinate Applied, StateDigest Digest) Progress => (_engine.State.Applied, _engine.State.Digest);
@@ -203,6 +217,13 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             case PeerMail peer:
                 // A fresh reading, taken after the bytes were read: a lease promise that began before its heartbeat was sent would end too early.
                 _engine.OnMessage(new MessageArrived(_clock.Now, peer.Message), peer.From);
+                _halts.OnMessage(peer.Message);
+                break;
+            case QuarantineMail quarantine:
+                _quarantines.Answer(quarantine);
+                break;
+            case RebuiltMail rebuilt:
+                _halts.OnRebuilt(rebuilt);
                 break;
             case DoorMail:
                 _doorOpen = false;
@@ -258,6 +279,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             _engine.Dispatch();
         }
 
+        _halts.Review();
         if (_engine.HasToApply && !_waitsToApply)
         {
             _waitsToApply = true;

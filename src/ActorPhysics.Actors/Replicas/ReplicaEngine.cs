@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -8,6 +9,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Wire.Commands;
@@ -35,6 +37,7 @@ public sealed class ReplicaEngine
         ArgumentNullException.ThrowIfNull(recovered);
         ArgumentNullException.ThrowIfNull(ports);
         _ports = ports;
+        Log = recovered.Log;
         _replica = new LineReplica(self, options, recovered, randomSeed);
         _intake = new RequestIntake(intake);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
@@ -70,6 +73,21 @@ public sealed class ReplicaEngine
     {
         Dispatch();
         _interpreter.ApplyNext();
+    }
+
+    /// <summary>The stepper's log, to be read only.</summary>
+    internal HistoryLog Log { get; }
+
+    internal Halt? Halt => _interpreter.Halt;
+
+    internal QuarantineIndex ScanQuarantines() => _interpreter.ScanQuarantines();
+
+    /// <summary>Ends a halt with a state that has applied everything before the halt's entry.</summary>
+    internal void Resume(ReplicatedState state)
+    {
+        _interpreter.Resume(state);
+        Step(new ApplyResumed(_ports.Clock.Now));
+        Dispatch();
     }
 
     public void Step(LineInput input) => _replica.Step(input, _effects);

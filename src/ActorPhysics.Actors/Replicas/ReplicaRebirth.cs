@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Wire.Journal;
@@ -50,7 +50,7 @@ public static class ReplicaRebirth
         ArgumentNullException.ThrowIfNull(journal);
         ArgumentNullException.ThrowIfNull(snapshots);
         ReplicaId newcomer = recovery.Configuration.Members[0].Replica;
-        ApplyAll(survivor.Replica, survivor.State, recovery.Group);
+        ApplyAll(survivor.Replica, survivor.State);
         survivor.State.BeginAnew(recovery.Configuration.Epoch);
         SnapshotDescription snapshot = Save(survivor.State, recovery, newcomer, snapshots);
 
@@ -74,23 +74,11 @@ public static class ReplicaRebirth
         outcome.Wait();
     }
 
-    private static void ApplyAll(RecoveredReplica survivor, ReplicatedState state, GroupId group)
+    private static void ApplyAll(RecoveredReplica survivor, ReplicatedState state)
     {
-        using var results = new AppliedBatch();
-        state.Incarnation = survivor.Configurations.Newest.Incarnation;
-        for (LogIndex index = state.Applied.Index.Next; index <= survivor.Log.End; index = index.Next)
-        {
-            LogEntry entry = survivor.Log[index];
-            var at = new Coordinate(group, survivor.Configurations.EpochOfEntryAt(index), entry.Position.Epoch, index);
-            if (entry is CommandEntry command)
-            {
-                state.ApplyCommands(at, command.Time, command.Commands.Span, results);
-            }
-            else
-            {
-                state.PassEntry(at, entry);
-            }
-        }
+        var quarantines = new QuarantineIndex(survivor.Log);
+        quarantines.Refresh(state.Applied.Index, state.Applied.Index, committed: survivor.Log.End);
+        new LogReplay(survivor.Log, survivor.Configurations, quarantines, state.Applied.Index, survivor.Log.End).ApplyTo(state);
     }
 
     private static SnapshotDescription Save(ReplicatedState state, GroupRecovery recovery, ReplicaId newcomer, ISnapshotStore snapshots)

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -38,6 +39,9 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         ArgumentNullException.ThrowIfNull(replica);
         return request.Kind switch
         {
+            RequestKind.Quarantine when QuarantineOrder.Decode(request.Operation) is { } order =>
+                Answer(replica, replica.TryTell(new QuarantineMail(token, order), MailClass.Request)),
+            _ when replica.IsHalted => new RequestRefusal(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica waits for the decision on a quarantine"),
             RequestKind.Command => OfferCommand(replica, request.Operation, token, isNode),
             RequestKind.Read => OfferRead(replica, request.Operation, token),
             RequestKind.TransferLeadership => OfferTransfer(replica, request.Operation, token),
@@ -73,6 +77,11 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         if (!CommandView.TryRead(operation, out CommandView command, out string? refusal) || !Enum.IsDefined(command.Kind))
         {
             return Bad(refusal ?? "the kind of command is unknown to this version");
+        }
+
+        if (command.Kind == CommandKind.Quarantine)
+        {
+            return Bad("only the leader writes quarantine orders to the log");
         }
 
         if (!isNode && IsForNodes(command))

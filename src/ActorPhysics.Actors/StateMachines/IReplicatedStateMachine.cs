@@ -14,7 +14,8 @@ namespace ActorPhysics.Actors.StateMachines;
 /// the same instructions.</item>
 /// <item><see cref="Apply"/> is total: bytes that are no command are refused with the state untouched. An exception stops the replica
 /// (invariant <c>StateMachineTotal</c>): nobody can tell how much of the state had changed, nor whether other replicas failed at the same
-/// place. The log is kept, so a mended build applies the same command again from the last snapshot.</item>
+/// place. The log is kept, so a mended build applies the same command again from the last snapshot; or an operator quarantines it
+/// (docs/operations/halted-replicas.md).</item>
 /// <item>What counts as a command may only grow, and a build that understands a new one runs on every replica before the first is sent:
 /// otherwise old replicas halt until they are upgraded. Without <see cref="IPayloadValidator"/> they refuse what new ones apply, and diverge.</item>
 /// <item>Calls come one at a time. The spans and writers are the caller's: none is kept after the call returns.</item>

@@ -1,3 +1,4 @@
+using System.Text;
 using ActorPhysics.Core;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
@@ -7,6 +8,12 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <content>Commands that the machine cannot decode or apply. See docs/design/bad-commands.md.</content>
 public sealed partial class ReplicatedState
 {
+    // Replicated state: the text must not change between versions.
+    private const string QuarantineReason = "An operator quarantined the command because the state machine failed on it. It had no effect.";
+
+    /// <summary>The command that broke this state, if it is one that can be quarantined.</summary>
+    internal CommandPlace? FailedCommand { get; private set; }
+
     /// <summary>Why the machine cannot decode the command, or cannot hand out its keys; null when it can.</summary>
     internal string? Validate(in CommandView command) => command.Kind == CommandKind.HandOut
         ? _keys?.LossOnHandOut(command.Payload, Time)
@@ -20,6 +27,7 @@ public sealed partial class ReplicatedState
         }
         catch (InvariantViolationException fault) when (fault.Invariant == "StateMachineTotal" && CommandValidation.HasPayloads(command.Kind))
         {
+            FailedCommand = new CommandPlace(context.Coordinate, context.Ordinal);
             RequireDecodable(context, command);
             throw;
         }
@@ -31,11 +39,44 @@ public sealed partial class ReplicatedState
         }
     }
 
+    /// <summary>The refusal is recorded in the session or the transaction table, so a retry gets it too and does not reach the machine.</summary>
+    private void RefuseQuarantined(in ApplyContext context, in CommandView command, AppliedBatch results)
+    {
+        var place = new CommandPlace(context.Coordinate, context.Ordinal);
+        int start = results.Results.Count;
+        results.Results.Write(Encoding.UTF8.GetBytes(QuarantineReason).AsSpan(0, Math.Min(QuarantineReason.Length, _sessions.Limits.MaxResultBytes)));
+        if (command.Kind != CommandKind.User)
+        {
+            OpenTransactions().Abort(context, command.Payload, _keys, QuarantineReason);
+        }
+        else if (!command.Session.IsNone && _sessions.Admit(command.Session, command.Sequence, command.CompletedThrough).Decision == SessionDecision.Execute)
+        {
+            _sessions.Record(command.Sequence, CommandStatus.Refused, place, results.Results.WrittenSpan[start..]);
+        }
+
+        results.Add(CommandStatus.Refused, place, repeated: false, start);
+    }
+
     private void RequireDecodable(in ApplyContext context, in CommandView command)
     {
         if (Validate(command) is { } reason)
         {
+            FailedCommand = new CommandPlace(context.Coordinate, context.Ordinal);
             throw Broken("EntryDecodable", $"state machine '{Definition.Name}' cannot decode the logged command {context.Coordinate}#{context.Ordinal}: {reason}");
         }
     }
+
+    private void RequireSound()
+    {
+        if (_broken is not null)
+        {
+            throw _broken;
+        }
+    }
+
+    private InvariantViolationException Broken(string invariant, string detail) => _broken = new InvariantViolationException(invariant, detail);
+
+    /// <summary>A machine must not throw; a broken invariant that it met has a name of its own.</summary>
+    private InvariantViolationException BrokenBy(Exception fault, string threwOn) =>
+        _broken = fault as InvariantViolationException ?? new InvariantViolationException("StateMachineTotal", $"state machine '{Definition.Name}' {threwOn}{fault}");
 }

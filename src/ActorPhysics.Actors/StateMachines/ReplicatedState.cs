@@ -168,7 +168,10 @@ public sealed partial class ReplicatedState
     /// <c>ContiguousApply</c>: the entry is not the next one. <c>EntryDecodable</c>: the entry was committed, but this build cannot read
     /// it; skipping it would part this replica from those that can. <c>StateMachineTotal</c>: the machine threw.
     /// </exception>
-    public void ApplyCommands(Coordinate at, LogTime time, ReadOnlySpan<byte> commands, AppliedBatch results)
+    public void ApplyCommands(Coordinate at, LogTime time, ReadOnlySpan<byte> commands, AppliedBatch results) => ApplyExcept(at, time, commands, [], results);
+
+    /// <summary>Applies an entry, but refuses its <paramref name="quarantined"/> commands without showing them to the machine.</summary>
+    internal void ApplyExcept(Coordinate at, LogTime time, ReadOnlySpan<byte> commands, ReadOnlySpan<EntryOrdinal> quarantined, AppliedBatch results)
     {
         RequireSound();
         RequireNext(at);
@@ -193,7 +196,15 @@ public sealed partial class ReplicatedState
         while (reader.TryRead(out CommandView command))
         {
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
-            ApplyOrHalt(new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted }, command, results);
+            var context = new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted };
+            if (quarantined.Contains(reader.Ordinal))
+            {
+                RefuseQuarantined(context, command, results);
+            }
+            else
+            {
+                ApplyOrHalt(context, command, results);
+            }
         }
 
         Applied = at;
@@ -263,7 +274,7 @@ public sealed partial class ReplicatedState
             case CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish or CommandKind.Probe or CommandKind.Settle or CommandKind.Close or CommandKind.Conclude:
                 results.Add(CarryOut(context, command, results), place, repeated: false, start);
                 break;
-            case CommandKind.NoteTime:
+            case CommandKind.NoteTime or CommandKind.Quarantine:
                 results.Add(CommandStatus.Applied, place, repeated: false, start);
                 break;
             case CommandKind.Outbox:
@@ -395,13 +406,12 @@ public sealed partial class ReplicatedState
             return CommandStatus.OutboxFull;
         }
 
-        _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, TakeEffects);
         try
         {
             // A vote depends on the bytes of answers and results, so a transaction that release 0.1.0 logged must see the bytes that it saw then.
             using var json = new PlainJsonScope(!command.IsValidated && _machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind));
             int start = results.Results.Count;
-            CommandStatus status = _transactions.Obey(context, command, _keys, _sessions, results.Results);
+            CommandStatus status = OpenTransactions().Obey(context, command, _keys, _sessions, results.Results);
             if (results.Results.Count <= AppliedBatch.MaxResultBytes)
             {
                 return status;
@@ -415,6 +425,8 @@ public sealed partial class ReplicatedState
             throw BrokenBy(fault, $"threw on transaction {context.Coordinate}#{context.Ordinal}: ");
         }
     }
+
+    private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, TakeEffects);
 
     private CommandStatus ObeyOutboxOrder(in ApplyContext context, in CommandView command, AppliedBatch results)
     {
@@ -472,18 +484,4 @@ public sealed partial class ReplicatedState
             throw Broken("ContiguousApply", $"entry {at} does not follow {Applied}");
         }
     }
-
-    private void RequireSound()
-    {
-        if (_broken is not null)
-        {
-            throw _broken;
-        }
-    }
-
-    private InvariantViolationException Broken(string invariant, string detail) => _broken = new InvariantViolationException(invariant, detail);
-
-    /// <summary>A machine must not throw; a broken invariant that it met has a name of its own.</summary>
-    private InvariantViolationException BrokenBy(Exception fault, string threwOn) =>
-        _broken = fault as InvariantViolationException ?? new InvariantViolationException("StateMachineTotal", $"state machine '{Definition.Name}' {threwOn}{fault}");
 }

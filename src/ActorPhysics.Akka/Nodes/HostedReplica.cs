@@ -49,7 +49,7 @@ internal sealed class HostedReplica(ReplicaPlan plan)
         Outbox = null;
     }
 
-    public bool TakesPart => Replica is { IsStopped: false } && RetiredBecause is null;
+    public bool TakesPart => Replica is { IsStopped: false, IsStateBroken: false } && RetiredBecause is null;
 
     public bool Leads => Replica is { Role: LineRole.Leader };
 }

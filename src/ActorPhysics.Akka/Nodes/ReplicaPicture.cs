@@ -19,7 +19,7 @@ internal sealed record ReplicaPictures(ImmutableArray<ReplicaPicture> Replicas) 
 /// <summary>What a replica is at.</summary>
 /// <param name="Node">Where it lives.</param>
 /// <param name="Incarnation">How many times it was recovered, here or elsewhere.</param>
-/// <param name="EndedBecause">Why it does not run; null while it does, or while it is recovered.</param>
+/// <param name="EndedBecause">Why it does not run or is halted; null while it runs, or while it is recovered.</param>
 /// <param name="Applied">How far its state has been built.</param>
 /// <param name="Digest">What the commands and results on the way amount to: equal on every replica at the same place.</param>
 public sealed record ReplicaPicture(
@@ -35,7 +35,7 @@ public sealed record ReplicaPicture(
     internal static ReplicaPicture Of(NodeId node, GroupId group, HostedReplica? hosted) => hosted switch
     {
         { Replica: { } replica, EndedBecause: null } => new ReplicaPicture(
-            node, group, replica.Replica, hosted.Incarnation, replica.Role, replica.Epoch, replica.LeaderNode, replica.Progress.Applied, replica.Progress.Digest, EndedBecause: null)
+            node, group, replica.Replica, hosted.Incarnation, replica.Role, replica.Epoch, replica.LeaderNode, replica.Progress.Applied, replica.Progress.Digest, replica.HaltReason)
         {
             Configuration = replica.Configurations.Newest,
             RetiredBecause = hosted.RetiredBecause,

@@ -17,7 +17,7 @@ using LoopReplica = ActorPhysics.Actors.Replicas.ReplicaActor;
 
 namespace ActorPhysics.Akka.Replicas;
 
-/// <summary>The replica in this actor broke an invariant, or its machine threw: the actor ends with it, and its journal is kept as it is.</summary>
+/// <summary>The replica in this actor broke an invariant: the actor ends with it, and its journal is kept as it is.</summary>
 public sealed class ReplicaFailedException(ActorFailure failure) : Exception(failure.ToString(), failure.Fault);
 
 /// <summary>A connection with a node came or went, as far as can be seen.</summary>

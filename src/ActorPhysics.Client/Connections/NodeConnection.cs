@@ -178,7 +178,7 @@ internal sealed class NodeConnection : IThreadPoolWorkItem
                 batch.Add<TransferOperation.Encoder, TransferOperation>(envelope, new TransferOperation(request.TransferTarget));
                 break;
             case RequestKind.ChangeMembership or RequestKind.HostReplica or RequestKind.DiscardReplica or RequestKind.RetireGroup
-                or RequestKind.RecoverGroup or RequestKind.GroupRecovered or RequestKind.ReadOutbox:
+                or RequestKind.RecoverGroup or RequestKind.GroupRecovered or RequestKind.ReadOutbox or RequestKind.Quarantine:
                 // Rare, so the payload is the whole operation.
                 batch.Add(new ClientRequest
                 {

@@ -1,4 +1,5 @@
 using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Requests;
 
@@ -6,7 +7,8 @@ namespace ActorPhysics.Client.Recovery;
 
 /// <summary>
 /// Begins a group anew from its best survivor when so many of its members are gone for good that no quorum will ever come back. What those committed that
-/// the survivor lacks is lost; nobody but the caller can accept that. All members may be called from many threads at once.
+/// the survivor lacks is lost; nobody but the caller can accept that. Also quarantines a command that has halted the group.
+/// All members may be called from many threads at once.
 /// </summary>
 /// <param name="client">The connection to the cluster; one node that answers is enough.</param>
 /// <param name="group">Which group.</param>
@@ -30,6 +32,57 @@ public sealed class RecoveryClient(ActorPhysicsClient client, GroupId group)
     /// <exception cref="RequestRefusedException">The survivor's node says why not; nothing was changed.</exception>
     public Task<RecoveryPlan> RecoverAcceptingLossAsync(RecoverySurvey survey, Survivor survivor, CancellationToken cancellation = default) =>
         OrderAsync(survey, survivor, isDryRun: false, cancellation);
+
+    /// <summary>
+    /// Quarantines the command at which every replica of the group has halted: the log records that all refuse it, and each rebuilds its state without it.
+    /// The other commands of the entry are applied. Calling it again is harmless. See docs/operations/halted-replicas.md.
+    /// </summary>
+    /// <param name="entry">The entry that the halt message names.</param>
+    /// <param name="acceptLoss">Go on although the entry may have been applied and acknowledged before a restart, or by a former member.</param>
+    /// <param name="timeout"><see cref="ClientOptions.RequestTimeout"/> by default.</param>
+    /// <param name="cancellation">Ends the wait. A quarantine that was begun stays pending until the next call.</param>
+    /// <returns>The command's place in the entry.</returns>
+    /// <exception cref="RequestRefusedException">A replica applied the entry, or that cannot be ruled out.</exception>
+    /// <exception cref="OutcomeUnknownException">The quarantine was begun and did not finish in time: call again.</exception>
+    public async Task<EntryOrdinal> QuarantineAsync(LogIndex entry, bool acceptLoss = false, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    {
+        var deadline = new TimeLimit(client.Options.Clock, timeout ?? client.Options.RequestTimeout);
+        Dictionary<NodeId, NodeAddress> addresses;
+        while ((addresses = await FindNodesAsync(cancellation).ConfigureAwait(false)).Count == 0 && !deadline.IsPast)
+        {
+            await Task.Delay(QuarantineRun.PollInterval, client.Options.Clock, cancellation).ConfigureAwait(false);
+        }
+
+        var run = new QuarantineRun(AskAsync, group, entry, acceptLoss, client.Options.Clock);
+        return await run.RunAsync(addresses.Keys, deadline.Remaining, cancellation).ConfigureAwait(false);
+
+        Task<ReadOnlyMemory<byte>> AskAsync(NodeId node, byte[] order, TimeSpan patience, CancellationToken token) => addresses.TryGetValue(node, out NodeAddress known)
+            ? client.OrderAsync(known, RequestKind.Quarantine, group, order, patience, token)
+            : throw new DialException("Its address is unknown.");
+    }
+
+    private async Task<Dictionary<NodeId, NodeAddress>> FindNodesAsync(CancellationToken cancellation)
+    {
+        var addresses = new Dictionary<NodeId, NodeAddress>();
+        foreach (NodeReport report in await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false))
+        {
+            if (report.Status is not { } status)
+            {
+                continue;
+            }
+
+            addresses[status.Node] = report.Address;
+            foreach (ClusterNodeStatus other in status.Nodes)
+            {
+                if (NodeAddress.TryParse(other.Address, out NodeAddress? address))
+                {
+                    addresses.TryAdd(other.Node, address.Value);
+                }
+            }
+        }
+
+        return addresses;
+    }
 
     private async Task<RecoveryPlan> OrderAsync(RecoverySurvey survey, Survivor survivor, bool isDryRun, CancellationToken cancellation)
     {

@@ -172,7 +172,7 @@ internal sealed class GroupRecoveries(HostingParts parts, ReplicaHosting hosting
 
     private HostingAnswer? ObjectionTo(HostedGroup group, RecoverGroupOperation order)
     {
-        if (group.Actor.IsStopped)
+        if (group.Actor.IsStopped || group.Actor.IsStateBroken)
         {
             return HostingAnswer.Refused($"the replica is stopped: {group.StoppedBecause}");
         }

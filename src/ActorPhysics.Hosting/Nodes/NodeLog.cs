@@ -65,6 +65,9 @@ internal static partial class NodeLog
     [LoggerMessage(1011, LogLevel.Information, "Group '{Group}' is over: {Reason}. Its replica here has ended, its data is deleted")]
     public static partial void GroupEnded(ILogger logger, string group, string reason);
 
+    [LoggerMessage(1040, LogLevel.Information, "The halted replica of group '{Group}' applies its log again")]
+    public static partial void GroupResumed(ILogger logger, string group);
+
     [LoggerMessage(1012, LogLevel.Information, "The cluster has node {Node} ({Name}) at {Address}")]
     public static partial void NodeLearned(ILogger logger, string node, string name, string address);
 

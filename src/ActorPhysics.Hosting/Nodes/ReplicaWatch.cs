@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
@@ -9,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Follows one replica for the log, the metrics, and what the node must remember of it.</summary>
-internal sealed class ReplicaWatch(ReplicaHosting hosting, JournalStreamId stream, HostingParts parts, RunNotes notes) : IReplicaObserver
+internal sealed class ReplicaWatch(ReplicaHosting hosting, JournalStreamId stream, HostingParts parts, RunNotes notes) : IReplicaObserver, IHaltObserver
 {
     private const int MostTalkativeGroups = 100;
 
@@ -80,6 +81,20 @@ internal sealed class ReplicaWatch(ReplicaHosting hosting, JournalStreamId strea
     }
 
     public void PeerRejected(NodeId node, string reason) => NodeLog.PeerRejected(parts.Logger, Watched.Name, node.ToString(), reason);
+
+    public string QuarantineCommand(LogIndex entry) => $"actorphysics quarantine {Watched.Id.Value} {entry.Value} --nodes {parts.Options.OwnNode.Address}";
+
+    public void Halted(string reason)
+    {
+        Watched.StoppedBecause = reason;
+        NodeLog.GroupStopped(parts.Logger, Watched.Name, reason);
+    }
+
+    public void Resumed()
+    {
+        Watched.StoppedBecause = null;
+        NodeLog.GroupResumed(parts.Logger, Watched.Name);
+    }
 
     public void SnapshotFailed(Exception fault) => NodeLog.SnapshotFailed(parts.Logger, fault, Watched.Name);
 }

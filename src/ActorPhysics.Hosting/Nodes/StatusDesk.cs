@@ -41,7 +41,7 @@ internal sealed class StatusDesk(
         var captures = new List<(ReplicaActor Replica, ReplicatedStateCapture Capture)>();
         foreach (HostedGroup group in groups.Values)
         {
-            if (!group.Actor.IsStopped && group.Actor.KeepsState && (only == default || group.Id == only))
+            if (group.Actor is { IsStopped: false, IsStateBroken: false, KeepsState: true } && (only == default || group.Id == only))
             {
                 captures.Add((group.Actor, group.Actor.CaptureState()));
             }
@@ -140,7 +140,7 @@ internal sealed class StatusDesk(
 
     private static ReplicaRole RoleOf(HostedGroup group, LineStatus status) => status.Role switch
     {
-        _ when group.Actor.IsStopped => ReplicaRole.Stopped,
+        _ when group.Actor is { IsStopped: true } or { IsHalted: true, IsStateBroken: true } => ReplicaRole.Stopped,
         LineRole.Retired => ReplicaRole.Retired,
         _ when status.Damage is not null => ReplicaRole.Repairing,
         LineRole.Starting => ReplicaRole.Starting,

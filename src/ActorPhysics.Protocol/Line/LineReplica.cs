@@ -60,7 +60,7 @@ public sealed partial class LineReplica : IRoleSwitch
         _isMetadataStored = recovered.Metadata == recovered.StoredMetadata;
         _corrections = recovered.Corrections;
         _state = new ReplicaState(self, options, recovered, randomSeed);
-        _applier = new Applier(_state);
+        _applier = new Applier(_state, ApplyHistory.Of(self, recovered));
         _voter = new Voter(_state, this);
         _gateway = new Gateway(_state);
         _retainer = new Retainer(_state, _applier);
@@ -96,6 +96,9 @@ public sealed partial class LineReplica : IRoleSwitch
 
     /// <summary>On a leader: the members whose nodes are connected and who have not been heard for an election timeout.</summary>
     internal IEnumerable<ReplicaId> SilentPeers => _role is LeaderRole { IsAsleep: false } leader ? leader.SilentPeers : [];
+
+    /// <summary>Whether the replica is halted at an entry that it has provably never applied, in this run or an earlier one.</summary>
+    internal bool NeverAppliedNext => _applier.IsHalted && _state.NeverAppliedFrom == _state.Boundaries.Applied.Next;
 
     Applier IRoleSwitch.Applier => _applier;
 
@@ -138,6 +141,13 @@ public sealed partial class LineReplica : IRoleSwitch
                 break;
             case EntriesApplied applied:
                 OnApplied(applied.Through);
+                break;
+            case ApplyHalted halted:
+                _applier.Halt(halted.Through);
+                OnApplied(halted.Through);
+                break;
+            case ApplyResumed:
+                _applier.Resume();
                 break;
             case WriteRequested write:
                 OnWrite(write);

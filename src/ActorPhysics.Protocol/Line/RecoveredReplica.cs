@@ -16,6 +16,7 @@ namespace ActorPhysics.Protocol.Line;
 public sealed class RecoveredReplica
 {
     private readonly GroupConfiguration _founding;
+    private LogIndex _neverAppliedFrom;
 
     private RecoveredReplica(GroupConfiguration founding)
     {
@@ -47,6 +48,9 @@ public sealed class RecoveredReplica
     public LogIndex CommittedThrough { get; private set; }
     public RecordNumber LastRecord { get; private set; }
     public JournalDamage? Damage { get; private set; }
+
+    /// <summary>As in the newest promise; zero in a damaged journal, which may have lost the withdrawal.</summary>
+    internal LogIndex NeverAppliedFrom => Damage is null ? _neverAppliedFrom : LogIndex.Zero;
 
     /// <summary>The epoch of the leader that confirmed the last repair: this replica votes only in later ones.</summary>
     public LeaderEpoch VoteFloor { get; private set; }
@@ -228,6 +232,7 @@ public sealed class RecoveredReplica
     private void Fold(EpochPromised promise)
     {
         Invariant.Require(promise.Epoch >= Epoch, "ElectionSafety", (promise, Epoch), static x => $"the journal promises {x.promise.Epoch} after {x.Epoch}");
+        _neverAppliedFrom = promise.NeverAppliedFrom;
         Epoch = promise.Epoch;
         VotedFor = promise.VotedFor;
         StoredMetadata = promise.Metadata ?? StoredMetadata;

@@ -75,7 +75,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
 
     private void Capture()
     {
-        if (_capturing || applier.IsBusy)
+        if (_capturing || applier.IsBusy || applier.IsHalted)
         {
             return;
         }

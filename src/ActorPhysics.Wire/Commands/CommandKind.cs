@@ -53,4 +53,7 @@ public enum CommandKind : uint
 
     /// <summary>Some commands of the kinds <see cref="Finish"/> and <see cref="Settle"/>, one after the other: message CommandBatch. The result is TransactionAnswers.</summary>
     Conclude = 15,
+
+    /// <summary>A step in the quarantine of an earlier command: message QuarantineOrder of quarantine.proto. The leader writes it, alone in its entry.</summary>
+    Quarantine = 16,
 }

@@ -58,7 +58,7 @@ public readonly ref struct CommandView
             IsValidated = isValidated,
         };
         refusal = reader.Failed ? "The command is malformed."
-            : kind > (uint)CommandKind.Conclude ? $"Command kind {kind} is unknown."
+            : kind > (uint)CommandKind.Quarantine ? $"Command kind {kind} is unknown."
             : null;
         return refusal is null;
     }

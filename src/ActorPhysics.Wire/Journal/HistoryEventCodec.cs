@@ -208,11 +208,22 @@ public static class HistoryEventCodec
             : null;
 
     private static Protos.EpochPromised ToMessage(EpochPromised promised) =>
-        new() { Epoch = promised.Epoch.Value, VotedFor = promised.VotedFor.Value, Run = promised.Run.Value, Metadata = MetadataMapping.ToMessage(promised.Metadata) };
+        new()
+        {
+            Epoch = promised.Epoch.Value,
+            VotedFor = promised.VotedFor.Value,
+            Run = promised.Run.Value,
+            Metadata = MetadataMapping.ToMessage(promised.Metadata),
+            NeverAppliedFrom = promised.NeverAppliedFrom.Value,
+        };
 
     private static EpochPromised? FromMessage(Protos.EpochPromised? message) =>
         message is not null && MetadataMapping.TryFromMessage(message.Metadata, out ReplicaMetadata? metadata)
-            ? new(new LeaderEpoch(message.Epoch), new ReplicaId(message.VotedFor), new ReplicaRun(message.Run)) { Metadata = metadata }
+            ? new(new LeaderEpoch(message.Epoch), new ReplicaId(message.VotedFor), new ReplicaRun(message.Run))
+            {
+                Metadata = metadata,
+                NeverAppliedFrom = new LogIndex(message.NeverAppliedFrom),
+            }
             : null;
 
     private sealed class EventEncoder : IProtoEncoder<HistoryEvent>

@@ -60,7 +60,7 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
                 sink.Message<HeartbeatEncoder, Heartbeat>(HeartbeatField, heartbeat);
                 break;
             case HeartbeatAnswer answer:
-                sink.Message<NumberEncoder, ulong>(HeartbeatAnswerField, answer.Round.Value);
+                sink.Message<HeartbeatAnswerEncoder, HeartbeatAnswer>(HeartbeatAnswerField, answer);
                 break;
             default:
                 throw new ArgumentException($"no encoding for {message.GetType().Name}", nameof(message));
@@ -76,7 +76,7 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         AppendEntriesField => ReadAppend(envelope, new ProtoReader(body)),
         AppendAcceptedField => ReadNumber(body) is { } matched ? new AppendAccepted(envelope, new LogIndex(matched)) : null,
         HeartbeatField => ReadHeartbeat(envelope, new ProtoReader(body)),
-        _ => ReadNumber(body) is { } round ? new HeartbeatAnswer(envelope, new ReadRound(round)) : null,
+        _ => ReadHeartbeatAnswer(envelope, new ProtoReader(body)),
     };
 
     private static AppendEntries? ReadAppend(in Envelope envelope, ProtoReader reader)
@@ -122,6 +122,23 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         }
 
         return reader.Failed ? null : new Heartbeat(envelope, new ReadRound(round), commit, withoutLease) { Lease = new TimeSpan(long.CreateSaturating(leaseTicks)) };
+    }
+
+    private static HeartbeatAnswer? ReadHeartbeatAnswer(in Envelope envelope, ProtoReader reader)
+    {
+        ulong round = 0;
+        bool isHalted = false;
+        while (reader.Next(out int field))
+        {
+            switch (field)
+            {
+                case 1: round = reader.UInt64(); break;
+                case 2: isHalted = reader.Bool(); break;
+                default: reader.Skip(); break;
+            }
+        }
+
+        return reader.Failed ? null : new HeartbeatAnswer(envelope, new ReadRound(round)) { IsHalted = isHalted };
     }
 
     private static ulong? ReadNumber(ReadOnlySpan<byte> body)
@@ -182,6 +199,20 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
 
             sink.UInt64(3, message.WithoutLease ? 1u : 0u);
             sink.UInt64(4, (ulong)message.Lease.Ticks);
+        }
+    }
+
+    private sealed class HeartbeatAnswerEncoder : IProtoEncoder<HeartbeatAnswer>
+    {
+        private HeartbeatAnswerEncoder()
+        {
+        }
+
+        public static void Encode<TSink>(ref TSink sink, in HeartbeatAnswer message)
+            where TSink : struct, IProtoSink, allows ref struct
+        {
+            sink.UInt64(1, message.Round.Value);
+            sink.UInt64(2, message.IsHalted ? 1u : 0u);
         }
     }
 

@@ -43,7 +43,7 @@ public readonly ref struct ClientRequest
                     patienceMs = reader.UInt32();
                     break;
                 case (int)RequestKind.ReplaceLostReplica:
-                case >= (int)RequestKind.Command and <= (int)RequestKind.ReadOutbox:
+                case >= (int)RequestKind.Command and <= (int)RequestKind.Quarantine:
                     kind = (RequestKind)field;
                     operation = reader.Bytes();
                     break;

@@ -29,6 +29,7 @@ public enum RequestKind
     RecoverGroup = 15,
     GroupRecovered = 16,
     ReadOutbox = 17,
+    Quarantine = 18,
     ReplaceLostReplica = 24,
 }
 

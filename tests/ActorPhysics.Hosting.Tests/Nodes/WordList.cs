@@ -31,7 +31,7 @@ internal sealed class WordList(bool isBuggy) : StateMachine<string, string, stri
     {
         // The state changes before the exception, so only a rebuild gets rid of the word.
         _text += command + ";";
-        return isBuggy && command == "poison" ? throw new InvalidOperationException("a bug in Apply") : _text;
+        return isBuggy && command.StartsWith("poison", StringComparison.Ordinal) ? throw new InvalidOperationException("a bug in Apply") : _text;
     }
 
     public override string Query(string query) => query switch

@@ -20,6 +20,7 @@ public sealed class StateInventoryTests
     /// <summary>Fields that a fork must have and a fingerprint leaves out, each with its reason.</summary>
     private static readonly SortedDictionary<string, string> NotHashed = new(StringComparer.Ordinal)
     {
+        ["Applier._history"] = "read only when the state machine fails, which it does in no search",
         ["Applier.state"] = "wiring",
         ["Boundaries.CommittedBy"] = "a proof for auditors; C is hashed",
         ["Boundaries.Group"] = "as the configuration's",
@@ -86,7 +87,7 @@ public sealed class StateInventoryTests
 
     private static readonly string[] Hashed =
     [
-        "Applier._handedOut", "Applier._reads", "Applier._writes",
+        "Applier._handedOut", "Applier._reads", "Applier._writes", "Applier._withdrawal", "Applier.IsHalted", "ReplicaState.NeverAppliedFrom",
         "Boundaries._at",
         "CandidateRole._granted", "CandidateRole._ownVote", "CandidateRole._ownVoteCounted", "CandidateRole._refused",
         "FollowerRole._asleep", "FollowerRole._electionDue", "FollowerRole._reads", "FollowerRole._waitsInTurn",

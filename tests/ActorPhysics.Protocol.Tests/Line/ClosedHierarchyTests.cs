@@ -23,6 +23,9 @@ public sealed class ClosedHierarchyTests
     /// <summary>These scenarios have no operator who swaps disks or settings; <see cref="IdentityTests"/> holds what that leads to.</summary>
     private static readonly Type[] AfterOperatorMistakes = [typeof(RollbackSuspected), typeof(ReplacementHosted), typeof(PeerRejected)];
 
+    /// <summary>Scenarios have no state machine that fails; see <see cref="HaltTests"/>.</summary>
+    private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed)];
+
     private static readonly RequestToken Token = new(5, 5);
 
     /// <summary>What all the scenarios together met.</summary>
@@ -60,7 +63,7 @@ public sealed class ClosedHierarchyTests
     {
         foreach (Func<ReplicaUnderTest> role in Roles)
         {
-            foreach (Type type in SubtypesOf<LineInput>().Except([typeof(Started), .. OnlyAfterAnEffect]))
+            foreach (Type type in SubtypesOf<LineInput>().Except([typeof(Started), .. OnlyAfterAnEffect, .. OfHalts]))
             {
                 ReplicaUnderTest replica = role();
 
@@ -74,7 +77,7 @@ public sealed class ClosedHierarchyTests
         Assert.Empty(SubtypesOf<LineMessage>().Except(Scenarios.Value.ConsequentialMessages).Except(AfterOperatorMistakes));
 
     [Fact]
-    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(AfterOperatorMistakes));
+    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(AfterOperatorMistakes).Except(OfHalts));
 
     [Fact]
     public void Every_effect_is_produced_in_some_scenario() => Assert.Empty(SubtypesOf<LineEffect>().Except(Scenarios.Value.Effects).Except(AfterOperatorMistakes));

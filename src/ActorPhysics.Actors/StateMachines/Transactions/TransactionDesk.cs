@@ -94,6 +94,17 @@ internal sealed class TransactionDesk(
         return CommandStatus.Applied;
     }
 
+    /// <summary>Makes a part vote no without asking the machine, unless it has voted already.</summary>
+    public void Abort(in ApplyContext context, ReadOnlySpan<byte> part, KeyDesk? keys, string reason)
+    {
+        _elsewhere.ResetWrittenCount();
+        var call = new Call(context, keys, _elsewhere);
+        if (TransactionCodec.TryDecode(part, out PartOrder? order) && !IsKnown(ref call, order.Id, order.Key, out _))
+        {
+            Bury(order.Id, order.Key, AbortReason.Refused, reason, call.Now);
+        }
+    }
+
     /// <summary>
     /// What is left to do of many transactions, as if each had a command of its own. Results are not told again: whoever concludes a transaction has them or needs none.
     /// </summary>

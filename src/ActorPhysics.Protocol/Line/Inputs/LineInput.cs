@@ -56,6 +56,17 @@ public sealed class EntriesApplied(MonotonicTime now, LogIndex through) : LineIn
     public LogIndex Through { get; } = through;
 }
 
+/// <summary>
+/// The state machine applied the entries through <paramref name="through"/> and cannot apply the next one. The replica keeps voting and replicating.
+/// </summary>
+internal sealed class ApplyHalted(MonotonicTime now, LogIndex through) : LineInput(now)
+{
+    public LogIndex Through { get; } = through;
+}
+
+/// <summary>The state machine is ready for the entry at which it halted.</summary>
+internal sealed class ApplyResumed(MonotonicTime now) : LineInput(now);
+
 /// <summary>A batch of client commands, encoded; its requests are answered when the entry is applied, or refused.</summary>
 public sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemory<byte> commands, IReadOnlyList<RequestToken> requests) : LineInput(now)
 {

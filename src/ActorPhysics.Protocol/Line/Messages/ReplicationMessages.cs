@@ -53,4 +53,7 @@ public sealed class Heartbeat(Envelope envelope, ReadRound round, CommitEvidence
 public sealed class HeartbeatAnswer(Envelope envelope, ReadRound round) : LineMessage(envelope)
 {
     public ReadRound Round { get; } = round;
+
+    /// <summary>The sender applies no entries now, so a halted leader gains nothing by handing over to it.</summary>
+    internal bool IsHalted { get; init; }
 }

@@ -35,6 +35,9 @@ public sealed class EpochPromised(LeaderEpoch epoch, ReplicaId votedFor, Replica
 {
     public LeaderEpoch Epoch { get; } = epoch;
 
+    /// <summary>The replica halted at this entry and has never applied it or a later one. Zero claims nothing, and withdraws an earlier claim.</summary>
+    internal LogIndex NeverAppliedFrom { get; init; }
+
     /// <summary><see cref="ReplicaId.None"/> while no vote was given in this epoch.</summary>
     public ReplicaId VotedFor { get; } = votedFor;
     public ReplicaRun Run { get; } = run;

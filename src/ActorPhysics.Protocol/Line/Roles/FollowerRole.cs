@@ -329,7 +329,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
         }
 
         receiver.Learn(heartbeat.Commit);
-        State.SendNow(new HeartbeatAnswer(State.EnvelopeTo(heartbeat.Envelope.From), heartbeat.Round));
+        State.SendNow(new HeartbeatAnswer(State.EnvelopeTo(heartbeat.Envelope.From), heartbeat.Round) { IsHalted = Roles.Applier.IsHalted || State.Damage is not null });
     }
 
     /// <summary>Nobody feeds a replica that was removed while it was away, and it may not stand: so it asks.</summary>

@@ -6,6 +6,7 @@ using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Reads;
 
 namespace ActorPhysics.Protocol.Line.State;
@@ -14,7 +15,7 @@ namespace ActorPhysics.Protocol.Line.State;
 /// Moves A towards C, one bounded run of entries at a time, and remembers who waits for what: writes for their entry to be applied, reads
 /// for A to reach their frontier. It outlives roles, because an entry committed by a deposed leader still answers its clients.
 /// </summary>
-internal sealed class Applier(ReplicaState state)
+internal sealed class Applier(ReplicaState state, ApplyHistory history)
 {
     /// <summary>Of entries in a run, or one entry. The replica hears nobody meanwhile, and after a restart each command may have to fetch its part of the state.</summary>
     private const int MostBytes = 128 * 1024;
@@ -26,12 +27,20 @@ internal sealed class Applier(ReplicaState state)
     private readonly List<WaitingRead> _reads = [];
 
     private LogIndex _handedOut = state.Boundaries.Applied;
+    private ApplyHistory _history = history;
+
+    // The record that withdrew the journal's claim that the next entry was never applied.
+    private RecordNumber _withdrawal;
 
     private readonly record struct WaitingRead(ReadLevel Level, IReadOnlyList<RequestToken> Requests, LogIndex Frontier, ReadCertificate Certificate, MonotonicTime Since);
 
     public void AwaitWrite(LogIndex index, IReadOnlyList<RequestToken> requests)
     {
-        if (requests.Count > 0)
+        if (requests.Count > 0 && IsHalted)
+        {
+            state.Emit(new RefuseRequests(requests, Refusal.OutcomeUnknown, state.Leader));
+        }
+        else if (requests.Count > 0)
         {
             _writes.Enqueue((index, requests));
         }
@@ -43,6 +52,10 @@ internal sealed class Applier(ReplicaState state)
         if (state.Boundaries.Applied >= frontier)
         {
             state.Emit(new ServeReads(level, requests, frontier, certificate));
+        }
+        else if (IsHalted)
+        {
+            state.Emit(new RefuseRequests(requests, Refusal.Unavailable, state.Leader));
         }
         else
         {
@@ -56,6 +69,12 @@ internal sealed class Applier(ReplicaState state)
         LogIndex applied = state.Boundaries.Applied;
         LogIndex committed = state.Boundaries.Committed;
         if (_handedOut > applied || committed <= applied)
+        {
+            return;
+        }
+
+        committed = ApplicableThrough(applied, committed);
+        if (committed == applied)
         {
             return;
         }
@@ -82,6 +101,52 @@ internal sealed class Applier(ReplicaState state)
         state.Emit(new ApplyEntries(entries, certificate, state.Log.Runs));
     }
 
+    /// <summary>How much of the committed log may be applied now. See docs/design/bad-commands.md.</summary>
+    private LogIndex ApplicableThrough(LogIndex applied, LogIndex committed)
+    {
+        if (_history.IsDamaged)
+        {
+            _history = _history.Including(state.Log.Tail, state.Damage is not null);
+        }
+
+        // A log under repair, or one that ends before this replica joined, may lack the quarantine of an entry that it holds.
+        if (IsHalted || state.Damage is not null || !state.Configurations.Knows(state.Self))
+        {
+            return applied;
+        }
+
+        if (state.NeverAppliedFrom > applied.Next)
+        {
+            return LogIndex.Min(committed, state.NeverAppliedFrom.Previous);
+        }
+
+        if (state.NeverAppliedFrom != LogIndex.Zero)
+        {
+            state.NeverAppliedFrom = LogIndex.Zero;
+            _withdrawal = state.Record(state.CurrentPromise());
+        }
+
+        return state.Journal.Durable < _withdrawal ? applied : committed;
+    }
+
+    /// <summary>While this holds, the state machine's state may be half changed: it is neither read nor captured.</summary>
+    public bool IsHalted { get; private set; }
+
+    /// <summary>Takes back the entries after <paramref name="through"/>, and hands out none until <see cref="Resume"/>.</summary>
+    public void Halt(LogIndex through)
+    {
+        IsHalted = true;
+        _handedOut = through;
+        Abandon();
+        if (_history.RulesOut(state.Log.PositionAt(through.Next)))
+        {
+            state.NeverAppliedFrom = through.Next;
+            state.Record(state.CurrentPromise());
+        }
+    }
+
+    public void Resume() => IsHalted = false;
+
     public void OnApplied(LogIndex through)
     {
         Invariant.Require(through == _handedOut, "StateMachineSafety", (through, applier: this),
@@ -94,6 +159,7 @@ internal sealed class Applier(ReplicaState state)
     /// <summary>The applied state became a snapshot's.</summary>
     public void OnInstalled()
     {
+        IsHalted = false;
         _handedOut = state.Boundaries.Applied;
         state.Boundaries.StabilizeRead(_handedOut);
         ServeReached();
@@ -185,7 +251,7 @@ internal sealed class Applier(ReplicaState state)
 
     public Applier Fork(ReplicaState forked)
     {
-        var fork = new Applier(forked) { _handedOut = _handedOut };
+        var fork = new Applier(forked, _history) { _handedOut = _handedOut, _withdrawal = _withdrawal, IsHalted = IsHalted };
         foreach ((LogIndex Index, IReadOnlyList<RequestToken> Requests) waiting in _writes)
         {
             fork._writes.Enqueue(waiting);
@@ -198,6 +264,9 @@ internal sealed class Applier(ReplicaState state)
     public void DigestTo(StateDigest digest)
     {
         digest.Add(_handedOut);
+        digest.Add(IsHalted);
+        digest.Add(state.NeverAppliedFrom);
+        digest.Add(state.Journal.Awaited(_withdrawal));
         digest.Add(_writes.Count);
         foreach ((LogIndex index, IReadOnlyList<RequestToken> requests) in _writes)
         {

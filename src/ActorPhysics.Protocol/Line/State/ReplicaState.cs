@@ -30,6 +30,7 @@ internal sealed class ReplicaState
         Snapshot = recovered.Snapshot;
         Damage = recovered.Damage;
         VoteFloor = recovered.VoteFloor;
+        NeverAppliedFrom = recovered.NeverAppliedFrom;
         LatestCommit = recovered.LatestCommit;
         Boundaries = RecoverBoundaries(recovered);
         Journal = new JournalCursor(recovered.LastRecord, recovered.EntryRecords);
@@ -108,6 +109,9 @@ internal sealed class ReplicaState
 
     /// <summary>What the journal lost; null once repaired. While it is set the replica votes for nobody.</summary>
     public JournalDamage? Damage { get; set; }
+
+    /// <inheritdoc cref="EpochPromised.NeverAppliedFrom"/>
+    public LogIndex NeverAppliedFrom { get; set; }
 
     /// <summary>The replica votes only in epochs above this one.</summary>
     public LeaderEpoch VoteFloor { get; set; }
@@ -225,7 +229,7 @@ internal sealed class ReplicaState
         return _promiseRecord;
     }
 
-    public EpochPromised CurrentPromise() => new(Epoch, VotedFor, Run);
+    public EpochPromised CurrentPromise() => new(Epoch, VotedFor, Run) { NeverAppliedFrom = NeverAppliedFrom };
 
     /// <summary>Records the metadata. As after a promise, no message leaves until the record is durable.</summary>
     public void Store(ReplicaMetadata metadata)
@@ -234,7 +238,7 @@ internal sealed class ReplicaState
         _promiseRecord = Record(PromiseWithMetadata());
     }
 
-    private EpochPromised PromiseWithMetadata() => new(Epoch, VotedFor, Run) { Metadata = Metadata };
+    private EpochPromised PromiseWithMetadata() => new(Epoch, VotedFor, Run) { Metadata = Metadata, NeverAppliedFrom = NeverAppliedFrom };
 
     /// <summary>This replica had to hand leadership over, and now knows to whom, or that it came to nothing.</summary>
     public void EndHandOver()
@@ -400,6 +404,7 @@ internal sealed class ReplicaState
         Snapshot = other.Snapshot;
         Damage = other.Damage;
         VoteFloor = other.VoteFloor;
+        NeverAppliedFrom = other.NeverAppliedFrom;
         Journal = other.Journal.Fork();
         Random = other.Random.Fork();
         Now = other.Now;

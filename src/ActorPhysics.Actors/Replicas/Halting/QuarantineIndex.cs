@@ -1,0 +1,62 @@
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Actors.Replicas.Halting;
+
+/// <summary>A quarantine order and the index of the entry that holds it.</summary>
+internal sealed record LoggedOrder(LogIndex At, QuarantineOrder Order);
+
+/// <summary>The quarantine orders in a replica's log. They follow the entry that they concern, so the log is scanned ahead of the state machine.</summary>
+internal sealed class QuarantineIndex(HistoryLog log)
+{
+    private readonly List<LoggedOrder> _orders = [];
+    private LogPosition _scanned = log.Base;
+    private LogIndex _committed;
+
+    /// <summary>Catches up with the log; call it before asking anything.</summary>
+    /// <param name="restored">Where the state came from a snapshot. The replica has itself applied what follows, through <paramref name="applied"/>.</param>
+    /// <exception cref="InvariantViolationException">The replica applied a command before it learned of its quarantine.</exception>
+    public void Refresh(LogIndex restored, LogIndex applied, LogIndex committed)
+    {
+        LogIndex from = _scanned.Index;
+        if (log.EpochAt(from) != _scanned.Epoch)
+        {
+            // The uncommitted tail was pruned, or a snapshot replaced the log.
+            _orders.RemoveAll(logged => logged.At > _committed);
+            from = LogIndex.Max(_committed, log.Base.Index);
+        }
+
+        for (LogIndex index = from.Next; index <= log.End; index = index.Next)
+        {
+            if (OrderIn(log[index]) is { } order)
+            {
+                Invariant.Require(order.Step != QuarantineStep.Confirm || order.Entry <= restored || order.Entry > applied, InvariantNames.StateMachineSafety, order,
+                    static x => $"this replica applied entry {x.Entry.Value}, which the group has quarantined; replace it by a new member");
+                _orders.Add(new LoggedOrder(index, order));
+            }
+        }
+
+        (_scanned, _committed) = (log.Tail, committed);
+    }
+
+    /// <summary>The proposal for an entry that has no committed decision. While there is one, the entry must not be applied.</summary>
+    public LoggedOrder? PendingFor(LogIndex entry) => _orders.Count == 0 ? null
+        : Find(QuarantineStep.Propose, entry).FirstOrDefault(proposal => DecisionOf(proposal) is not { } decision || decision.At > _committed);
+
+    /// <summary>The order that confirms or cancels a proposal, committed or not.</summary>
+    public LoggedOrder? DecisionOf(LoggedOrder proposal) => _orders.Find(logged => logged.Order.Proposal == proposal.At);
+
+    /// <summary>The commands of an entry whose quarantine is committed.</summary>
+    public EntryOrdinal[] QuarantinedIn(LogIndex entry) => _orders.Count == 0 ? []
+        : [.. Find(QuarantineStep.Confirm, entry).Where(logged => logged.At <= _committed).Select(logged => logged.Order.Ordinal)];
+
+    private IEnumerable<LoggedOrder> Find(QuarantineStep step, LogIndex entry) => _orders.Where(logged => logged.Order.Step == step && logged.Order.Entry == entry);
+
+    private static QuarantineOrder? OrderIn(LogEntry entry) =>
+        entry is CommandEntry { CommandCount: 1 } single && new CommandBatchReader(single.Commands.Span).TryRead(out CommandView command) && command.Kind == CommandKind.Quarantine
+            ? QuarantineOrder.Decode(command.Payload) ?? throw new InvariantViolationException("EntryDecodable", $"this build cannot read the quarantine order at {entry.Position}")
+            : null;
+}

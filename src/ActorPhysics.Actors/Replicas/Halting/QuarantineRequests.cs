@@ -1,0 +1,85 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Actors.Replicas.Halting;
+
+internal sealed class QuarantineMail(RequestToken request, QuarantineOrder order) : ReplicaMail
+{
+    public RequestToken Request { get; } = request;
+    public QuarantineOrder Order { get; } = order;
+}
+
+/// <summary>
+/// A replica's side of a quarantine. Every order is answered with a report; the leader also logs the orders that fit its log and ignores the others, so an
+/// order may be repeated or delayed.
+/// </summary>
+internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, ReplicaHost host)
+{
+    public void Answer(QuarantineMail mail)
+    {
+        engine.Dispatch();
+        if (engine.Role == LineRole.Leader && ToLog(mail.Order) is { } order)
+        {
+            var batch = new CommandBatchWriter();
+            batch.Add(new CommandView { Kind = CommandKind.Quarantine, Payload = order.Encode() });
+            engine.Step(new WriteRequested(host.Clock.Now, host.Clock.WallTime, batch.Take(), [EffectInterpreter.Unanswered]));
+        }
+
+        host.Replies.Served(mail.Request, QueryOutcome.Answered, ReportOn(mail.Order.Entry).Encode(), ConsistencyLevel.None, frontier: default, knownLagEntries: 0, proof: default);
+    }
+
+    private QuarantineOrder? ToLog(QuarantineOrder order)
+    {
+        QuarantineIndex quarantines = engine.ScanQuarantines();
+        if (quarantines.PendingFor(order.Entry) is not { } proposal)
+        {
+            bool isNew = order.Step == QuarantineStep.Propose && IsHaltedAt(order) && !quarantines.QuarantinedIn(order.Entry).Contains(order.Ordinal);
+            return isNew ? order with { Proposal = default } : null;
+        }
+
+        if (order.Step is not (QuarantineStep.Confirm or QuarantineStep.Cancel) || order.Proposal != proposal.At || quarantines.DecisionOf(proposal) is not null)
+        {
+            return null;
+        }
+
+        // A member that joined after the proposal was not asked.
+        bool confirms = order.Step == QuarantineStep.Confirm && IsHaltedAt(proposal.Order) && engine.Configurations.NewestFrom < proposal.At;
+        return proposal.Order with { Step = confirms ? QuarantineStep.Confirm : QuarantineStep.Cancel, Proposal = proposal.At };
+    }
+
+    private QuarantineReport ReportOn(LogIndex entry)
+    {
+        QuarantineIndex quarantines = engine.ScanQuarantines();
+        LoggedOrder? proposal = quarantines.PendingFor(entry);
+        BoundariesView boundaries = engine.Boundaries;
+        return new QuarantineReport(
+            self,
+            engine.Role == LineRole.Leader ? engine.Epoch : LeaderEpoch.None,
+            [.. WithState(engine.Configurations.InForceAt(boundaries.Committed))],
+            boundaries.Applied,
+            boundaries.Appended,
+            engine.Halt?.Ordinal,
+            NeverApplied: engine.Stepper.NeverAppliedNext && !HasMemberLeftSince(boundaries.Applied),
+            proposal?.At ?? LogIndex.Zero,
+            HoldsProposal: proposal is not null && IsHaltedAt(proposal.Order) && proposal.At <= LogIndex.Min(boundaries.Durable, boundaries.Committed),
+            [.. quarantines.QuarantinedIn(entry)]);
+    }
+
+    private bool IsHaltedAt(QuarantineOrder order) => engine.Halt is { } halt && halt.Entry == order.Entry && halt.Ordinal == order.Ordinal;
+
+    private bool HasMemberLeftSince(LogIndex index)
+    {
+        ConfigurationTrail trail = engine.Configurations;
+        IEnumerable<GroupConfiguration> since = trail.Placed.Where(placed => placed.From > index).Select(placed => placed.Configuration).Append(trail.InForceAt(index));
+        return since.SelectMany(WithState).Except(WithState(trail.Newest)).Any();
+    }
+
+    private static IEnumerable<(ReplicaId Replica, NodeId Node)> WithState(GroupConfiguration configuration) =>
+        configuration.Members.Where(member => member.Role != MemberRole.Witness).Select(member => (member.Replica, member.Node));
+}

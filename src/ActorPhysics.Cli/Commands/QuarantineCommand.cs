@@ -1,0 +1,36 @@
+using System.CommandLine;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Recovery;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Quarantines the command at which a group has halted.</summary>
+internal static class QuarantineCommand
+{
+    public static Command Create()
+    {
+        var group = new Argument<ulong>("group") { Description = "The halted group's number." };
+        var entry = new Argument<ulong>("entry") { Description = "The log entry that the halt message names." };
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "Go on although the entry may have been applied and acknowledged before a restart, or by a former member.",
+        };
+        var access = new ClusterAccess();
+        var command = new Command("quarantine", "Skip the command at which every replica of a group has halted. Example: actorphysics quarantine 1 4711")
+        {
+            group, entry, acceptLoss,
+        };
+        access.AddTo(command, withGroup: false);
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            EntryOrdinal ordinal = await new RecoveryClient(client, new GroupId(parsed.GetValue(group)))
+                .QuarantineAsync(new LogIndex(parsed.GetValue(entry)), parsed.GetValue(acceptLoss), cancellation: cancellation).ConfigureAwait(false);
+            Console.WriteLine($"command #{ordinal.Value} of entry {parsed.GetValue(entry)} is quarantined; the entry's other commands are kept");
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+}
