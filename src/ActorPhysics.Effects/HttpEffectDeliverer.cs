@@ -10,7 +10,7 @@ namespace ActorPhysics.Effects;
 /// <summary>
 /// Posts effects to a web service. Every attempt carries the headers of <see cref="EffectHeaders"/>; <c>ActorPhysics.Receivers</c> reads them at the other end,
 /// and so can any service that knows what an idempotency key is. Success is any 2xx; <see cref="EffectStatus.IsRetryable"/> tells what is tried again.
-/// A redirect is a failure, also if the client follows it.
+/// A redirect is a failure, also if the client follows it, unless the client repeats the whole POST at its target (307, 308).
 /// </summary>
 /// <param name="client">Whoever makes it decides about certificates, proxies and credentials.</param>
 /// <param name="address">Where to post.</param>
@@ -22,8 +22,7 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
     {
         ArgumentNullException.ThrowIfNull(delivery);
         using var request = new HttpRequestMessage(HttpMethod.Post, address);
-        using var content = new SingleTargetContent(delivery.Effect.Payload, request);
-        request.Content = content;
+        request.Content = new ReadOnlyMemoryContent(delivery.Effect.Payload);
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         request.Headers.Add(EffectHeaders.IdempotencyKey, delivery.IdempotencyKey.ToString());
         request.Headers.Add(EffectHeaders.FencingToken, delivery.Token.ToString());
@@ -38,7 +37,7 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
                 ? DeliveryResult.Failed(RedirectTo(answered.RequestUri))
                 : await ResultOfAsync(response, request.RequestUri, cancellation).ConfigureAwait(false) with { RetryAfter = RetryAfterOf(response) };
         }
-        catch (HttpRequestException) when (request.Method != HttpMethod.Post || (content.IsRedirected && request.RequestUri != address))
+        catch (HttpRequestException) when (request.Method != HttpMethod.Post)
         {
             return DeliveryResult.Failed(RedirectTo(request.RequestUri));
         }

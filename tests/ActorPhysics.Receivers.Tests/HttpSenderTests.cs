@@ -11,8 +11,6 @@ public sealed class HttpSenderTests
     [InlineData(301, "/moved")]
     [InlineData(302, "/moved")]
     [InlineData(303, "/moved")]
-    [InlineData(307, "/moved")]
-    [InlineData(308, "/moved")]
     [InlineData(302, "/pay")]
     [InlineData(307, "/pay")]
     public async Task A_redirect_fails_and_names_its_target_with_any_client(int status, string target)
@@ -36,6 +34,23 @@ public sealed class HttpSenderTests
         Assert.All(results, result => Assert.Equal(DeliveryOutcome.Failed, result.Outcome));
         Assert.All(results, result => Assert.Contains($"redirected to {service.At(target)}", result.Reason, StringComparison.Ordinal));
         Assert.Equal(0, strayPayloads.Length);
+    }
+
+    [Theory]
+    [InlineData(307)]
+    [InlineData(308)]
+    public async Task A_redirect_that_repeats_the_post_delivers_the_payload(int status)
+    {
+        using var received = new MemoryStream();
+        await using WebApplication service = await WebService.StartAsync(app => app.Run(context =>
+        {
+            context.Response.Headers.Location = "/moved";
+            context.Response.StatusCode = context.Request.Path == "/pay" ? status : 200;
+            return context.Request.Body.CopyToAsync(context.Request.Path == "/pay" ? Stream.Null : received, context.RequestAborted);
+        }));
+
+        Assert.Equal(DeliveryResult.Delivered, await DeliverAsync(service));
+        Assert.Equal("pay"u8.ToArray(), received.ToArray());
     }
 
     [Fact]

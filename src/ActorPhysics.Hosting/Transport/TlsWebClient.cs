@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using ActorPhysics.Effects;
 
 namespace ActorPhysics.Hosting.Transport;
 
@@ -6,7 +7,7 @@ namespace ActorPhysics.Hosting.Transport;
 internal static class TlsWebClient
 {
     /// <param name="credentials">Looked at for each connection, so that renewed certificates need no restart.</param>
-    public static HttpClient Create(TlsCredentials credentials) => new(new SocketsHttpHandler
+    public static HttpClient Create(TlsCredentials credentials) => new(new PostRedirectHandler(new SocketsHttpHandler
     {
         AllowAutoRedirect = false,
         PooledConnectionLifetime = TimeSpan.FromMinutes(5),
@@ -27,7 +28,7 @@ internal static class TlsWebClient
                 throw;
             }
         },
-    })
+    }))
     {
         Timeout = Timeout.InfiniteTimeSpan,
     };
