@@ -93,7 +93,7 @@ public sealed class PhysicsNode : IExtension
     {
         ShardMapView view = ViewOf(space);
         IActorRef router = await SpaceAsync(space).ConfigureAwait(false);
-        await router.Ask<ShardMapRead>(new AskShardMap(IsFresh: false), patience).ConfigureAwait(false);
+        await router.Ask<ShardMapRead>(new AskShardMap(IsFresh: false, patience), patience).ConfigureAwait(false);
         NodeRoster roster = await RosterAsync().ConfigureAwait(false);
         return await ClusterSharding.Get(_system).StartAsync(
             $"actorphysics-{space}",

@@ -80,7 +80,7 @@ public sealed record PhysicsSettings
     {
         ArgumentNullException.ThrowIfNull(system);
         Config own = system.GetConfig(SectionName);
-        int frameBytes = (int)(system.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size") ?? 128_000);
+        int frameBytes = FrameBytesOf(system);
         ImmutableArray<ClusterNodeStatus> nodes = [.. Items(own, "cluster.nodes").Select(NodeOf)];
         var node = new NodeId((ulong)own.GetLong("node.id"));
         if (nodes.All(known => known.Node != node))
@@ -130,6 +130,8 @@ public sealed record PhysicsSettings
             DeletesTrimmed = own.GetBoolean("persistence.delete-trimmed"),
         };
     }
+
+    internal static int FrameBytesOf(Config system) => (int)(system.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size") ?? 128_000);
 
     private static LeaderRule LeadersOf(string rule) => rule switch
     {

@@ -136,7 +136,7 @@ internal sealed class GroupActor : UntypedActor
         _unnumbered.Enqueue(pending);
         if (_session.MustOpen)
         {
-            Send(_session.Open(Self, ActorClock.Read()));
+            Send(_session.Open(Self, pending));
         }
         else
         {
@@ -163,6 +163,13 @@ internal sealed class GroupActor : UntypedActor
         if (_roster.ActorOf(target) is not { } node)
         {
             Postpone(pending, "nobody is known who holds a replica of the group");
+            return;
+        }
+
+        if (!_roster.Fits(node, pending.Operation.Payload.Length))
+        {
+            Answer(pending, ResponseOutcome.TooLarge, _roster.SizeRefusal(pending.Operation.Payload.Length));
+            Finish(pending);
             return;
         }
 
@@ -224,6 +231,11 @@ internal sealed class GroupActor : UntypedActor
         if (ReferenceEquals(pending, _session.Opening))
         {
             HearOfSession(pending, response);
+        }
+        else if (response.Outcome == ResponseOutcome.Ok && !_roster.Fits(pending.Asker, message.Bytes))
+        {
+            Finish(pending);
+            Answer(pending, ResponseOutcome.ResultTooLarge, _roster.SizeRefusal(message.Bytes));
         }
         else if (response.Outcome == ResponseOutcome.Ok)
         {
@@ -344,6 +356,17 @@ internal sealed class GroupActor : UntypedActor
     private void LookAtTime()
     {
         MonotonicTime now = ActorClock.Read();
+        while (_unnumbered.TryPeek(out PendingOperation? oldest) && !_pending.Contains(oldest))
+        {
+            _unnumbered.Dequeue();
+        }
+
+        // An opening was given up, or the session expired, while commands still wait for a number.
+        if (_unnumbered.Count > 0 && _session.MustOpen)
+        {
+            Send(_session.Open(Self, _unnumbered.MaxBy(waiting => waiting.Deadline)!));
+        }
+
         foreach (PendingOperation pending in Waiting().ToArray())
         {
             if (now >= pending.Deadline)
@@ -372,7 +395,7 @@ internal sealed class GroupActor : UntypedActor
     {
         if (ReferenceEquals(pending, _session.Opening))
         {
-            // Whoever waits for the session has a deadline of his own; the next command opens one.
+            // Commands that wait for the session have deadlines of their own.
             _session.GiveUp();
             Forget(pending);
             return;
@@ -384,7 +407,7 @@ internal sealed class GroupActor : UntypedActor
     }
 
     private void Answer(PendingOperation pending, ResponseOutcome outcome, string detail, ReadOnlyMemory<byte> result = default) =>
-        pending.Asker.Tell(new OperationReply(outcome, pending.MayHaveTakenEffect || outcome == ResponseOutcome.ResultTooLarge) { Detail = detail, Result = result });
+        pending.Asker.Tell(new OperationReply(outcome, pending.MayHaveTakenEffect || (pending.IsWrite && outcome == ResponseOutcome.ResultTooLarge)) { Detail = detail, Result = result });
 
     private void Finish(PendingOperation pending)
     {

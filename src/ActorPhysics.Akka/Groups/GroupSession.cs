@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using ActorPhysics.Akka.Messages;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protobuf;
@@ -11,8 +10,6 @@ namespace ActorPhysics.Akka.Groups;
 /// <summary>The session under which a group's actor sends commands. When the group has forgotten it, the next command opens another.</summary>
 internal sealed class GroupSession
 {
-    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(30);
-
     private SessionId _id;
     private SessionId _nonce;
     private CommandNumbers? _numbers;
@@ -25,10 +22,11 @@ internal sealed class GroupSession
     public bool HasRoom => _numbers is { HasRoom: true };
 
     /// <summary>Begins to open a session. The nonce is the same however often the command is sent, so a repetition finds the session that the first one opened.</summary>
-    public PendingOperation Open(IActorRef self, MonotonicTime now)
+    /// <param name="waiter">The opening is tried for as long as this command waits.</param>
+    public PendingOperation Open(IActorRef self, PendingOperation waiter)
     {
         _nonce = new SessionId(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
-        return Opening = new PendingOperation(new StrongWrite(default, OpeningPatience), self, now + OpeningPatience);
+        return Opening = new PendingOperation(new StrongWrite(default, waiter.Operation.Patience), self, waiter.Deadline);
     }
 
     public void Opened(SessionOpened opened)

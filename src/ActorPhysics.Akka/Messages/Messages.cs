@@ -23,6 +23,8 @@ internal sealed record NodeRequest(NodeId From, GroupId Group, ReadOnlyMemory<by
 /// <summary>A response of client.proto with its certificate.</summary>
 internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemory<byte> Proof) : IPhysicsMessage
 {
+    public int Bytes => Response.Length + Proof.Length;
+
     public static NodeResponse Of(in ClientResponse response, ReadOnlyMemory<byte> proof = default) =>
         new(Wire.Protobuf.ProtoEncoding.ToArray<ClientResponse.Encoder, ClientResponse>(response), proof);
 }

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 
 namespace ActorPhysics.Akka.Messages;
@@ -9,8 +11,8 @@ namespace ActorPhysics.Akka.Messages;
 /// message costs more on its way than what it says. Nobody waits for that: they leave when the iteration ends. Used on the loop.
 /// </summary>
 /// <param name="loop">The replica's.</param>
-/// <param name="door">Who answers.</param>
-internal sealed class ResponseBatcher(IEventLoop loop, IActorRef door) : ILoopWork
+/// <param name="roster">Of the node that answers.</param>
+internal sealed class ResponseBatcher(IEventLoop loop, NodeRoster roster) : ILoopWork
 {
     // What a message of Akka's remoting may hold unless somebody allows it more is 128,000 bytes.
     private const int MostBytes = 32 * 1024;
@@ -25,6 +27,12 @@ internal sealed class ResponseBatcher(IEventLoop loop, IActorRef door) : ILoopWo
 
     public void Tell(IActorRef asker, NodeResponse response)
     {
+        if (!roster.Fits(asker, response.Bytes) && ClientResponse.TryRead(response.Response.Span, out ClientResponse large))
+        {
+            roster.Refuse(asker, large.RequestId, large.Outcome == ResponseOutcome.Ok ? ResponseOutcome.ResultTooLarge : large.Outcome, roster.SizeRefusal(response.Bytes));
+            return;
+        }
+
         if (!_batches.TryGetValue(asker, out Batch? batch))
         {
             if (_batches.Count == 0)
@@ -35,7 +43,7 @@ internal sealed class ResponseBatcher(IEventLoop loop, IActorRef door) : ILoopWo
             _batches.Add(asker, batch = new Batch());
         }
 
-        int bytes = response.Response.Length + response.Proof.Length;
+        int bytes = response.Bytes;
         if (batch.Bytes + bytes > MostBytes)
         {
             Send(asker, batch);
@@ -59,7 +67,7 @@ internal sealed class ResponseBatcher(IEventLoop loop, IActorRef door) : ILoopWo
     {
         if (batch.Responses.Count > 0)
         {
-            asker.Tell(batch.Responses is [var only] ? only : new ResponseBatch(batch.Responses.ToImmutable()), door);
+            asker.Tell(batch.Responses is [var only] ? only : new ResponseBatch(batch.Responses.ToImmutable()), roster.Door);
             batch.Responses.Clear();
             batch.Bytes = 0;
         }

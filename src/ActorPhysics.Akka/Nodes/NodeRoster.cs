@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
@@ -15,9 +16,13 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class NodeRoster : INodeDirectory
 {
+    // Room in a frame for Akka's envelope with its two actor paths, and for our headers.
+    private const int EnvelopeBytes = 2048;
+
     private static readonly TimeSpan RestAfterLoss = TimeSpan.FromMilliseconds(500);
 
     private readonly ExtendedActorSystem _system;
+    private readonly int _maxPayloadBytes;
     private readonly SortedDictionary<NodeId, Known> _nodes = [];
     private readonly SortedDictionary<NodeId, MonotonicTime> _down = [];
 
@@ -27,6 +32,7 @@ internal sealed class NodeRoster : INodeDirectory
     public NodeRoster(ExtendedActorSystem system, NodeId self, IActorRef door, IEnumerable<ClusterNodeStatus> nodes)
     {
         (_system, Self, Door) = (system, self, door);
+        _maxPayloadBytes = PhysicsSettings.FrameBytesOf(system.Settings.Config) - EnvelopeBytes;
         SystemName = $"{system.Provider.DefaultAddress}#{Random.Shared.NextInt64():x}";
         foreach (ClusterNodeStatus node in nodes)
         {
@@ -113,6 +119,12 @@ internal sealed class NodeRoster : INodeDirectory
     /// <summary>Answers a request with its outcome, as this node.</summary>
     public void Refuse(IActorRef asker, RequestId request, ResponseOutcome outcome, string detail) =>
         asker.Tell(NodeResponse.Of(new ClientResponse { RequestId = request, Outcome = outcome, Detail = System.Text.Encoding.UTF8.GetBytes(detail) }), Door);
+
+    /// <summary>Whether a message of this size reaches the actor. Akka.Remote drops one that is too large without telling its sender.</summary>
+    public bool Fits(IActorRef receiver, int bytes) => bytes <= _maxPayloadBytes || receiver is not IActorRefScope { IsLocal: false };
+
+    public string SizeRefusal(int bytes) =>
+        $"{bytes} bytes do not fit into a message to another system, which holds {_maxPayloadBytes}; raise akka.remote.dot-netty.tcp.maximum-frame-size on all nodes";
 
     private static bool AreSame(Address one, Address other) => one.Host == other.Host && one.Port == other.Port && one.System == other.System;
 

@@ -68,7 +68,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
         PersistenceId = IdOf(node.Settings.Cluster, stream);
         _loop = new ActorLoop(_self, Context.System.Scheduler, _log);
         _fence = new JournalFence(() => _reader.Tell(new JournalReader.Look(LastSequenceNr, _incarnation)), node.Settings.DeletesTrimmed);
-        _door = new ReplicaDoor(node.Roster, _fence, new ResponseBatcher(_loop, node.Roster.Door), node.Settings.MaxCommandBytes);
+        _door = new ReplicaDoor(node.Roster, _fence, new ResponseBatcher(_loop, node.Roster), node.Settings.MaxCommandBytes);
         _transport = new ReplicaTransport(node.Roster, _fence);
         _history = new StreamHistory(stream);
     }

@@ -12,7 +12,7 @@ namespace ActorPhysics.Akka.Spaces;
 
 /// <summary>Answered with <see cref="ShardMapRead"/> as soon as there is a map.</summary>
 /// <param name="IsFresh">Whether it must be read from now on; otherwise the one that is known will do.</param>
-internal sealed record AskShardMap(bool IsFresh) : INoSerializationVerificationNeeded;
+internal sealed record AskShardMap(bool IsFresh, TimeSpan Patience) : INoSerializationVerificationNeeded;
 
 /// <summary>The shard map of a space.</summary>
 internal sealed record ShardMapRead(ShardMap Map) : INoSerializationVerificationNeeded;
@@ -29,14 +29,18 @@ internal sealed record ToGroup(GroupId Group, object Message) : INoSerialization
 /// </summary>
 internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorRef node) : UntypedActor, IWithTimers
 {
+    private const int MaxParked = 65_536;
     private static readonly TimeSpan ReadPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     // Who waits for a map, and the number of the first reading that will do.
-    private readonly List<(IActorRef Asker, long Reading)> _waitingForMap = [];
+    private readonly List<(IActorRef Asker, long Reading, MonotonicTime Deadline)> _waitingForMap = [];
     private readonly List<Routed> _parked = [];
     private long _reading;
     private bool _isReading;
+
+    // Why the last reading brought no map.
+    private string _trouble = "";
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -54,7 +58,18 @@ internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorR
         public static ReadAgain Instance { get; } = new();
     }
 
+    private sealed class CheckDeadlines : INoSerializationVerificationNeeded
+    {
+        public static CheckDeadlines Instance { get; } = new();
+    }
+
     protected override void PreStart() => Read();
+
+    protected override void PostStop()
+    {
+        _parked.ForEach(routed => Refuse(routed, ResponseOutcome.Unavailable, "the space's actor ended"));
+        base.PostStop();
+    }
 
     protected override void OnReceive(object message)
     {
@@ -66,10 +81,13 @@ internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorR
             case NotOwned { Operation: var refused }:
                 // The map may name the owner of tomorrow: it is read again after a pause.
                 _parked.Add(refused);
-                Timers.StartSingleTimer(ReadAgain.Instance, ReadAgain.Instance, Pause);
+                Schedule(ReadAgain.Instance);
                 break;
             case OperationReply answer:
                 Take(answer);
+                break;
+            case CheckDeadlines:
+                DropExpired();
                 break;
             case ReadAgain:
                 Read();
@@ -78,13 +96,42 @@ internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorR
                 Sender.Tell(new ShardMapRead(known));
                 break;
             case AskShardMap ask:
-                _waitingForMap.Add((Sender, ask.IsFresh ? _reading + 1 : 0));
+                _waitingForMap.Add((Sender, ask.IsFresh ? _reading + 1 : 0, ask.Patience < TimeSpan.Zero ? MonotonicTime.Never : ActorClock.Read() + ask.Patience));
                 Read();
                 break;
             default:
                 Unhandled(message);
                 break;
         }
+
+        if (IsAwaited)
+        {
+            Schedule(CheckDeadlines.Instance);
+        }
+    }
+
+    private bool IsAwaited => _parked.Count > 0 || _waitingForMap.Count > 0;
+
+    private static void Refuse(Routed routed, ResponseOutcome outcome, string detail) =>
+        routed.Asker.Tell(new OperationReply(outcome, MayHaveTakenEffect: false) { Detail = detail });
+
+    private void TimeOut(Routed routed) => Refuse(routed, ResponseOutcome.TimedOut, $"the deadline passed before a group of '{view.Space}' took it{_trouble}");
+
+    // A running timer is left alone, or steady traffic would put it off for ever.
+    private void Schedule(object message)
+    {
+        if (!Timers.IsTimerActive(message))
+        {
+            Timers.StartSingleTimer(message, message, Pause);
+        }
+    }
+
+    private void DropExpired()
+    {
+        MonotonicTime now = ActorClock.Read();
+        _parked.FindAll(routed => routed.Deadline <= now).ForEach(TimeOut);
+        _parked.RemoveAll(routed => routed.Deadline <= now);
+        _waitingForMap.RemoveAll(waiting => waiting.Deadline <= now);
     }
 
     private void Route(Routed routed)
@@ -92,11 +139,15 @@ internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorR
         TimeSpan left = routed.Deadline.Since(ActorClock.Read());
         if (left <= TimeSpan.Zero)
         {
-            routed.Asker.Tell(new OperationReply(ResponseOutcome.TimedOut, MayHaveTakenEffect: false) { Detail = $"the deadline passed before a group of '{view.Space}' took it" });
+            TimeOut(routed);
         }
         else if (view.Find(routed.Operation.Key) is { } group)
         {
             node.Tell(new ToGroup(group, routed), Self);
+        }
+        else if (_parked.Count >= MaxParked)
+        {
+            Refuse(routed, ResponseOutcome.Overloaded, $"{_parked.Count} operations wait for the shard map of '{view.Space}' already{_trouble}");
         }
         else
         {
@@ -131,14 +182,19 @@ internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorR
     {
         _isReading = false;
         bool isRead = answer.IsDone && ConfigCodec.TryRead(answer.Result.Span, out ConfigAnswer? told, out _) && Take(told);
+        _trouble = view.Map is not null ? "" : answer.IsDone ? ": there is no such space" : $": the config group does not answer ({answer.Detail})";
         if (view.Map is not { } known)
         {
             // The space may be about to be founded.
-            Timers.StartSingleTimer(ReadAgain.Instance, ReadAgain.Instance, Pause);
+            if (IsAwaited)
+            {
+                Schedule(ReadAgain.Instance);
+            }
+
             return;
         }
 
-        foreach ((IActorRef asker, _) in _waitingForMap.Where(waiting => isRead && waiting.Reading <= _reading))
+        foreach ((IActorRef asker, _, _) in _waitingForMap.Where(waiting => isRead && waiting.Reading <= _reading))
         {
             asker.Tell(new ShardMapRead(known));
         }
@@ -146,7 +202,7 @@ internal sealed class SpaceActor(ShardMapView view, GroupId configGroup, IActorR
         _waitingForMap.RemoveAll(waiting => isRead && waiting.Reading <= _reading);
         if (_waitingForMap.Count > 0)
         {
-            Timers.StartSingleTimer(ReadAgain.Instance, ReadAgain.Instance, Pause);
+            Schedule(ReadAgain.Instance);
         }
 
         Routed[] parked = [.. _parked];

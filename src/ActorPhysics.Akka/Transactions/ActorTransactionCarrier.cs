@@ -34,7 +34,7 @@ internal sealed class ActorTransactionCarrier(IActorRef node, Func<string, Shard
     {
         try
         {
-            return (await node.Ask<ShardMapRead>(new ToSpace(viewOf(space), new AskShardMap(isFresh)), timeout, cancellation).ConfigureAwait(false)).Map;
+            return (await node.Ask<ShardMapRead>(new ToSpace(viewOf(space), new AskShardMap(isFresh, timeout)), timeout, cancellation).ConfigureAwait(false)).Map;
         }
         catch (AskTimeoutException)
         {
