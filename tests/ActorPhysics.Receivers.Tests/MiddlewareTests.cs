@@ -42,7 +42,7 @@ public sealed class MiddlewareTests : IDisposable
         Assert.All([first, replay], response => Assert.Equal(["<a>", "<b>"], response.Headers.GetValues("Link")));
         Assert.Equal((true, false), (first.Headers.Contains("Set-Cookie"), replay.Headers.Contains("Set-Cookie")));
         Assert.Equal(["2"], replay.Headers.GetValues("Request-Number"));
-        Assert.Equal("paid", await replay.Content.ReadAsStringAsync());
+        Assert.Equal("paid", await replay.Content.ReadAsStringAsync(CancellationToken.None));
     }
 
     [Theory]
@@ -55,7 +55,7 @@ public sealed class MiddlewareTests : IDisposable
         _status = status;
 
         Assert.Equal((status, status), (await StatusAsync(service, "k"), await StatusAsync(service, "k")));
-        await service.StopAsync();
+        await service.StopAsync(CancellationToken.None);
         Assert.Equal(2, _completed);
     }
 
@@ -133,6 +133,6 @@ public sealed class MiddlewareTests : IDisposable
         using var request = new HttpRequestMessage(HttpMethod.Post, service.At("/pay")) { Content = new StringContent("pay") };
         request.Headers.Add("Idempotency-Key", key);
         request.Headers.Add("Effect-Emitted-At", "1000");
-        return await _client.SendAsync(request);
+        return await _client.SendAsync(request, CancellationToken.None);
     }
 }
