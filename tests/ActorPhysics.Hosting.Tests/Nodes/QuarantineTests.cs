@@ -49,9 +49,7 @@ public sealed class QuarantineTests : IAsyncLifetime
     {
         _isFixed[4] = true;
         await StartAsync(4, "groups = [ { id = 1, name = words, machine = words, members = [1, 2, 3] } ]");
-
-        // So large that the later member receives it before the quarantine, in a message of its own.
-        LogIndex entry = await PoisonAsync("poison" + new string('!', 600_000));
+        LogIndex entry = await PoisonAsync();
         await _cluster.StopAsync(3);
         await AssertRefusedAsync(Recovery.QuarantineAsync(entry, acceptLoss: true, TimeSpan.Zero), "node 3 does not answer");
         await _cluster.StartAsync(3);
@@ -172,10 +170,10 @@ public sealed class QuarantineTests : IAsyncLifetime
         await Task.WhenAll(nodes.Select(_cluster.StartAsync));
     }
 
-    private async Task<LogIndex> PoisonAsync(string word = "poison")
+    private async Task<LogIndex> PoisonAsync()
     {
         using var giveUp = new CancellationTokenSource();
-        Task write = Words.ApplyAsync(word, cancellation: giveUp.Token).AsTask();
+        Task write = Words.ApplyAsync("poison", cancellation: giveUp.Token).AsTask();
         LogIndex entry = await HaltedAsync([.. _cluster.Running.Where(node => !_isFixed[node])]);
         await giveUp.CancelAsync();
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => write);

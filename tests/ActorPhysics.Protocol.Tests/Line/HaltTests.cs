@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
@@ -32,6 +33,23 @@ public sealed class HaltTests
     [InlineData(1, false, false)]
     public void An_entry_that_an_earlier_run_held_or_may_have_proposed_may_have_been_applied(ulong votedFor, bool heldBefore, bool isRuledOut) =>
         Assert.Equal(isRuledOut, HaltedAtFirstEntry(votedFor, heldBefore).Line.NeverAppliedNext);
+
+    [Fact]
+    public void A_joining_replica_applies_nothing_while_its_log_ends_before_it_joined()
+    {
+        ReplicaUnderTest member = Holding(epoch: 5, [At(5, 1)]);
+        var id = new ReplicaId(9);
+        var joining = new LineReplica(id, member.Options, RecoveredReplica.Fresh(member.Configuration), randomSeed: 1);
+        var effects = new List<LineEffect>();
+        joining.Step(new Started(member.Now, member.Now), effects);
+        joining.Step(new RecordsDurable(member.Now, effects.OfType<Persist>().Last().Last), effects);
+
+        var append = new AppendEntries(member.From(2, 5) with { To = id }, default, [Entry(At(5, 1))], member.Evidence(2, At(5, 1)));
+        joining.Step(new MessageArrived(member.Now, append), effects);
+
+        Assert.Equal(new LogIndex(1), joining.Boundaries.Committed);
+        Assert.Empty(effects.OfType<ApplyEntries>());
+    }
 
     private static ReplicaUnderTest HaltedAtFirstEntry(ulong votedFor, bool heldBefore)
     {
