@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Configuration;
 
 namespace ActorPhysics.Akka.Tests;
 
@@ -20,17 +21,15 @@ public sealed class SerializationSpecs
     }
 
     [Fact]
-    public async Task A_new_group_with_a_lossy_type_ends_and_names_the_remedy()
+    public async Task A_new_group_with_a_lossy_type_fails_the_start_and_names_the_remedy()
     {
-        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, SettingsOf("lossy"));
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        string? reason;
-        while ((reason = (await ActorPhysics.Get(cluster[1]).ReplicaAsync(PhysicsCluster.Group)).EndedBecause) is null)
-        {
-            await Task.Delay(20, deadline.Token);
-        }
+        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1);
+        await cluster.KillAsync(1);
+        cluster.Edit = "actorphysics.groups = [ { id = 1, name = counter, machine = counter, members = [ 1 ] }, { id = 2, name = other, machine = lossy, members = [ 1 ] } ]";
 
-        Assert.Contains("JsonDerivedType", reason, StringComparison.Ordinal);
+        var refusal = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => cluster.StartNodeAsync(1));
+
+        Assert.Contains("JsonDerivedType", refusal.Message, StringComparison.Ordinal);
     }
 
     private static string SettingsOf(string machine) =>

@@ -47,7 +47,7 @@ public sealed partial class ReplicatedState
     /// <param name="keys">The keys that it owns, as its charter says; null for a group outside of any space.</param>
     /// <exception cref="ArgumentException">The keys make no sense, or are not for this machine; see <see cref="StateMachineDefinition.ComplaintAbout"/>.</exception>
     public ReplicatedState(StateMachineDefinition definition, GroupId group, SessionLimits limits, KeysAtBirth? keys = null)
-        : this(definition, definition.Create(), new SessionTable(limits), new Coordinate(group, default, default, LogIndex.Zero), default, keys: null, StateParts.OfNewGroup())
+        : this(definition, definition.Verifier.Create(), new SessionTable(limits), new Coordinate(group, default, default, LogIndex.Zero), default, keys: null, StateParts.OfNewGroup())
     {
         if (keys is null)
         {

@@ -61,7 +61,7 @@ public sealed class ReplicatedStateCapture : IDisposable
         _machine.Dispose();
     }
 
-    /// <summary>Called by whoever took the capture, before the state moves on.</summary>
+    /// <summary>Makes this capture write only verified bytes.</summary>
     /// <returns>The verification, for any thread. It throws <see cref="UnrestorableStateException"/> unless the machine's state restores.</returns>
     internal Action PrepareVerification()
     {

@@ -28,8 +28,10 @@ public sealed class StateMachineDefinition
         Name = name;
         Version = version;
         _create = create;
+        FactoryToInspect = create;
         _isPartitioned = new Lazy<bool>(() => Create() is IPartitionedStateMachine);
-        _verifier = new Lazy<SnapshotVerifier>(() => new SnapshotVerifier(this, VerifiesSnapshots));
+        _verifier = new Lazy<SnapshotVerifier>(() => new SnapshotVerifier(
+            name, create, VerifiesSnapshots, VerifiesSnapshots && FactoryToInspect is { } factory ? InstanceIsolation.ObstacleIn(factory) : null));
     }
 
     public string Name { get; }
@@ -39,17 +41,23 @@ public sealed class StateMachineDefinition
     public bool IsPartitioned => _isPartitioned.Value;
 
     /// <summary>
-    /// Whether each snapshot is restored into a second instance before the log is trimmed behind it. Turn it off only for a machine that cannot exist twice
-    /// in a process.
+    /// Whether each snapshot is verified before the log is trimmed behind it. It is restored into a second instance, unless instances may share state
+    /// (docs/serialization.md).
     /// </summary>
     public bool VerifiesSnapshots { get; init; } = true;
 
     /// <summary>The member of a command, result, query or answer that cannot round-trip, with the remedy; null if there is none.</summary>
     internal string? PayloadProblem { get; init; }
 
+    /// <summary>As <see cref="PayloadProblem"/>, for a change of a value that the program expects.</summary>
+    internal string? PayloadWarning { get; init; }
+
+    /// <summary>The user's own factory; null if the user vouches that its instances are independent.</summary>
+    internal Delegate? FactoryToInspect { get; init; }
+
     internal SnapshotVerifier Verifier => _verifier.Value;
 
-    public IReplicatedStateMachine Create() => _create();
+    public IReplicatedStateMachine Create() => _verifier.IsValueCreated ? Verifier.Create() : _create();
 
     /// <summary>Why a group of this machine cannot be born with these keys; null when it can.</summary>
     public string? ComplaintAbout(KeysAtBirth keys)
@@ -66,7 +74,7 @@ public sealed class StateMachineDefinition
     /// <exception cref="InvalidOperationException">Says what went wrong.</exception>
     public void RequireRestorable()
     {
-        SnapshotVerifier verifier = VerifiesSnapshots ? Verifier : new SnapshotVerifier(this, triesInitialState: true);
+        var verifier = new SnapshotVerifier(Name, _create, triesInitialState: true, obstacle: null);
         if (TypeProblem(verifier) is { } problem)
         {
             throw new InvalidOperationException(problem, new NotSupportedException(problem));
@@ -89,10 +97,20 @@ public sealed class StateMachineDefinition
             return hasData ? $"{problem} The group has data already, so it starts." : throw new NotSupportedException(problem);
         }
 
-        return Verifier.InitialFault is { } fault ? $"{Describe(fault)} The log is not trimmed until a snapshot restores." : null;
+        string?[] warnings =
+        [
+            Verifier.InitialFault is { } fault ? $"{Describe(fault)} The log is not trimmed until a snapshot restores." : null,
+            Verifier.Obstacle is { } obstacle
+                ? $"Restore of state machine '{Name}' is not verified, because {obstacle}. If its instances are independent and capture equal bytes, "
+                    + $"call {nameof(StateMachineRegistry.WithSnapshotVerification)}."
+                : null,
+            PayloadWarning,
+        ];
+        return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } all ? all : null;
     }
 
-    internal StateMachineDefinition WithoutSnapshotVerification() => new(Name, Version, _create) { PayloadProblem = PayloadProblem, VerifiesSnapshots = false };
+    internal StateMachineDefinition WithVerification(bool isOn) =>
+        new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = isOn, FactoryToInspect = null };
 
     private string? TypeProblem(SnapshotVerifier verifier) =>
         (PayloadProblem ?? verifier.Problem) is { } problem ? $"State machine '{Name}' would lose data: {problem}" : null;

@@ -1,7 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -39,23 +42,48 @@ public sealed class StateMachineRegistry
     {
         codecs ??= StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
         codecs = codecs with { Result = ForReplies(codecs.Result), Answer = ForReplies(codecs.Answer) };
+
+        // A machine without queries may name object as their type.
+        string? untyped = UntypedIn(codecs.Command) ?? UntypedIn(codecs.Result)
+            ?? (typeof(TQuery) == typeof(object) && typeof(TAnswer) == typeof(object) ? null : UntypedIn(codecs.Query) ?? UntypedIn(codecs.Answer));
         return Add(new StateMachineDefinition(name, version, () => Wrap(create(), codecs))
         {
-            PayloadProblem = ProblemOf(codecs.Command) ?? ProblemOf(codecs.Result) ?? ProblemOf(codecs.Query) ?? ProblemOf(codecs.Answer),
+            PayloadProblem = ProblemOf(codecs.Command) ?? ProblemOf(codecs.Result) ?? ProblemOf(codecs.Query) ?? ProblemOf(codecs.Answer)
+                ?? (untyped is null || ExpectsJsonElement(create, typeof(TCommand)) ? null : untyped),
+            PayloadWarning = untyped ?? UntypedIn(codecs.Query),
+            FactoryToInspect = create,
         });
     }
 
     /// <summary>Turns <see cref="StateMachineDefinition.VerifiesSnapshots"/> off for a registered machine.</summary>
     /// <exception cref="ArgumentException">No machine has that name.</exception>
-    public StateMachineRegistry WithoutSnapshotVerification(string name)
+    public StateMachineRegistry WithoutSnapshotVerification(string name) => SetVerification(name, isOn: false);
+
+    /// <summary>Declares that the instances of a registered machine share no state, so that its snapshots are restored into a second one whatever its code looks like.</summary>
+    /// <exception cref="ArgumentException">No machine has that name.</exception>
+    public StateMachineRegistry WithSnapshotVerification(string name) => SetVerification(name, isOn: true);
+
+    private StateMachineRegistry SetVerification(string name, bool isOn)
     {
-        _byName[name] = Find(name, keys: null, out string? complaint)?.WithoutSnapshotVerification() ?? throw new ArgumentException(complaint, nameof(name));
+        _byName[name] = Find(name, keys: null, out string? complaint)?.WithVerification(isOn) ?? throw new ArgumentException(complaint, nameof(name));
         return this;
     }
 
     private static ICommandCodec<T> ForReplies<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.ForReplies() ?? codec;
 
     private static string? ProblemOf<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.Problem;
+
+    private static string? UntypedIn<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.UntypedMember;
+
+    /// <summary>Looks at the assemblies of the factory, of what it creates and of the commands.</summary>
+    private static bool ExpectsJsonElement(Delegate create, Type command)
+    {
+        List<Type?> types = [create.Method.DeclaringType, command];
+        _ = RoundTrip.Attempt(() => types.AddRange(MethodCode.Of(create.Method)
+            .Select(each => (each.Member as MethodInfo)?.ReturnType ?? (each.Member as FieldInfo)?.FieldType ?? each.Member.DeclaringType)));
+        return types.OfType<Type>().Where(type => !TypeShape.IsBaseLibrary(type)).Select(type => type.Assembly)
+            .Except([typeof(StateMachineRegistry).Assembly, typeof(JsonPayload).Assembly]).Any(MethodCode.CastsToJsonElement);
+    }
 
     private static IReplicatedStateMachine Wrap<TCommand, TResult, TQuery, TAnswer>(
         StateMachine<TCommand, TResult, TQuery, TAnswer> machine, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) =>

@@ -407,7 +407,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
                     + "Put the settings back, or copy the old store's contents first.";
             }
 
-            return _fault is UnrecoverableReplicaException { IsCausedBySettings: true } ? _fault.Message : null;
+            return _fault is UnrecoverableReplicaException { IsCausedBySettings: true } or NotSupportedException ? _fault.Message : null;
         }
 
         /// <summary>The loop would only tell of a fault, and the replica would be taken for one that is still being recovered.</summary>

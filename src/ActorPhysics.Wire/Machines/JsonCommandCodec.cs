@@ -43,6 +43,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <summary>The member of the type that cannot round-trip, with the remedy; null if there is none.</summary>
     internal string? Problem => RoundTrip.IsAvailable ? Contract.ProblemOf(typeof(TValue)) : null;
 
+    /// <summary>The member of type <see cref="object"/>, with the remedy; null if there is none.</summary>
+    internal string? UntypedMember => RoundTrip.IsAvailable ? Contract.UntypedMemberOf(typeof(TValue)) : null;
+
     private bool DefersRefusal { get; init; }
 
     private JsonContract Contract => field ??= JsonContract.Of(_options);

@@ -69,8 +69,12 @@ public sealed class BaseLibraryRoundTripTests
     });
 
     [Fact]
-    public void Simple_values_in_an_object_member_keep_their_type() => ForAll(Any<int>().Zip(Texts), pair =>
-        Equal<object?[]>([pair.Item1, (long)pair.Item1, pair.Item2, (decimal)pair.Item1, double.NaN, null, true]));
+    public void Simple_values_in_an_object_member_of_a_state_keep_their_type() => ForAll(Any<int>().Zip(Texts), pair =>
+    {
+        object?[] values = [pair.Item1, (long)pair.Item1, pair.Item2, (decimal)pair.Item1, double.NaN, null, true];
+        Assert.Equal(values, AsState(values));
+        Assert.Equal(values, AsMutableState(values));
+    });
 
     [Fact]
     public void Sequences_keep_their_order() => ForAll(Any<int[]>(), items =>

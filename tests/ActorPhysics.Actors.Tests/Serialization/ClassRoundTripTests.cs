@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Wire.Machines;
 using FsCheck.Fluent;
 using static ActorPhysics.Actors.Tests.Serialization.Trips;
@@ -125,6 +126,22 @@ public sealed class ClassRoundTripTests
     }
 
     [Fact]
+    public void An_object_property_of_a_payload_arrives_as_a_json_element_in_every_form()
+    {
+        Assert.Equal("""{"content":5}""", Encode(new Holder<object>(5)));
+        Assert.Equal("""{"content":{"name":"rex"}}""", Encode(new Holder<object>(new Animal("rex"))));
+        Assert.Equal(5, ((JsonElement)AsCommand((new Holder<object>(5), 1)).Item1.Content).GetInt32());
+    }
+
+    [Fact]
+    public void An_added_field_whose_initializer_cannot_run_is_not_left_null()
+    {
+        Assert.Equal(6, AsState(new Grown(5)).Total());
+        using var older = new MemoryStream(Encoding.UTF8.GetBytes(Encode(new Grown(5)).Replace("_added", "unknown", StringComparison.Ordinal)));
+        Assert.Contains("_added", Assert.Throws<InvalidDataException>(() => StateCapture.ReadJson<Grown>(older)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_result_may_be_null() => Assert.Null(Through(null, Codecs<string?>().Result));
 
     [Fact]
@@ -133,7 +150,7 @@ public sealed class ClassRoundTripTests
         Refused<Animal>(new Dog("rex", 3), "[JsonDerivedType(typeof(Dog)");
         Refused<Figure>(new Blob(), "[JsonDerivedType(typeof(Blob)");
         Refused<IComparable>(5, "names no subtypes");
-        Refused<object>(new Animal("rex"), "Declare it as Animal");
+        Refused<(object, int)>((new Animal("rex"), 1), "Declare it as Animal");
         Refused<List<int>>(new Basket(), "Declare it as Basket");
         Refused<ICollection<int>>(new SortedSet<int>(), "Declare it as SortedSet");
         Refused(new Basket { Owner = "ann" }, "Owner does not come back");
@@ -178,4 +195,11 @@ public sealed class ClassRoundTripTests
         string message = Assert.Throws<NotSupportedException>(() => send(new Holder<T>(value))).Message;
         Assert.True(message.Contains(".content", StringComparison.OrdinalIgnoreCase) && message.Contains(remedy, StringComparison.Ordinal), message);
     });
+
+    private sealed class Grown(int start)
+    {
+        private readonly List<int> _added = [1];
+
+        public int Total() => start + _added.Sum();
+    }
 }

@@ -41,17 +41,6 @@ public sealed class SnapshotVerificationTests
     }
 
     [Fact]
-    public void A_factory_that_hands_out_the_running_machine_does_not_get_it_set_back()
-    {
-        var only = new Keeper<int>(5);
-        using ReplicatedStateCapture capture = new ReplicatedState(Define(() => only), new GroupId(1), SessionLimits.Default).Capture(default);
-        Action verify = capture.PrepareVerification();
-        only.State = 6;
-        verify();
-        Assert.Equal(6, only.State);
-    }
-
-    [Fact]
     public void A_machine_that_opts_out_is_created_once()
     {
         int created = 0;
@@ -91,7 +80,8 @@ public sealed class SnapshotVerificationTests
         Assert.Contains("holds a Dog", refusal, StringComparison.Ordinal);
     }
 
-    private static StateMachineDefinition Define<T>(Func<Keeper<T>> create) => new StateMachineRegistry().Add("m", create).Find("m", null, out _)!;
+    private static StateMachineDefinition Define<T>(Func<Keeper<T>> create) =>
+        new StateMachineRegistry().Add("m", create).WithSnapshotVerification("m").Find("m", null, out _)!;
 
     private static void Fails<T>(string message, T state, Func<Keeper<T>> create) =>
         Assert.Contains(message, Assert.Throws<UnrestorableStateException>(() => Restart(state, create)).Message, StringComparison.Ordinal);

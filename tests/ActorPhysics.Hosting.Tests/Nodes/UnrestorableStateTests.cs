@@ -48,7 +48,17 @@ public sealed class UnrestorableStateTests
         Assert.Equal(6, (await FragileCounter.Of(await cluster.ConnectAsync()).ApplyAsync(1)).Result);
     }
 
+    [Fact]
+    public async Task An_object_member_stops_a_new_group_of_a_program_that_expects_no_json_element()
+    {
+        await using var cluster = new TestCluster(nodes: 1, Settings, _ => Register<Untyped>());
+        await using Node refused = cluster.Make(cluster.OptionsOf(1));
+        Assert.Contains("Untyped.Value", (await Assert.ThrowsAsync<NodeStartException>(() => refused.StartAsync())).Message, StringComparison.Ordinal);
+    }
+
     private static StateMachineRegistry Register<TQuery>() => StateMachineRegistry.WithBuiltIns().Add("sum", () => new ForgetfulSum<TQuery>());
+
+    private sealed record Untyped(object Value);
 
     private sealed record Lossy(IComparable Key);
 

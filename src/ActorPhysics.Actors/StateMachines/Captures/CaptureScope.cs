@@ -32,6 +32,9 @@ internal sealed class CaptureScope : IDisposable
     /// <summary>Of the values that were written as JSON.</summary>
     public List<Fingerprint> Fingerprints { get; } = [];
 
+    /// <summary>Each reads one of those values back and returns what it lost, or null.</summary>
+    public List<Func<CaptureScope, string?>> ReadBacks { get; } = [];
+
     /// <summary>Why a type or value that was captured or read cannot be stored.</summary>
     public string? Problem { get; set; }
 

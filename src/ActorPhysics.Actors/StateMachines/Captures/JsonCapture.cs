@@ -6,7 +6,7 @@ using ActorPhysics.Wire.Machines.Json;
 namespace ActorPhysics.Actors.StateMachines.Captures;
 
 /// <summary>A state as JSON.</summary>
-internal sealed class JsonCapture(Func<WrittenJson> write) : IStateCapture
+internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, CaptureScope, string?> readBack) : IStateCapture
 {
     private static JsonContract Contract => JsonContract.Of(JsonPayload.Lenient);
 
@@ -25,7 +25,7 @@ internal sealed class JsonCapture(Func<WrittenJson> write) : IStateCapture
         }
 
         WrittenJson? now = role == ValueRole.MutableState ? Write(state, role, scope) : null;
-        return new JsonCapture(() => now ?? Write(state, role, scope ?? CaptureScope.Current));
+        return new JsonCapture(() => now ?? Write(state, role, scope ?? CaptureScope.Current), (written, reader) => LossIn<T>(written, role, reader));
     }
 
     public static T? Read<T>(Stream snapshot)
@@ -67,6 +67,7 @@ internal sealed class JsonCapture(Func<WrittenJson> write) : IStateCapture
     {
         WrittenJson written = write();
         CaptureScope.Current?.Fingerprints.Add(written.Fingerprint);
+        CaptureScope.Current?.ReadBacks.Add(scope => readBack(written, scope));
         foreach (ReadOnlyMemory<byte> segment in written.Bytes)
         {
             output.Write(segment.Span);
@@ -75,6 +76,14 @@ internal sealed class JsonCapture(Func<WrittenJson> write) : IStateCapture
 
     public void Dispose()
     {
+    }
+
+    private static string? LossIn<T>(WrittenJson written, ValueRole role, CaptureScope scope)
+    {
+        scope.Problem ??= Findings<T>.Problem;
+        var rules = new JsonRules(role) { Hints = scope.Hints };
+        return written.Loss
+            ?? written.Fingerprint.LossesIn(new Fingerprint(Contract, Contract.Read<T>(written.Bytes, scope.Hints, out _), typeof(T), rules)).FirstOrDefault();
     }
 
     private static WrittenJson Write<T>(T state, ValueRole role, CaptureScope? scope)

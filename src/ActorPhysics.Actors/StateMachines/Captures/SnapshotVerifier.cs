@@ -13,20 +13,24 @@ internal sealed class SnapshotVerifier
 
     private const string Remedy = "Restore must bring back all that Capture writes. If it does, JSON loses this member. " + TypeRules.Remedy;
 
-    private readonly StateMachineDefinition _definition;
+    private readonly string _name;
+    private readonly Func<IReplicatedStateMachine> _create;
     private readonly ComparerHints _hints = new();
+    private IReplicatedStateMachine? _unused;
     private bool _usesJson;
 
     /// <summary>Tries the initial state, which also shows the state's type and comparers.</summary>
-    public SnapshotVerifier(StateMachineDefinition definition, bool triesInitialState)
+    public SnapshotVerifier(string name, Func<IReplicatedStateMachine> create, bool triesInitialState, string? obstacle)
     {
-        _definition = definition;
+        (_name, _create, Obstacle) = (name, create, obstacle);
         if (triesInitialState)
         {
             using var scope = new CaptureScope(_hints) { CollectsHints = true };
             InitialFault = RoundTrip.Attempt(() =>
             {
-                using IStateCapture capture = definition.Create().Capture();
+                IReplicatedStateMachine first = create();
+                _unused = obstacle is null ? null : first;
+                using IStateCapture capture = first.Capture();
                 Written initial = Write(capture);
                 _usesJson = initial.Fingerprints.Count > 0;
                 Restorable(initial);
@@ -35,11 +39,17 @@ internal sealed class SnapshotVerifier
         }
     }
 
+    /// <summary>Why no second instance may be made, so that only a capture's JSON is read back; null if one may.</summary>
+    public string? Obstacle { get; }
+
     /// <summary>Why the initial state does not come back; null if it does.</summary>
     public Exception? InitialFault { get; }
 
     /// <summary>The member of the state's type that JSON cannot restore, with the remedy; null if there is none.</summary>
     public string? Problem { get; private set; }
+
+    /// <summary>With an <see cref="Obstacle"/>, the instance that showed the initial state goes to the first replica: verification costs no call of the factory.</summary>
+    public IReplicatedStateMachine Create() => Interlocked.Exchange(ref _unused, null) ?? _create();
 
     public CaptureScope Enter(bool isPart = false) => new(_hints) { IsPart = isPart };
 
@@ -57,16 +67,11 @@ internal sealed class SnapshotVerifier
         }
     }
 
-    /// <summary>
-    /// A capture that writes nothing unless it restores, and throws <see cref="UnrestorableStateException"/> otherwise. Call it before the machine applies
-    /// another command.
-    /// </summary>
+    /// <summary>A capture that writes nothing unless it restores, and throws <see cref="UnrestorableStateException"/> otherwise.</summary>
     public IStateCapture Verified(IStateCapture capture)
     {
-        IStateCapture? ofFresh = null;
-        Exception? notCreated = RoundTrip.Attempt(() => ofFresh = Capture(_definition.Create()));
-        var verified = new Lazy<ParcelBytes>(() => Verify(capture, ofFresh ?? throw Unrestorable(notCreated!)));
-        return new DelegatingCapture(output => verified.Value.Picture().WriteTo(output), capture, ofFresh);
+        var verified = new Lazy<ParcelBytes>(() => Verify(capture));
+        return new DelegatingCapture(output => verified.Value.Picture().WriteTo(output), capture);
     }
 
     /// <summary>What JSON loses of a running machine's state; null if nothing. The replica waits, so only a state with unusual members is restored.</summary>
@@ -80,16 +85,11 @@ internal sealed class SnapshotVerifier
         }
     })?.Message;
 
-    private ParcelBytes Verify(IStateCapture capture, IStateCapture ofFresh)
+    private ParcelBytes Verify(IStateCapture capture)
     {
         try
         {
-            // If a new instance has this state already, it is the initial one, which has been tried; or the factory hands out
-            // the running machine's state, and Restore would set that machine back.
-            Written state = Write(capture);
-            Written? fresh = null;
-            bool isFresh = RoundTrip.Attempt(() => fresh = Write(ofFresh)) is null && state.DifferenceFrom(fresh!) is null;
-            return !isFresh ? Restorable(state) : InitialFault is null ? state.Bytes : throw Unrestorable(InitialFault);
+            return Restorable(Write(capture));
         }
         catch (Exception fault) when (fault is not (UnrestorableStateException or InvariantViolationException or OutOfMemoryException))
         {
@@ -98,11 +98,17 @@ internal sealed class SnapshotVerifier
     }
 
     private UnrestorableStateException Unrestorable(Exception cause) =>
-        new($"State machine '{_definition.Name}' does not restore its own snapshot, so the log is kept: {cause.Message}", cause);
+        new($"State machine '{_name}' does not restore its own snapshot, so the log is kept: {cause.Message}", cause);
 
     /// <summary>The bytes from which a new instance gets this state.</summary>
     private ParcelBytes Restorable(Written state)
     {
+        if (Obstacle is not null)
+        {
+            RequireReadsBack(state);
+            return state.Bytes;
+        }
+
         if (RoundTrip.Attempt(() => RequireRestores(state.Bytes, state)) is not { } fault)
         {
             return state.Bytes;
@@ -118,6 +124,17 @@ internal sealed class SnapshotVerifier
         return plain;
     }
 
+    private void RequireReadsBack(Written state)
+    {
+        using CaptureScope scope = Enter();
+        string? loss = state.ReadBacks.Select(readBack => readBack(scope)).FirstOrDefault(each => each is not null);
+        Problem ??= scope.Problem;
+        if (loss is not null || state.Fingerprints.Exists(each => each.HasStack))
+        {
+            throw new InvalidDataException(loss ?? $"Restore may reverse the state's stack, and cannot be tried because {Obstacle}. Capture a list instead.");
+        }
+    }
+
     private void RequireRestores(ParcelBytes bytes, Written expected)
     {
         // In chunks, as in a snapshot: Restore must meet the stream that it will meet after a restart.
@@ -127,7 +144,7 @@ internal sealed class SnapshotVerifier
         using Stream source = framed.Picture().OpenRead();
         using var input = new ChunkReadStream(new HashingReader(source));
 
-        IReplicatedStateMachine restored = _definition.Create();
+        IReplicatedStateMachine restored = _create();
         using CaptureScope scope = Enter();
         try
         {
@@ -169,11 +186,11 @@ internal sealed class SnapshotVerifier
         var bytes = new ParcelBytes();
         using var output = new ParcelOutput(bytes);
         capture.WriteTo(output);
-        return new Written(bytes, scope.Fingerprints, IsFullyDescribed: capture is JsonCapture && !scope.Fingerprints[0].IsPartial);
+        return new Written(bytes, scope.Fingerprints, scope.ReadBacks, IsFullyDescribed: capture is JsonCapture && !scope.Fingerprints[0].IsPartial);
     }
 
     /// <param name="IsFullyDescribed">Whether the fingerprints cover all of it. Its bytes may then differ, as a computed property's do that reads the clock.</param>
-    private sealed record Written(ParcelBytes Bytes, List<Fingerprint> Fingerprints, bool IsFullyDescribed)
+    private sealed record Written(ParcelBytes Bytes, List<Fingerprint> Fingerprints, List<Func<CaptureScope, string?>> ReadBacks, bool IsFullyDescribed)
     {
         public string? DifferenceFrom(Written copy) =>
             Fingerprints.Zip(copy.Fingerprints).SelectMany(pair => pair.First.LossesIn(pair.Second, Remedy)).FirstOrDefault()
@@ -181,10 +198,10 @@ internal sealed class SnapshotVerifier
                 : "It captures other bytes after it was restored. Restore must bring back all that Capture writes, and equal states must have equal bytes.");
     }
 
-    private sealed class DelegatingCapture(Action<Stream> write, params IStateCapture?[] owned) : IStateCapture
+    private sealed class DelegatingCapture(Action<Stream> write, IStateCapture? owned = null) : IStateCapture
     {
         public void WriteTo(Stream output) => write(output);
 
-        public void Dispose() => Array.ForEach(owned, capture => capture?.Dispose());
+        public void Dispose() => owned?.Dispose();
     }
 }

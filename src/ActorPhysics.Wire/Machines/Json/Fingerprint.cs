@@ -35,6 +35,7 @@ internal sealed class Fingerprint
     private readonly Dictionary<object, int> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<object, int> _shared = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<object> _path = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<object> _untyped = new(ReferenceEqualityComparer.Instance);
     private readonly int _depthLimit;
     private int _depth;
     private int _nesting;
@@ -60,6 +61,8 @@ internal sealed class Fingerprint
     /// <summary>Whether a part was skipped because a user's converter is responsible for it.</summary>
     public bool IsPartial { get; private set; }
 
+    public bool HasStack { get; private set; }
+
     /// <summary>See <see cref="JsonTrailer.StringOrder"/>: taken from the first sorted string collection.</summary>
     public int? StringOrder { get; private set; }
 
@@ -69,12 +72,22 @@ internal sealed class Fingerprint
     /// <summary>0 unless the object is shared.</summary>
     public int IdOf(object value) => _shared.GetValueOrDefault(value);
 
+    /// <summary>The options for a value that must arrive as a <see cref="JsonElement"/>; null for any other.</summary>
+    public JsonSerializerOptions? PlainOptionsFor(object value) => _untyped.Contains(value) ? _contract.OptionsOf(JsonForm.Plain) : null;
+
     /// <summary>For each member that differs in the copy, outermost first: its name and the remedy.</summary>
     public List<string> LossesIn(Fingerprint copy, string remedy = TypeRules.Remedy) =>
         [.. _members.Where(each => copy._members.GetValueOrDefault(each.Key)?.Hash != each.Value.Hash).Select(each => each.Value.Describe(remedy))];
 
     private void Walk(object? value, TypeShape declared, MemberHash member)
     {
+        // Programs cast such a member to JsonElement, so any other type would halt their groups. Registration reports the member.
+        if (declared.Kind == ShapeKind.Box && _rules.Role == ValueRole.Payload && !member.IsUnrestored)
+        {
+            _untyped.UnionWith(value is null ? [] : [value]);
+            return;
+        }
+
         member.Add(value is null ? 0 : 1);
         if (value is null || _depth > MaxDepth)
         {
@@ -248,6 +261,8 @@ internal sealed class Fingerprint
 
         IEnumerable<(object? Key, object? Value)>? entries = kind.EntriesOf(value);
         NeedsValues |= entries is null || kind.IsStack || value is not IEnumerable || kind.Type.Name == "ReadOnlyCollection`1";
+        HasStack |= kind.IsStack;
+        member.Note ??= value is IEnumerator ? "It is an iterator, which must yield the same items each time. Call ToList() on it." : null;
         if (kind.HasComparer)
         {
             AddComparer(kind, kind.ComparerOf(value), member);
@@ -282,6 +297,7 @@ internal sealed class Fingerprint
         object? items = value as IEnumerable ?? shape.Type.GetMethod("ToArray", [])?.Invoke(value, null);
         foreach (object? item in items as IEnumerable ?? Array.Empty<object>())
         {
+            member.Add(item is DictionaryEntry entry ? entry.Key.GetType().Name : null);
             Walk(item, _contract.ShapeOf(shape.Info?.KeyType is null ? shape.ElementType! : item!.GetType()), member);
         }
 

@@ -70,7 +70,13 @@ internal static class ObjectContracts
             }
             else if (!field.IsRuntimeDetail && (field.IsConverted || contract.ProblemOf(field.Field.FieldType, allowsHashOrder: !field.IsVisible) is null))
             {
-                info.Properties.Add(PropertyFor(field, info, [.. restored.Where(each => !shape.Fields.Any(other => other.Property == each))]));
+                JsonPropertyInfo[] accessors = [.. restored.Where(each => !shape.Fields.Any(other => other.Property == each))];
+                JsonPropertyInfo property = PropertyFor(field, info, accessors);
+
+                // Without a constructor no initializer runs, so a field that is newer than the document would be null.
+                property.IsRequired = !shape.IsConstructible && shape.Type.GetConstructor(TypeShape.Declared, []) is null && accessors.Length == 0
+                    && !field.Field.FieldType.IsValueType && new NullabilityInfoContext().Create(field.Field).ReadState == NullabilityState.NotNull;
+                info.Properties.Add(property);
             }
         }
     }

@@ -106,9 +106,10 @@ internal static class ScalarConverters
         public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options)
         {
             Type type = value.GetType();
-            if (type != typeof(object) && !_tagged.ContainsValue(type))
+            JsonSerializerOptions? plain = DocumentContext.Current.Fingerprint?.PlainOptionsFor(value);
+            if (plain is not null || (type != typeof(object) && !_tagged.ContainsValue(type)))
             {
-                JsonSerializer.Serialize(writer, value, type, options);
+                JsonSerializer.Serialize(writer, value, type, plain ?? options);
                 return;
             }
 

@@ -17,6 +17,12 @@ internal static class TypeRules
         .Select(each => Problem(each.Shape, allowsHashOrder) is { } problem ? $"{each.Path} is of type {TypeShape.NameOf(each.Shape.Type)}, {problem}" : null)
         .FirstOrDefault(problem => problem is not null);
 
+    /// <summary>The first member of a payload that is declared as <see cref="object"/>, with the remedy; null if there is none.</summary>
+    public static string? UntypedMemberOf(this JsonContract contract, Type type) => Reach(contract, type)
+        .Where(each => each.Shape.Kind == ShapeKind.Box)
+        .Select(each => $"{each.Path} is of type object and arrives as a JsonElement. Declare it as JsonElement, as its exact type, or as a base type with [JsonDerivedType].")
+        .FirstOrDefault();
+
     /// <summary>The first writable member that plain JSON does not restore; null if there is none.</summary>
     public static string? LostByPlainForm(this JsonContract contract, Type type) => Reach(contract, type)
         .Select(each => each.Shape is { Kind: ShapeKind.Text } or { Collection.IsStack: true } ? each.Path
