@@ -46,8 +46,7 @@ public static class ReplicaRecovery
         var notices = new List<string>();
         JournalReplay replay = journal.Replay(stream);
         JournalDamage? damage = DamageOf(replay, notices) ?? AmnesiaOf(replay, founding, ranBefore, notices);
-        bool joinsData = founding.Epoch != ConfigEpoch.Founding || founding.Find(settings.Self) is null || settings.Keys is { Range: null };
-        if (settings.Machine.CheckAtStart(hasData: ranBefore || joinsData || replay.Next != JournalSequence.First) is { } warning)
+        if (settings.Machine.CheckAtStart(hasData: ranBefore || JoinsData(settings, founding) || replay.Next != JournalSequence.First) is { } warning)
         {
             notices.Add($"{stream}: {warning}");
         }
@@ -82,6 +81,10 @@ public static class ReplicaRecovery
 
         return new RecoveredState(replica, state, notices);
     }
+
+    /// <summary>Whether an empty replica gets data from others: it joins a running group, or its shard takes over keys.</summary>
+    internal static bool JoinsData(ReplicaSettings settings, GroupConfiguration founding) =>
+        founding.Epoch != ConfigEpoch.Founding || founding.Find(settings.Self) is null || settings.Keys is { Range: null };
 
     /// <summary>Whether what survives knows nobody who could help. It may be older than a change of the members, so this is no proof.</summary>
     private static bool IsAlone(ReplicaId self, GroupConfiguration configuration) =>

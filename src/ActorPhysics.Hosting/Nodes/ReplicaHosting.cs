@@ -29,6 +29,9 @@ internal sealed class ReplicaHosting : IHostingOrders, ILocalReplicas
     // Groups of which an order is under way; null where it is not one to host.
     private readonly SortedDictionary<GroupId, HostingJob?> _underWay = [];
 
+    // Orders are repeated, and a refused state machine is logged once per group.
+    private readonly SortedSet<GroupId> _refused = [];
+
     /// <param name="parts">What the replicas live on.</param>
     /// <param name="origins">The groups that may live here without a charter.</param>
     /// <param name="groups">The replicas that live here; changed on the loop only once that runs.</param>
@@ -323,6 +326,7 @@ internal sealed class ReplicaHosting : IHostingOrders, ILocalReplicas
 
             if (group.Charter is { } charter && hosting.Book.Of(group.Id).Charter is null)
             {
+                hosting._starter.CheckMachine(group, Replica);
                 items.Insert(0, new CharterItem(charter));
             }
 
@@ -345,6 +349,10 @@ internal sealed class ReplicaHosting : IHostingOrders, ILocalReplicas
                 NodeLog.Hosted(hosting._parts.Logger, group.Name, Replica.ToString());
                 hosted.Actor.Start();
                 outcome = HostingAnswer.Done;
+            }
+            else if (_fault is NotSupportedException && hosting._refused.Add(group.Id))
+            {
+                NodeLog.GroupStopped(hosting._parts.Logger, group.Name, _fault.Message);
             }
 
             foreach (Action<HostingAnswer> waiting in Waiting)

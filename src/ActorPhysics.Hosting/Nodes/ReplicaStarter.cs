@@ -54,6 +54,14 @@ internal sealed class ReplicaStarter(HostingParts parts)
         return new RecoveredReplicaHere(group, settings, recovered);
     }
 
+    /// <summary>Called before a new group is recorded on this node: once recorded, a refused group would stop the node's next start.</summary>
+    /// <exception cref="NotSupportedException">A type of its state machine cannot round-trip.</exception>
+    public void CheckMachine(GroupOrigin group, ReplicaId replica)
+    {
+        ReplicaSettings settings = GroupPlan.SettingsOf(parts.Options, group, parts.Machines, replica);
+        _ = settings.Machine.CheckAtStart(ReplicaRecovery.JoinsData(settings, group.Founding));
+    }
+
     /// <summary>Gives a replica its actor; it says nothing before it is started.</summary>
     /// <param name="replica">The replica.</param>
     /// <param name="hosting">Hears when it retires.</param>

@@ -1,5 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Membership;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
@@ -54,6 +56,39 @@ public sealed class UnrestorableStateTests
         await using var cluster = new TestCluster(nodes: 1, Settings, _ => Register<Untyped>());
         await using Node refused = cluster.Make(cluster.OptionsOf(1));
         Assert.Contains("Untyped.Value", (await Assert.ThrowsAsync<NodeStartException>(() => refused.StartAsync())).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_space_with_a_lossy_type_names_the_member_and_lets_the_node_restart()
+    {
+        const string WithSpace = """
+            groups = [ { id = 1, name = config, machine = config, members = [1] } ]
+            config.group = 1
+            spaces = [ { name = sums, machine = sum, shards = 1, replicas = 1 } ]
+            """;
+        await using TestCluster cluster = await new TestCluster(nodes: 1, WithSpace, _ => Register<Lossy>()).StartAsync();
+        await cluster.Log.SeesAsync("would lose data: Lossy.Key");
+
+        await cluster.StopAsync(1);
+        Assert.Null(await Record.ExceptionAsync(() => cluster.StartAsync(1)));
+    }
+
+    [Fact]
+    public async Task An_empty_replica_with_a_lossy_type_joins_a_group_with_data()
+    {
+        StateMachineRegistry machines = Register<int>();
+        await using var cluster = new TestCluster(nodes: 2, "groups = [ { id = 1, name = sum, machine = sum, members = [1] } ]", _ => machines);
+        await cluster.StartAsync(1);
+        machines = Register<Lossy>();
+        await cluster.StartAsync(2);
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await FragileCounter.Of(client).ApplyAsync(5);
+
+        MembershipResult replaced = await new MembershipClient(client, TestCluster.FirstGroup).ReplaceAsync(new NodeId(1), new NodeId(2), timeout: TimeSpan.FromSeconds(60));
+
+        Assert.Equal(MembershipOutcome.Done, replaced.Outcome);
+        await cluster.Log.SeesAsync("Lossy.Key");
+        Assert.Equal(6, (await FragileCounter.Of(client).ApplyAsync(1)).Result);
     }
 
     private static StateMachineRegistry Register<TQuery>() => StateMachineRegistry.WithBuiltIns().Add("sum", () => new ForgetfulSum<TQuery>());
