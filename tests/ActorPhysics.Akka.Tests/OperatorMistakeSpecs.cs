@@ -57,7 +57,13 @@ public sealed class OperatorMistakeSpecs
         using var kit = new TestKit(cluster[1]);
         var counter = await PhysicsCluster.CounterAsync(cluster[1]);
         Task VotesEverywhereAsync(ulong idAbove) => kit.AwaitAssertAsync(
-            async () => Assert.Equal(groups, (await ActorPhysics.Get(cluster[3]).ReplicasAsync()).Count(replica => Votes(replica, idAbove))), Patience);
+            async () =>
+            {
+                var replicas = await ActorPhysics.Get(cluster[3]).ReplicasAsync();
+                Assert.Equal(groups, replicas.Length);
+                Assert.All(replicas, replica => Assert.True(Votes(replica, idAbove), $"{replica}"));
+            },
+            Patience);
 
         await VotesEverywhereAsync(idAbove: 0);
         await cluster.KillAsync(3);

@@ -315,7 +315,7 @@ internal sealed class GroupActor : UntypedActor
             case ResponseOutcome.SessionExpired when !pending.MayHaveTakenEffect:
                 // It was never applied, so the next session may number it anew.
                 _session.Expire(pending.Session);
-                pending.Sequence = default;
+                (pending.Sequence, pending.AskedAt, pending.SendAt) = (default, default, MonotonicTime.Never);
                 Place(pending);
                 break;
             default:
