@@ -60,11 +60,11 @@ internal sealed class RegisterMachine : IReplicatedStateMachine, IPayloadValidat
         return MachineOutcome.Done;
     }
 
-    /// <summary>One byte for presence, u64 version index, u32 version ordinal (little-endian), the value.</summary>
     public string? ValidateCommand(ReadOnlySpan<byte> command) => RegisterRequest.TryRead(command, out _, out string? refusal) ? null : refusal;
 
     public string? ValidateQuery(ReadOnlySpan<byte> query) => ValidateCommand(query);
 
+    /// <summary>One byte for presence, u64 version index, u32 version ordinal (little-endian), the value.</summary>
     public IStateCapture Capture()
     {
         byte[] bytes = new byte[HeadBytes + (_value?.Length ?? 0)];
