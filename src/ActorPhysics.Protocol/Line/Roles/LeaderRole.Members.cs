@@ -16,6 +16,9 @@ internal sealed partial class LeaderRole
     public IEnumerable<ReplicaId> SilentPeers =>
         _peers.Where(peer => peer.Connected && State.Now.Since(peer.LastHeard) >= State.Options.ElectionTimeoutMaximum).Select(peer => peer.Peer);
 
+    /// <summary>A removed leader takes no writes: a quarantine asks only members whether they acknowledged an entry. See docs/design/bad-commands.md.</summary>
+    private bool IsRemoved => State.Configuration.Find(State.Self) is null;
+
     /// <summary>If the change cannot begin now, the member stays silent and the host reports it again.</summary>
     public void OnReplacementHosted(ReplacementHosted hosted)
     {

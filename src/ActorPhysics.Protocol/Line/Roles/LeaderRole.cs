@@ -213,7 +213,7 @@ internal sealed partial class LeaderRole : Role
     public override void OnWrite(WriteRequested write)
     {
         Stir();
-        if (_transfer is not null)
+        if (_transfer is not null || IsRemoved)
         {
             State.Emit(new RefuseRequests(write.Requests, Refusal.NotLeader, State.Self));
             return;
