@@ -96,7 +96,7 @@ public sealed class ReplicaEngine
     public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) => HasRoom && _intake.TryOfferCommand(request, encodedCommand);
 
     /// <summary>Takes a command in only if the machine can decode it, and marks it as validated.</summary>
-    /// <param name="invalid">Why the machine cannot decode it; null when it was taken, or the replica is overloaded.</param>
+    /// <param name="invalid">Why the machine cannot take it; null when it was taken, or may be offered again.</param>
     internal bool TryOfferCommand(RequestToken request, in CommandView command, out string? invalid)
     {
         invalid = null;
@@ -106,6 +106,13 @@ public sealed class ReplicaEngine
         }
 
         invalid = State.Validate(command);
+        if (invalid is null && Role == LineRole.Leader && State.DryRun(command, out bool isUndecided) is { } failure)
+        {
+            // A failure on a state that may lack acknowledged writes proves nothing, so the client is told to retry.
+            invalid = isUndecided || Log.EpochAt(Boundaries.Applied) != Epoch ? null : failure;
+            return false;
+        }
+
         bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
         return invalid is null && _intake.TryOfferCommand(request, command with { IsValidated = isValidated });
     }

@@ -1,4 +1,3 @@
-using ActorPhysics.Core;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Transactions;
@@ -13,29 +12,20 @@ internal static class CommandValidation
     /// <summary>Whether commands of this kind bring new payloads to the machine.</summary>
     public static bool HasPayloads(CommandKind kind) => kind is CommandKind.User or CommandKind.Execute or CommandKind.Prepare;
 
-    /// <summary>Whether an exception may come from this process and not from the payload. It must then not decide a replicated outcome.</summary>
-    public static bool MayBeLocal(Exception fault) =>
-        fault is InvariantViolationException or OutOfMemoryException or InsufficientExecutionStackException or IOException or TimeoutException
-            or OperationCanceledException or TypeLoadException or TypeInitializationException or MissingMemberException or BadImageFormatException
-        || (fault.InnerException is { } inner && MayBeLocal(inner));
-
     /// <summary>Why the machine cannot take the command; null when it can. Never throws.</summary>
-    /// <param name="isInSpace">Outside a space, only the steps of transactions need keys.</param>
-    public static string? Validate(IReplicatedStateMachine machine, in CommandView command, bool isInSpace)
+    /// <param name="needsKey">Whether a plain command needs a key. The steps of transactions always do.</param>
+    public static string? Validate(IReplicatedStateMachine machine, in CommandView command, bool needsKey)
     {
         string? reason = command.Kind switch
         {
-            CommandKind.User => Validate(machine, command.Payload, isQuery: false, needsKey: isInSpace),
+            CommandKind.User => Validate(machine, command.Payload, isQuery: false, needsKey),
             CommandKind.Execute or CommandKind.Prepare => ValidatePart(machine, command.Payload),
             _ => null,
         };
-        return reason switch
-        {
-            "" => "The payload cannot be decoded.",
-            { Length: > LongestReason } => reason[..LongestReason],
-            _ => reason,
-        };
+        return reason is "" ? "The payload cannot be decoded." : Shorten(reason);
     }
+
+    public static string? Shorten(string? reason) => reason is { Length: > LongestReason } ? reason[..LongestReason] : reason;
 
     private static string? ValidatePart(IReplicatedStateMachine machine, ReadOnlySpan<byte> payload)
     {

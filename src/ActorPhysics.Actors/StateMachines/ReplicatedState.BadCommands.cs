@@ -1,7 +1,10 @@
 using System.Text;
+using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -17,7 +20,51 @@ public sealed partial class ReplicatedState
     /// <summary>Why the machine cannot decode the command, or cannot hand out its keys; null when it can.</summary>
     internal string? Validate(in CommandView command) => command.Kind == CommandKind.HandOut
         ? _keys?.LossOnHandOut(command.Payload, Time)
-        : CommandValidation.Validate(_machine, command, isInSpace: _keys is not null);
+        : CommandValidation.Validate(_machine, command, needsKey: _keys is not null);
+
+    /// <summary>
+    /// Runs the read-only steps of a valid command on the current state, and says why one threw; null when none did. Only for a command that is not logged yet.
+    /// </summary>
+    /// <param name="isUndecided">The steps read a key that a prepared transaction writes, so they may succeed once it has ended.</param>
+    internal string? DryRun(in CommandView command, out bool isUndecided)
+    {
+        isUndecided = false;
+        TransactionTable? table = _transactions?.Table;
+        if (command.Kind == CommandKind.User)
+        {
+            return _keys is null && table is { HasLocks: true } ? CommandValidation.Validate(_machine, command, needsKey: true) : null;
+        }
+
+        return CommandValidation.HasPayloads(command.Kind) && TransactionCodec.TryDecode(command.Payload, out PartOrder? part) && part.Checks.Length > 0
+            ? DryRunChecks(part, table, out isUndecided)
+            : null;
+    }
+
+    private string? DryRunChecks(PartOrder part, TransactionTable? table, out bool isUndecided)
+    {
+        isUndecided = false;
+        if (table is not null && table.StateOf(part.Id, Time, out _, out _) != PartState.Unknown)
+        {
+            // A retry gets the recorded vote.
+            return null;
+        }
+
+        try
+        {
+            var judge = new PartJudge(Definition, _machine, TakeEffects);
+            if (judge.FindKeys(part, out PartKeys keys) is null && keys.Written.Concat(keys.Read).All(key => _keys is null || _keys.Owns(key.Bytes)))
+            {
+                isUndecided = keys.Written.Concat(keys.Read).Any(key => table?.WriterOf(key.Bytes) is not null);
+                _ = judge.Check(part);
+            }
+
+            return null;
+        }
+        catch (Exception fault)
+        {
+            return CommandValidation.Shorten($"A check of the transaction failed: {fault.GetType().Name}: {fault.Message}");
+        }
+    }
 
     private void ApplyOrHalt(in ApplyContext context, in CommandView command, AppliedBatch results)
     {

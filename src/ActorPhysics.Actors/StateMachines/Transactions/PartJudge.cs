@@ -103,17 +103,9 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         foreach (TransactionCheck check in order.Checks)
         {
             _room.ResetWrittenCount();
-            try
+            if (machine.Query(check.Query.Span, _room) != MachineOutcome.Done)
             {
-                if (machine.Query(check.Query.Span, _room) != MachineOutcome.Done)
-                {
-                    return new PartComplaint(AbortReason.Refused, Words());
-                }
-            }
-            catch (Exception fault) when (!CommandValidation.MayBeLocal(fault))
-            {
-                // The detail is replicated state, so it omits the message, which may differ between runtimes.
-                return new PartComplaint(AbortReason.Refused, $"A query that the transaction checks threw {fault.GetType().Name}.");
+                return new PartComplaint(AbortReason.Refused, Words());
             }
 
             if (!AnswerDigest.Matches(check.Expected.Span, _room.WrittenSpan))

@@ -29,18 +29,8 @@ internal sealed class TransactionDesk(
     public TransactionTable Table { get; } = table;
 
     /// <summary>Whether a plain command's key is held by a transaction; the result then says by which. A command without a key may change any.</summary>
-    public bool IsHeld(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
-    {
-        try
-        {
-            return Tell(_judge.TryGetKey(command, out ReadOnlySpan<byte> key) ? Table.HolderOf(key) : Table.Prepared.FirstOrDefault()?.Id, result);
-        }
-        catch (Exception fault) when (!CommandValidation.MayBeLocal(fault))
-        {
-            // Outside a space a command needs no key, so the leader did not extract one.
-            return Tell(Table.Prepared.FirstOrDefault()?.Id, result);
-        }
-    }
+    public bool IsHeld(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+        Tell(_judge.TryGetKey(command, out ReadOnlySpan<byte> key) ? Table.HolderOf(key) : Table.Prepared.FirstOrDefault()?.Id, result);
 
     /// <summary>Whether what a query asks about was written by a transaction that is undecided here, and perhaps acknowledged already.</summary>
     public bool IsUndecided(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
