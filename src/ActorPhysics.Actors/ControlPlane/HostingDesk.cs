@@ -23,7 +23,7 @@ public sealed record HostingPage(GroupCharter? Charter, ReplicaId Resident, Repl
 public readonly record struct PresentReplica(ReplicaId Id, ReplicaActor? Actor, bool IsRecovering = false)
 {
     /// <summary>Whether it takes part, or will.</summary>
-    public bool Lives => IsRecovering || Actor is { Role: not LineRole.Retired } or { IsHalted: true };
+    public bool Lives => IsRecovering || Actor is { ConsensusRole: not LineRole.Retired };
 }
 
 /// <summary>Where the replicas of a node live, and the book in which it notes which ones, before it says or does anything about them.</summary>

@@ -43,7 +43,7 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
     {
         Start();
         IEnumerable<(ReplicaActor Leader, Member Member)> silent = replicas.Actors
-            .Where(replica => replica is { Role: LineRole.Leader, IsQuiescent: false })
+            .Where(replica => replica is { ConsensusRole: LineRole.Leader, IsQuiescent: false })
             .SelectMany(leader => SilentMembers(leader).Select(member => (leader, member)));
         foreach (IGrouping<NodeId, (ReplicaActor, Member)> ofNode in silent.GroupBy(each => each.Member.Node).Where(each => !_rounds.ContainsKey(each.Key)))
         {
@@ -154,7 +154,7 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
             { NeverBegan: true, Replica: var unused } when unused.CompareTo(replace.HighestUsed) <= 0 => fresh,
 
             // The replacement that an earlier request hosted, or the old member, whose right disk is back.
-            { Role: not LineRole.Retired, Replica: var running } => running,
+            { ConsensusRole: not LineRole.Retired, Replica: var running } => running,
 
             // A founder may never have been hosted. If it did run before, its peers will tell it.
             null when replace.IsFounder && highest.IsNone => replace.Silent,

@@ -81,6 +81,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     public LeaderEpoch Epoch => _engine.Epoch;
     public BoundariesView Boundaries => _engine.Boundaries;
 
+    /// <summary>The role in elections and replication. Unlike <see cref="Role"/>, a halt does not change it.</summary>
+    internal LineRole ConsensusRole => IsStopped ? LineRole.Retired : _engine.Role;
+
     /// <summary>Whether the replica still votes and replicates, but applies nothing. To clients and to the leader's duties it looks stopped.</summary>
     internal bool IsHalted => !IsStopped && _engine.Halt is not null && _engine.Role != LineRole.Retired;
 
@@ -173,7 +176,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     internal bool IsFounder(ReplicaId replica) => _engine.Stepper.IsFounder(replica);
 
     /// <summary>Whether another replica of the group may take its place on this node.</summary>
-    public bool MayBeReplaced => IsStopped || Role == LineRole.Retired || NeverBegan;
+    public bool MayBeReplaced => ConsensusRole == LineRole.Retired || NeverBegan;
 
     /// <summary>Whether the replica takes part in its group's silence: it has no timer, and does nothing until it is asked or told something.</summary>
     public bool IsQuiescent => !IsStopped && _engine.IsQuiescent;

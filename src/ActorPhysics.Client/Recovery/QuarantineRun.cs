@@ -122,9 +122,14 @@ internal sealed class QuarantineRun(QuarantineSender send, GroupId group, LogInd
     private Obstacle? ObstacleAt(ReplicaId replica, NodeId node, LogIndex proposal)
     {
         string name = $"the replica on node {node.Value}";
-        if (!_reports.TryGetValue(node, out QuarantineReport? report) || report.Replica != replica)
+        if (!_reports.TryGetValue(node, out QuarantineReport? report))
         {
-            return new Obstacle($"{name} does not answer, and may have applied the entry. Start it, or deploy fixed code. {_troubles.GetValueOrDefault(node)}");
+            return new Obstacle($"{name} does not answer, and may have applied the entry. Start the node, with an empty disk if its own is lost, or deploy fixed code. {_troubles.GetValueOrDefault(node)}");
+        }
+
+        if (report.Replica != replica)
+        {
+            return new Obstacle($"{name} is being replaced, which needs a quorum of the other members.");
         }
 
         if (report.Applied >= entry)

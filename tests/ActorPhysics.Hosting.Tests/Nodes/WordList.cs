@@ -38,6 +38,7 @@ internal sealed class WordList(bool isBuggy) : StateMachine<string, string, stri
     {
         "missing" => throw new KeyNotFoundException("no such word"),
         "huge" => throw new InsufficientMemoryException("too large an answer"),
+        "poison" when isBuggy => throw new InvalidOperationException("a bug in Query"),
         _ => _text,
     };
 
