@@ -149,6 +149,7 @@ internal sealed class PhysicsCluster : IAsyncDisposable
               cluster.split-brain-resolver.stable-after = 10 m
               remote.dot-netty.tcp.connection-timeout = 5 s
               remote.retry-gate-closed-for = 100 ms
+              remote.use-passive-connections = off
               remote.dot-netty.tcp.batching.enabled = off
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{ports[node - 1]}}, maximum-frame-size = 4 MiB }
               coordinated-shutdown.run-by-actor-system-terminate = off

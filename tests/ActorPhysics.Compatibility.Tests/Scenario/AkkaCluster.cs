@@ -58,6 +58,7 @@ internal sealed class AkkaCluster(DataSet set, string folder) : Cluster(set)
               actor.provider = cluster
               cluster.seed-nodes = [ "akka.tcp://shop@127.0.0.1:{{Ports[0]}}" ]
               remote.retry-gate-closed-for = 100 ms
+              remote.use-passive-connections = off
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{Ports[node - 1]}}, batching.enabled = off }
               coordinated-shutdown.run-by-actor-system-terminate = off
             }
