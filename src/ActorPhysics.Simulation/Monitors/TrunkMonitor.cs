@@ -32,6 +32,7 @@ internal sealed class TrunkMonitor(Observatory observatory) : Monitor(observator
 
     public override void Started(Subject subject)
     {
+        ExtendToSnapshot(subject);
         Confirm(subject, subject.Actor!.Boundaries.Committed);
     }
 
@@ -90,10 +91,7 @@ internal sealed class TrunkMonitor(Observatory observatory) : Monitor(observator
             LogEntry entry = subject.Memory.EntryAt(index);
             if (index == End.Index.Next)
             {
-                _trunk.Add(entry);
-                _committedAt.Add(Observatory.Now.SinceBeginning);
-                CommittedIn = subject.Actor!.Epoch > CommittedIn ? subject.Actor.Epoch : CommittedIn;
-                Observatory.Extended(entry);
+                Extend(subject, entry);
             }
             else if (!IsTrunk(entry.Position))
             {
@@ -102,6 +100,28 @@ internal sealed class TrunkMonitor(Observatory observatory) : Monitor(observator
                 return;
             }
         }
+    }
+
+    /// <summary>
+    /// A leader whose journal is full commits unseen, and may recover from a snapshot of that commit. Its followers have the entries, and
+    /// <see cref="DurabilityMonitor"/> checks that a quorum holds each.
+    /// </summary>
+    private void ExtendToSnapshot(Subject subject)
+    {
+        LogPosition at = subject.Memory.Base;
+        Subject? holder = Observatory.Subjects.FirstOrDefault(other => other.Memory.Base.Index <= End.Index && other.Memory.At(at.Index) == at);
+        while (holder is not null && End.Index < at.Index)
+        {
+            Extend(subject, holder.Memory.EntryAt(End.Index.Next));
+        }
+    }
+
+    private void Extend(Subject subject, LogEntry entry)
+    {
+        _trunk.Add(entry);
+        _committedAt.Add(Observatory.Now.SinceBeginning);
+        CommittedIn = subject.Actor!.Epoch > CommittedIn ? subject.Actor.Epoch : CommittedIn;
+        Observatory.Extended(entry);
     }
 
     private string PositionAt(LogIndex index) => index <= End.Index ? _trunk[(int)index.Value - 1].Position.ToString() : "unknown";
