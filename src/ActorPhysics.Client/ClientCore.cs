@@ -6,6 +6,7 @@ using ActorPhysics.Client.Sessions;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Requests;
@@ -34,7 +35,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
         _pool = new PendingRequestPool(options.InlineContinuations);
         Pending = new PendingTable(options.MaxPendingRequests);
         Random = options.RandomSeed is { } seed ? new Random(seed) : new Random();
-        Backoff = new Backoff(options.ShortestBackoff, options.LongestBackoff, Random);
+        Backoff = new Backoff(options.ShortestBackoff, options.LongestBackoff, Random.NextDouble);
         Responses = new ResponseRules(this);
         Spaces = new SpaceRouting(this);
         Cluster = options.Cluster;

@@ -45,7 +45,7 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            DialledNode dialled = await Dialer.DialAsync(core.Options, Address, core.OurHello(), core.Closing).ConfigureAwait(false);
+            DialledNode dialled = await ClientHandshake.DialAsync(core.Options, Address, core.OurHello(), core.Closing).ConfigureAwait(false);
             return Adopt(dialled);
         }
         finally

@@ -3,6 +3,7 @@ using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Routing;

@@ -1,9 +1,9 @@
-using ActorPhysics.Client.Routing;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Client.Transactions;
@@ -20,7 +20,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
     /// <summary>Where round trips are slow, this ends the patient rounds early: a waiting transaction holds its other keys, and more queue up behind it.</summary>
     private static readonly TimeSpan PatienceWithYounger = TimeSpan.FromMilliseconds(50);
 
-    private static readonly Backoff Pauses = new(TimeSpan.Zero, TimeSpan.Zero, Random.Shared);
+    private static readonly Backoff Pauses = new(TimeSpan.Zero, TimeSpan.Zero, Random.Shared.NextDouble);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TransactionId, Task> _settling = [];

@@ -2,6 +2,7 @@ using System.Net;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 
@@ -12,7 +13,8 @@ namespace ActorPhysics.Hosting.Transport;
 /// </summary>
 internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address) : IDialer, IConnectionHandler, ITimerTarget
 {
-    private readonly Backoff _backoff = new(owner.Options.MinReconnectBackoff, owner.Options.MaxReconnectBackoff, owner.Random);
+    private readonly Backoff _backoff = new(owner.Options.MinReconnectBackoff, owner.Options.MaxReconnectBackoff, () => (double)owner.Random.NextBits() / ulong.MaxValue);
+    private int _failedDials;
     private readonly bool _dials = owner.Local.Node.CompareTo(node) < 0;
     private DialAttempt? _attempt;
     /// <summary>Dialled, our hello sent, theirs not yet here.</summary>
@@ -107,7 +109,7 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
             if (owner.Loop.Now - _connectedAt >= owner.Options.MaxReconnectBackoff)
             {
                 // A connection that held shows that the peer was well; one that breaks at once must not be repeated in a tight circle.
-                _backoff.Reset();
+                _failedDials = 0;
             }
 
             owner.Disconnected(node, reason.Detail);
@@ -145,7 +147,7 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
     {
         if (_dials && !_ended)
         {
-            _nextAttempt = owner.Loop.SetTimer(owner.Loop.Now + _backoff.Next(), this, tag: 0);
+            _nextAttempt = owner.Loop.SetTimer(owner.Loop.Now + _backoff.Pause(_failedDials++), this, tag: 0);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using ActorPhysics.Effects;
 
 namespace ActorPhysics.Hosting.Transport;
@@ -14,20 +13,7 @@ internal static class TlsWebClient
 
         // The handshake is with whoever is connected to, which must be the service itself.
         UseProxy = false,
-        ConnectCallback = async (context, cancellation) =>
-        {
-            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            try
-            {
-                await socket.ConnectAsync(context.DnsEndPoint, cancellation).ConfigureAwait(false);
-                return await TlsHandshake.CallServiceAsync(socket, credentials, context.DnsEndPoint.Host, cancellation).ConfigureAwait(false);
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
-        },
+        ConnectCallback = (context, cancellation) => new(TlsHandshake.CallServiceAsync(context.DnsEndPoint, credentials, cancellation)),
     }))
     {
         Timeout = Timeout.InfiniteTimeSpan,

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 
@@ -220,18 +221,13 @@ public sealed class PeerTests
 
     [Fact]
     [Trait("Pitfall", "9")]
-    public void Waits_between_attempts_double_up_to_a_bound_and_start_anew_after_a_success()
+    public void Waits_between_attempts_double_up_to_a_bound()
     {
         var shortest = TimeSpan.FromMilliseconds(10);
         var longest = TimeSpan.FromMilliseconds(100);
-        var backoff = new Backoff(shortest, longest, new SystemRandomSource());
-        foreach (int currentMs in (int[])[10, 20, 40, 80, 100, 100])
-        {
-            Assert.InRange(backoff.Next().TotalMilliseconds, currentMs / 2.0, currentMs);
-        }
-
-        backoff.Reset();
-        Assert.InRange(backoff.Next(), shortest / 2, shortest);
+        int[] retries = [0, 1, 2, 3, 4, int.MaxValue];
+        Assert.Equal([5, 10, 20, 40, 50, 50], retries.Select(retry => new Backoff(shortest, longest, () => 0).Pause(retry).Milliseconds));
+        Assert.Equal([10, 20, 40, 80, 100, 100], retries.Select(retry => new Backoff(shortest, longest, () => 1).Pause(retry).Milliseconds));
     }
 
     [Fact]

@@ -4,13 +4,14 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Wire.Buffers;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Client.Connections;
 
 /// <summary>Connects to a node: TCP, TLS when it is configured, then the handshake, all within the connect timeout.</summary>
-internal static class Dialer
+internal static class ClientHandshake
 {
     // More than everything that surrounds a payload in a frame.
     private const int EnvelopeBytes = 1024;
@@ -23,7 +24,7 @@ internal static class Dialer
         Stream? stream = null;
         try
         {
-            stream = await ConnectAsync(options, address, patience.Token).ConfigureAwait(false);
+            stream = await Dialer.DialAsync(new DnsEndPoint(address.Host, address.Port), TlsFor(options.Tls, address), patience.Token).ConfigureAwait(false);
             return await ShakeHandsAsync(stream, options, address, ours, patience.Token).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is SocketException or IOException or AuthenticationException or OperationCanceledException or DialException)
@@ -44,60 +45,16 @@ internal static class Dialer
         _ => fault.Message,
     };
 
-    private static async Task<Stream> ConnectAsync(ClientOptions options, NodeAddress address, CancellationToken cancellation)
+    private static SslClientAuthenticationOptions? TlsFor(ClientTlsOptions? tls, NodeAddress address)
     {
-        IPAddress[] candidates = await Dns.GetHostAddressesAsync(address.Host, cancellation).ConfigureAwait(false);
-        if (options.Tls is null && !candidates.All(IPAddress.IsLoopback))
+        if (tls is null)
         {
-            throw new DialException($"{address}: without TLS only loopback addresses are dialled.");
+            return null;
         }
 
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(candidates, address.Port, cancellation).ConfigureAwait(false);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-
-        var plain = new NetworkStream(socket, ownsSocket: true);
-        return options.Tls is { } tls ? await SecureAsync(plain, tls, address, cancellation).ConfigureAwait(false) : plain;
-    }
-
-    private static async Task<SslStream> SecureAsync(Stream plain, ClientTlsOptions tls, NodeAddress address, CancellationToken cancellation)
-    {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        policy.CustomTrustStore.AddRange(tls.TrustedRoots);
-        var secure = new SslStream(plain, leaveInnerStreamOpen: false);
-        try
-        {
-            await secure.AuthenticateAsClientAsync(
-                new SslClientAuthenticationOptions
-                {
-                    TargetHost = address.Host,
-                    ClientCertificates = tls.Certificate is { } certificate ? [certificate] : null,
-                    CertificateChainPolicy = policy,
-                    EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-                    // The certificate names a node, not a host: it is compared once the node has said which one it is.
-                    RemoteCertificateValidationCallback = (_, shown, _, errors) =>
-                        shown is not null && (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None,
-                },
-                cancellation).ConfigureAwait(false);
-            return secure;
-        }
-        catch
-        {
-            await secure.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
+        SslClientAuthenticationOptions options = TlsPolicy.ForDialing(address.Host, tls.TrustedRoots, matchHost: false);
+        options.ClientCertificates = tls.Certificate is { } certificate ? [certificate] : null;
+        return options;
     }
 
     private static void RequireProvenName(Stream stream, ClientOptions options, NodeAddress address, Hello theirs)

@@ -158,16 +158,13 @@ internal sealed class TlsDialAttempt : DialAttempt
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         CancellationToken cancel = _bound.Token;
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(_address, cancel).ConfigureAwait(false);
-            (SslStream stream, PeerCertificate peer) = await TlsHandshake.CallAsync(socket, _credentials, _expectedName, cancel).ConfigureAwait(false);
+            (SslStream stream, PeerCertificate peer) = await TlsHandshake.CallAsync(_address, _credentials, _expectedName, cancel).ConfigureAwait(false);
             _loop.Post(new Outcome(this, stream, peer, detail: ""));
         }
         catch (Exception cause)
         {
-            socket.Dispose();
             string detail = cause is OperationCanceledException ? "connecting took too long" : cause.Message;
             _loop.Post(new Outcome(this, null, default, detail));
         }
