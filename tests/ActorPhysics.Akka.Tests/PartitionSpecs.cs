@@ -1,7 +1,4 @@
 using ActorPhysics.Akka.Groups;
-using Akka.Actor;
-using Akka.Remote;
-using Akka.Remote.Transport;
 
 namespace ActorPhysics.Akka.Tests;
 
@@ -19,28 +16,17 @@ public sealed class PartitionSpecs
         var here = await PhysicsCluster.CounterAsync(cluster[others[0]]);
         await there.ApplyAsync(new Add(1));
 
-        await SetAsync(cluster, old, others, Blackhole.Instance);
+        await cluster.PartitionAsync(old);
 
         await Assert.ThrowsAsync<OperationException>(() => there.QueryAsync(new AskTotal(), patience: TimeSpan.FromSeconds(2)));
         OperationException unanswered = await Assert.ThrowsAsync<OperationException>(() => there.ApplyAsync(new Add(100), TimeSpan.FromSeconds(2)));
         (Total total, _) = await here.ApplyAsync(new Add(2), TimeSpan.FromSeconds(20));
         Assert.Equal(new Total(3, 2), total);
 
-        await SetAsync(cluster, old, others, Unthrottled.Instance);
+        await cluster.HealAsync();
 
         Total end = (await there.ApplyAsync(new Add(10), TimeSpan.FromSeconds(20))).Result;
         Assert.True(end.Sum == 13 || (unanswered.MayHaveTakenEffect && end.Sum == 113), $"{end}");
         Assert.Equal(end, (await here.QueryAsync(new AskTotal())).Result);
     }
-
-    private static async Task SetAsync(PhysicsCluster cluster, int lonely, int[] others, ThrottleMode mode)
-    {
-        foreach (int other in others)
-        {
-            Assert.True(await TransportOf(cluster[lonely]).ManagementCommand(new SetThrottle(cluster.AddressOf(other), ThrottleTransportAdapter.Direction.Both, mode)));
-            Assert.True(await TransportOf(cluster[other]).ManagementCommand(new SetThrottle(cluster.AddressOf(lonely), ThrottleTransportAdapter.Direction.Both, mode)));
-        }
-    }
-
-    private static RemoteTransport TransportOf(ActorSystem system) => ((IRemoteActorRefProvider)((ExtendedActorSystem)system).Provider).Transport;
 }

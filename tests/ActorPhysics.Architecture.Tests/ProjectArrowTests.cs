@@ -16,6 +16,7 @@ public sealed class ProjectArrowTests
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Node"] = ["Core", "Protocol", "Wire", "Actors", "Effects"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
+        ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking"],
         ["Client"] = ["Core", "Wire"],
