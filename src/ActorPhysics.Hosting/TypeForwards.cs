@@ -57,6 +57,8 @@ using System.Runtime.CompilerServices;
 [assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Loops.Readiness))]
 [assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Loops.SocketWatch))]
 [assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Loops.SystemRandomSource))]
+[assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Nodes.GroupPlan))]
+[assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Nodes.NodeStartException))]
 [assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Transport.CloseKind))]
 [assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Transport.CloseReason))]
 [assembly: TypeForwardedTo(typeof(ActorPhysics.Hosting.Transport.Connection))]

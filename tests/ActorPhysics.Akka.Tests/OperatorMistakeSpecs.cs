@@ -22,10 +22,12 @@ public sealed class OperatorMistakeSpecs
             await counter.ApplyAsync(new Add(1), Patience);
         }
 
+        string three = $$"""cluster.nodes = [ { id = 1, address = "127.0.0.1:{{cluster.AddressOf(1).Port}}" }, { id = 2, address = "127.0.0.2:{{cluster.AddressOf(1).Port}}" }, """
+            + $$"""{ id = 3, address = "127.0.0.3:{{cluster.AddressOf(1).Port}}" } ], """;
         (string Edit, string Advice)[] edits =
         [
-            ("groups = [ { id = 1, name = counter, machine = counter, members = [1, 2, 3] } ]", "founded with { members = [1],"),
-            ("groups = [ { id = 1, name = counter, machine = counter, members = [2] } ]", "no longer lists it"),
+            (three + "groups = [ { id = 1, name = counter, machine = counter, members = [1, 2, 3] } ]", "founded with { members = [1],"),
+            (three + "groups = [ { id = 1, name = counter, machine = counter, members = [2] } ]", "no longer lists it"),
             ("groups = [ { id = 1, name = counter, machine = kv, members = [1] } ]", "machine = counter"),
             ("groups = [ { id = 2, name = counter, machine = counter, members = [1] } ]", "Set id = 1"),
             ("cluster.id = other", "node 1 of cluster 'specs'"),

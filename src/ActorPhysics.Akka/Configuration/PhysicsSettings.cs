@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Space;
-using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Protocol.Placement;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Requests;
 using Akka.Configuration;
+using ConfigurationException = ActorPhysics.Hosting.Configuration.ConfigurationException;
 
 namespace ActorPhysics.Akka.Configuration;
 
@@ -56,6 +56,9 @@ public sealed record PhysicsSettings
     /// <summary>Whether trimmed messages leave the journal. Only where a former system of the node can never write again.</summary>
     public bool DeletesTrimmed { get; init; }
 
+    /// <summary>The settings model of both hosts, with sizes that fit Akka's frame. <see cref="Read"/> derives the public properties from it.</summary>
+    internal NodeOptions Options { get; private init; } = null!;
+
     /// <summary>The journal's SQLite file, where fencing checks may read it directly.</summary>
     internal Persistence.PluginDatabase? SqliteJournal { get; init; }
 
@@ -79,130 +82,72 @@ public sealed record PhysicsSettings
     public static PhysicsSettings Read(Config system)
     {
         ArgumentNullException.ThrowIfNull(system);
-        Config own = system.GetConfig(SectionName);
-        int frameBytes = FrameBytesOf(system);
-        ImmutableArray<ClusterNodeStatus> nodes = [.. Items(own, "cluster.nodes").Select(NodeOf)];
-        var node = new NodeId((ulong)own.GetLong("node.id"));
-        if (nodes.All(known => known.Node != node))
+        try
         {
-            throw new PhysicsConfigurationException($"actorphysics.node.id is {node.Value}, and actorphysics.cluster.nodes has no such node");
+            system = system.WithFallback(Reference);
+            return Of(new AkkaOptionsReader().Read(system), system.GetConfig(SectionName), FrameBytesOf(system));
         }
-
-        TimeSpan interval = own.GetTimeSpan("config.report-interval");
-        return new PhysicsSettings
+        catch (Exception wrong) when (wrong is ConfigurationException or NodeStartException)
         {
-            Cluster = own.GetString("cluster.id"),
-            Node = node,
-            Nodes = nodes,
-            Zone = own.GetString("node.zone"),
-            Weight = own.GetInt("node.weight"),
-            TakesReplicas = own.GetBoolean("node.takes-replicas"),
-            ShutdownTimeout = own.GetTimeSpan("node.shutdown-timeout"),
-            RestartPause = own.GetTimeSpan("node.restart-pause"),
-            ConfigGroup = new GroupId((ulong)own.GetLong("config.group")),
-            ReportInterval = interval,
-            Policy = new ConfigPolicy
-            {
-                AbsentAfter = own.GetTimeSpan("config.absent-after"),
-                PlanEvery = interval,
-                Spaces = [.. Items(own, "spaces").Select(SpaceOf)],
-                Placement = new PlacementPolicy
-                {
-                    RepairAfter = own.GetTimeSpan("config.repair-after"),
-                    MostMoves = own.GetInt("config.max-moves"),
-                    MostBytesUnderWay = new ByteSize(own.GetByteSize("config.max-moving-bytes") ?? 0),
-                    Leaders = LeadersOf(own.GetString("config.leaders")),
-                },
-            },
-            Groups = [.. Items(own, "groups").Select(GroupOf)],
-            Line = LineOf(own, frameBytes),
-            Sessions = SessionLimits.Default with { IdleTimeoutMs = (ulong)own.GetTimeSpan("protocol.session-timeout").TotalMilliseconds },
-            Intake = new IntakeBounds(own.GetInt("protocol.max-waiting-requests"), Bytes(own, "protocol.max-batch-bytes", frameBytes / 2), own.GetInt("protocol.max-batch-commands")),
-            MaxCommandBytes = Bytes(own, "protocol.max-command-bytes", frameBytes / 2),
-            KeptSnapshots = Math.Max(2, own.GetInt("snapshots.keep")),
-            SnapshotPartBytes = Bytes(own, "snapshots.part-bytes", int.MaxValue),
-            InDoubtAfter = own.GetTimeSpan("transactions.in-doubt-after"),
-            Destinations = EffectDestination.Read(Items(own, "effects.destinations")),
-            EffectTimeout = own.GetTimeSpan("effects.timeout"),
-            Outbox = OutboxOf(own),
-            Journal = own.GetString("persistence.journal"),
-            SnapshotStore = own.GetString("persistence.snapshots"),
-            DeletesTrimmed = own.GetBoolean("persistence.delete-trimmed"),
-        };
+            throw new PhysicsConfigurationException(wrong.Message);
+        }
     }
 
     internal static int FrameBytesOf(Config system) => (int)(system.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size") ?? 128_000);
 
-    private static LeaderRule LeadersOf(string rule) => rule switch
+    private static PhysicsSettings Of(NodeOptions given, Config own, int frameBytes)
     {
-        "spread" => LeaderRule.Spread,
-        "together" => LeaderRule.Together,
-        _ => throw new PhysicsConfigurationException($"actorphysics.config.leaders is '{rule}', and neither spread nor together"),
-    };
+        int Fit(int bytes) => Math.Min(bytes, frameBytes / 2);
 
-    private static LineOptions LineOf(Config own, int frameBytes)
-    {
-        bool isQuiescent = own.GetBoolean("protocol.quiescence.enabled");
-        long everyEntries = own.GetLong("snapshots.every-entries");
-        var options = new LineOptions
+        NodeOptions options = given with
         {
-            HeartbeatInterval = own.GetTimeSpan("protocol.heartbeat-interval"),
-            ElectionTimeoutMinimum = own.GetTimeSpan("protocol.election-timeout.min"),
-            ElectionTimeoutMaximum = own.GetTimeSpan("protocol.election-timeout.max"),
-            LeaseReads = own.GetBoolean("protocol.lease.enabled"),
-            LeaseDuration = own.GetTimeSpan("protocol.lease.duration"),
-            ClockDrift = new ClockDriftBound((uint)own.GetInt("protocol.lease.max-clock-drift-ppm")),
-            QuiesceAfter = isQuiescent ? own.GetTimeSpan("protocol.quiescence.after") : null,
-            MaximumBatchBytes = Bytes(own, "protocol.max-append-bytes", frameBytes / 2),
-            SnapshotEveryBytes = own.GetByteSize("snapshots.every-log-bytes") ?? long.MaxValue,
-            SnapshotEveryEntries = everyEntries > 0 ? everyEntries : long.MaxValue,
-            SnapshotChunkBytes = Bytes(own, "snapshots.part-bytes", frameBytes / 2),
-        };
-        return options.Validate() is { } wrong ? throw new PhysicsConfigurationException($"the protocol cannot run as configured: {wrong}") : options;
-    }
+            Limits = given.Limits with { MaxCommandBytes = Fit(given.Limits.MaxCommandBytes) },
+            Protocol = given.Protocol with { MaxBatchBytes = Fit(given.Protocol.MaxBatchBytes), MaxAppendBytes = Fit(given.Protocol.MaxAppendBytes) },
+            Snapshots = given.Snapshots with { ChunkBytes = Fit(given.Snapshots.ChunkBytes), Keep = Math.Max(2, given.Snapshots.Keep) },
 
-    private static OutboxPolicy OutboxOf(Config own)
-    {
-        (TimeSpan shortest, TimeSpan longest) = (own.GetTimeSpan("effects.min-backoff"), own.GetTimeSpan("effects.max-backoff"));
-        return new OutboxPolicy
+            // A piece becomes a command, together with its header.
+            Handoffs = given.Handoffs with { PieceBytes = Math.Min(given.Handoffs.PieceBytes, frameBytes / 4) },
+        };
+        return new PhysicsSettings
         {
-            MostInFlight = Math.Max(1, own.GetInt("effects.max-in-flight")),
-            MinBackoff = shortest,
-            MaxBackoff = longest > shortest ? longest : shortest,
-            MostAttempts = (uint)Math.Max(1, own.GetInt("effects.max-attempts")),
+            Options = options,
+            Cluster = options.Cluster.Id,
+            Node = options.Node.Id,
+            Nodes = [.. options.Cluster.Nodes.Select(node => new ClusterNodeStatus(node.Id, node.Name, node.Address.ToString()))],
+            Zone = options.Node.Zone ?? "",
+            Weight = options.Node.Weight,
+            TakesReplicas = options.Node.TakesReplicas,
+            ShutdownTimeout = options.Node.ShutdownTimeout,
+            RestartPause = Parse("node.restart-pause", key => own.GetTimeSpan(key)),
+            ConfigGroup = options.Config.Group,
+            ReportInterval = options.Config.ReportInterval,
+            Policy = options.Config.ToPolicy(options.Spaces),
+            Groups = [.. options.Groups.Select(group => new GroupSetting(group.Id, group.Name, group.Machine, group.Members))],
+            Line = GroupPlan.LineOptionsOf(options),
+            Sessions = GroupPlan.SessionLimitsOf(options),
+            Intake = GroupPlan.IntakeOf(options),
+            MaxCommandBytes = options.Limits.MaxCommandBytes,
+            KeptSnapshots = options.Snapshots.Keep,
+            SnapshotPartBytes = given.Snapshots.ChunkBytes,
+            InDoubtAfter = options.Transactions.InDoubtAfter,
+            Destinations = EffectDestination.Read(own.GetValue("effects.destinations").GetArray().Select(item => item.ToConfig())),
+            EffectTimeout = options.Effects.Timeout,
+            Outbox = options.Effects.ToPolicy(),
+            Journal = own.GetString("persistence.journal"),
+            SnapshotStore = own.GetString("persistence.snapshots"),
+            DeletesTrimmed = Parse("persistence.delete-trimmed", key => own.GetBoolean(key)),
         };
     }
 
-    private static int Bytes(Config own, string path, int most) => (int)Math.Clamp(own.GetByteSize(path) ?? 0, 1, most);
-
-    private static IEnumerable<Config> Items(Config own, string path) => own.GetValue(path)?.GetArray().Select(item => item.ToConfig()) ?? [];
-
-    private static ClusterNodeStatus NodeOf(Config node)
+    private static T Parse<T>(string key, Func<string, T> read)
     {
-        ulong id = (ulong)node.GetLong("id");
-        return new ClusterNodeStatus(new NodeId(id), node.GetString("name", $"node-{id}"), node.GetString("address"));
+        try
+        {
+            return read(key);
+        }
+        catch (Exception wrong) when (wrong is FormatException or NotSupportedException or ArgumentException or OverflowException)
+        {
+            throw new PhysicsConfigurationException($"{SectionName}.{key}: {wrong.Message}");
+        }
     }
-
-    private static GroupSetting GroupOf(Config group)
-    {
-        ulong id = (ulong)group.GetLong("id");
-        string name = group.GetString("name", $"g{id}");
-        IList<long> members = group.HasPath("members") ? group.GetLongList("members") : [];
-
-        // "All nodes" would be another founding once a node is added, and two majorities without a common node could lead the group.
-        return members.Count > 0
-            ? new GroupSetting(new GroupId(id), name, group.GetString("machine", "kv"), [.. members.Select(member => new NodeId((ulong)member))])
-            : throw new PhysicsConfigurationException($"actorphysics.groups: '{name}' must name its founding members, such as members = [1, 2, 3]; they stay as they are when nodes are added");
-    }
-
-    private static SpaceSettings SpaceOf(Config space) => new()
-    {
-        Name = space.GetString("name"),
-        Specification = space.GetString("machine", "kv"),
-        Sharding = space.GetString("sharding", "hash") == "ordered" ? ShardingKind.Ordered : ShardingKind.Hash,
-        InitialShards = space.GetInt("shards", 1),
-        InitialSplits = [.. (space.HasPath("split-keys") ? space.GetStringList("split-keys") : []).Select(SpaceKey.OfText)],
-        Replicas = space.GetInt("replicas", 3),
-        Witnesses = space.GetInt("witnesses", 0),
-    };
 }

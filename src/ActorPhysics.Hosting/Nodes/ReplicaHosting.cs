@@ -286,7 +286,7 @@ internal sealed class ReplicaHosting : IHostingOrders, ILocalReplicas
     {
         try
         {
-            GroupPlan.SettingsOf(_parts.Options, group, _parts.Machines, replica);
+            GroupPlan.SettingsOf(_parts.Options, group.Name, group.Machine, group.Charter?.Keys, _parts.Machines, replica);
         }
         catch (NodeStartException misfit)
         {

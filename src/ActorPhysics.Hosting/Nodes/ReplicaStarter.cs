@@ -34,7 +34,7 @@ internal sealed class ReplicaStarter(HostingParts parts)
     /// <exception cref="UnrecoverableReplicaException">What is on the disk is damaged, and nobody could help.</exception>
     public RecoveredReplicaHere Recover(GroupOrigin group, ReplicaId replica)
     {
-        ReplicaSettings settings = GroupPlan.SettingsOf(parts.Options, group, parts.Machines, replica);
+        ReplicaSettings settings = GroupPlan.SettingsOf(parts.Options, group.Name, group.Machine, group.Charter?.Keys, parts.Machines, replica);
         var stream = new JournalStreamId(group.Id, replica);
         bool ranBefore = parts.Storage.HasRun(stream);
         if (group.IsCrashStop)
@@ -58,7 +58,7 @@ internal sealed class ReplicaStarter(HostingParts parts)
     /// <exception cref="NotSupportedException">A type of its state machine cannot round-trip.</exception>
     public void CheckMachine(GroupOrigin group, ReplicaId replica)
     {
-        ReplicaSettings settings = GroupPlan.SettingsOf(parts.Options, group, parts.Machines, replica);
+        ReplicaSettings settings = GroupPlan.SettingsOf(parts.Options, group.Name, group.Machine, group.Charter?.Keys, parts.Machines, replica);
         _ = settings.Machine.CheckAtStart(ReplicaRecovery.JoinsData(settings, group.Founding));
     }
 

@@ -62,6 +62,12 @@ public sealed record NodeSettings
     /// <summary>Of two nodes, one of twice the weight is given twice the replicas.</summary>
     [Within("1", "1000")]
     public required int Weight { get; init; }
+
+    /// <summary>Whether the config group may place replicas on this node.</summary>
+    public bool TakesReplicas { get; init; } = true;
+
+    /// <summary>Where an Akka.NET node serves the client protocol, under the <see cref="TransportSettings"/>; null for nowhere.</summary>
+    public HostPort? ClientAddress { get; init; }
 }
 
 /// <summary>The group that decides about nodes, spaces and the placement of replicas; the same on every node.</summary>

@@ -13,7 +13,7 @@ public readonly record struct SourceLocation(string File, int Line)
 public sealed record ConfigurationError(SourceLocation Location, string Key, string Message)
 {
     /// <summary><c>file:line: key: message</c>, the form that editors turn into links.</summary>
-    public override string ToString() => Key.Length == 0 ? $"{Location}: {Message}" : $"{Location}: {Key}: {Message}";
+    public override string ToString() => Key.Length == 0 ? $"{Location}: {Message}" : Location == default ? $"{Key}: {Message}" : $"{Location}: {Key}: {Message}";
 }
 
 /// <summary>

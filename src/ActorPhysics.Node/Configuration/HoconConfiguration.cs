@@ -33,6 +33,8 @@ public sealed class HoconConfigurationProvider(HoconConfigurationSource source) 
 {
     private readonly Dictionary<string, SourceLocation> _locations = new(StringComparer.OrdinalIgnoreCase);
 
+    internal List<ConfigurationError> Warnings { get; } = [];
+
     /// <summary>Where the value of a key was written; null when the file has no such value.</summary>
     public SourceLocation? LocationOf(string key) => _locations.TryGetValue(key, out SourceLocation location) ? location : null;
 
@@ -41,12 +43,13 @@ public sealed class HoconConfigurationProvider(HoconConfigurationSource source) 
     {
         Data.Clear();
         _locations.Clear();
+        Warnings.Clear();
         if (source.IsOptional && !File.Exists(source.Path))
         {
             return;
         }
 
-        foreach (HoconField field in HoconReader.ReadFile(source.Path, source.Reader).Fields)
+        foreach (HoconField field in HoconReader.ReadFile(source.Path, source.Reader with { Warn = Warnings.Add }).Fields)
         {
             Add(field.Key, field.Value);
         }

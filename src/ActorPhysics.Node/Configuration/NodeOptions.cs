@@ -48,6 +48,9 @@ public sealed record NodeOptions
 
     public required MetricSettings Metrics { get; init; }
 
+    /// <summary>What was accepted but is probably a mistake. The node logs these when it starts.</summary>
+    internal ImmutableArray<ConfigurationError> Warnings { get; init; } = [];
+
     /// <summary>The entry of this node in the cluster's list.</summary>
     public ClusterNodeSettings OwnNode => Cluster.Nodes.First(node => node.Id == Node.Id);
 

@@ -17,6 +17,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
 
     private const string Root = NodeOptions.SectionName;
     private const string Nodes = $"{Root}.cluster.nodes";
+    private const string ClientAddress = $"{Root}.node.client-address";
     private const string GroupDefaults = $"{Root}.group-defaults";
     private const string Protocol = $"{Root}.protocol";
     private const string Transport = $"{Root}.transport";
@@ -29,8 +30,12 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckSpaces();
         CheckEffects();
         CheckTiming();
-        CheckSizes();
-        CheckSecurity();
+        if (!findings.IsAkka || options.Node.ClientAddress is not null)
+        {
+            CheckTransportTiming();
+            CheckSizes();
+            CheckSecurity();
+        }
     }
 
     private void CheckCluster()
@@ -39,6 +44,12 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         RequireUnique(nodes, node => node.Id.Value, Nodes, "id");
         RequireUnique(nodes, node => node.Name, Nodes, "name");
         RequireUnique(nodes, node => node.Address, Nodes, "address");
+        if (options.Node.ClientAddress is { } forClients)
+        {
+            Require(findings.IsAkka, "is for Akka.NET nodes; a standalone node serves clients at its address in cluster.nodes", ClientAddress);
+            Require(forClients.Port == 0 || nodes.All(node => node.Address != forClients), $"{forClients} is taken by a node; clients need a port of their own", ClientAddress);
+        }
+
         if (nodes.Count == 0)
         {
             findings.Conflict("a cluster has at least one node", Nodes);
@@ -51,10 +62,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
 
         for (int i = 0; i < nodes.Count; i++)
         {
-            if (nodes[i].Address.Port == 0 && nodes.Count > 1)
-            {
-                findings.Conflict("port 0 can be found by no other node", $"{Nodes}[{i}].address");
-            }
+            Advise(nodes[i].Address.Port != 0 || nodes.Count == 1, "port 0 can be found by no other node", $"{Nodes}[{i}].address");
         }
     }
 
@@ -83,7 +91,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
     private void CheckGroups()
     {
         const string Groups = $"{Root}.groups";
-        if (options.Groups.IsEmpty)
+        if (options.Groups.IsEmpty && !findings.IsAkka)
         {
             findings.Conflict("a node without a group has nothing to do", Groups);
         }
@@ -109,6 +117,11 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
 
     private void CheckMembers(GroupSettings group, string key)
     {
+        // "All nodes" would be another founding once a node is added.
+        Require(
+            !findings.IsAkka || !group.Members.IsEmpty,
+            $"'{group.Name}' must name its founding members, such as members = [1, 2, 3]; they stay as they are when nodes are added",
+            key);
         HashSet<NodeId> seen = [];
         for (int i = 0; i < group.Members.Length; i++)
         {
@@ -160,12 +173,12 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             $"none of the config group's founding members is in {Nodes}: nobody would know where to begin",
             $"{Root}.groups[{options.Groups.IndexOf(config)}].members",
             Nodes);
-        Require(
+        Advise(
             options.Config.AbsentAfter >= 2 * options.Config.ReportInterval,
             "absent-after must be at least two report-intervals: one lost report must not make a node absent",
             $"{Config}.absent-after",
             $"{Config}.report-interval");
-        Require(
+        Advise(
             options.Config.RepairAfter >= options.Config.AbsentAfter,
             "repair-after must not be shorter than absent-after",
             $"{Config}.repair-after",
@@ -240,6 +253,12 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
                 quorum.Kind != SpaceQuorumKind.Majority || (quorum.Election is null && quorum.Commit is null),
                 "election and commit are for the kinds flexible and domains",
                 $"{Spaces}[{i}].quorum");
+            int voters = options.Spaces[i].Replicas + options.Spaces[i].Witnesses;
+            if (voters > options.Cluster.Nodes.Length)
+            {
+                findings.Warn($"{Spaces}[{i}]", $"the space is created only when the cluster has {voters} nodes; {Nodes} lists {options.Cluster.Nodes.Length}");
+            }
+
             if (SpaceDescription.TryCreate(options.Spaces[i].ToSpaceSettings(), out SpaceRefusal? refusal) is null)
             {
                 findings.Conflict($"the space cannot be: {refusal!.Reason}", $"{Spaces}[{i}]");
@@ -263,7 +282,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             "election-timeout.min must be shorter than election-timeout.max",
             ElectionMin,
             ElectionMax);
-        Require(
+        Advise(
             protocol.HeartbeatInterval * 2 < electionMin,
             "heartbeat-interval must be shorter than half of election-timeout.min: one lost heartbeat must not start an election",
             Heartbeat,
@@ -271,7 +290,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
 
         // Checked also where reads by lease are off: voters keep the promise all the same.
         ClockDriftBound drift = protocol.Lease.MaxClockDrift;
-        Require(
+        Advise(
             protocol.Lease.Duration < drift.Shorten(electionMin),
             "lease.duration must be shorter than election-timeout.min less lease.max-clock-drift",
             Lease,
@@ -283,13 +302,16 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             Lease,
             Drift,
             Heartbeat);
+    }
 
+    private void CheckTransportTiming()
+    {
         TransportSettings transport = options.Transport;
         Require(
-            transport.IdleTimeout > protocol.ElectionTimeout.Max,
+            transport.IdleTimeout > options.Protocol.ElectionTimeout.Max,
             "idle-timeout must be longer than election-timeout.max",
             $"{Transport}.idle-timeout",
-            ElectionMax);
+            $"{Protocol}.election-timeout.max");
         CheckBackoff(transport.Reconnect, $"{Transport}.reconnect");
     }
 
@@ -338,7 +360,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
     {
         CheckFrame(name, key, bytes);
         Require(
-            bytes + OverheadBytes <= options.Journal.SegmentBytes / 2,
+            findings.IsAkka || bytes + OverheadBytes <= options.Journal.SegmentBytes / 2,
             $"{name} and 64 KiB must fit in half of journal.segment-bytes",
             key,
             $"{Root}.journal.segment-bytes");
@@ -371,6 +393,13 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         }
 
         const string Reason = "is not a loopback address: other addresses need transport.tls.enabled";
+        if (findings.IsAkka)
+        {
+            // The other addresses are Akka.Remote's, which has TLS settings of its own.
+            Require(options.Node.ClientAddress is { IsLoopback: true }, $"{options.Node.ClientAddress} {Reason}", ClientAddress, $"{Tls}.enabled");
+            return;
+        }
+
         if (options.Listen.Address is { IsLoopback: false } listen)
         {
             findings.Conflict($"{listen} {Reason}", $"{Root}.listen.address", $"{Tls}.enabled");
@@ -382,6 +411,16 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             {
                 findings.Conflict($"{address} {Reason}", $"{Nodes}[{i}].address", $"{Tls}.enabled");
             }
+        }
+    }
+
+    /// <summary>A safety margin: the standalone host requires it, and the Akka.NET host warns.</summary>
+    private void Advise(bool holds, string message, params ReadOnlySpan<string> keys)
+    {
+        Require(holds || findings.IsAkka, message, keys);
+        if (!holds && findings.IsAkka)
+        {
+            findings.Warn(keys[0], message);
         }
     }
 

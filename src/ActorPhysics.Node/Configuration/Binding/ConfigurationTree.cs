@@ -10,10 +10,10 @@ namespace ActorPhysics.Hosting.Configuration.Binding;
 /// </summary>
 internal static class ConfigurationTree
 {
-    public static HoconObject Of(IConfiguration configuration, string section)
+    public static HoconObject Of(IConfiguration configuration, IEnumerable<string> sections)
     {
         List<IConfigurationProvider> providers = configuration is IConfigurationRoot root ? [.. root.Providers.Reverse()] : [];
-        return Build(configuration.GetSection(section), providers) as HoconObject ?? new HoconObject(default, []);
+        return sections.Aggregate(new HoconObject(default, []), (tree, key) => tree.With(key, Build(configuration.GetSection(key), providers)));
     }
 
     private static HoconValue? Build(IConfigurationSection section, IReadOnlyList<IConfigurationProvider> providers)

@@ -41,7 +41,7 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
     {
         IReadOnlyList<Setting> settings = SettingSchema.Of(type);
         IEnumerable<string> templates = settings.Select(setting => setting.ElementDefaults).OfType<string>();
-        RefuseUnknown(key, section, settings.Select(setting => setting.Key).Concat(templates));
+        findings.CheckKeys(key, section, [.. settings.Select(setting => setting.Key), .. templates]);
 
         object options = Activator.CreateInstance(type)!;
         bool complete = true;
@@ -71,15 +71,6 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
         }
 
         return complete ? options : null;
-    }
-
-    private void RefuseUnknown(string key, HoconObject section, IEnumerable<string> known)
-    {
-        string[] keys = [.. known];
-        foreach (HoconField field in section.Fields.Where(field => !keys.Contains(field.Key, StringComparer.Ordinal)))
-        {
-            findings.Add($"{key}.{new KeyPath([field.Key])}", field.Location, $"unknown key{Spelling.Hint(field.Key, keys)}");
-        }
     }
 
     private bool TryBind(Setting setting, string path, HoconField field, HoconField? fallback, HoconObject? template, out object? value)
@@ -123,7 +114,14 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
             return Refuse(path, field, $"must be a single value, not {field.Value.Kind}");
         }
 
-        return SettingConverter.Convert(setting, type, scalar.Text, out value) is not { } problem || Refuse(path, field, problem);
+        string? problem = SettingConverter.Convert(setting, type, scalar.Text, out value);
+        if (problem is not null && findings.IsUnrestricted(path) && SettingConverter.TryConvertUnrestricted(setting, type, scalar.Text, out value))
+        {
+            findings.Warn(path, problem);
+            return true;
+        }
+
+        return problem is null || Refuse(path, field, problem);
     }
 
     private bool TryBindList(Setting setting, Type type, string path, HoconField field, HoconObject? template, out object? value)
@@ -207,7 +205,7 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
             return reference;
         }
 
-        RefuseUnknown(path, template, reference.Fields.Select(known => known.Key));
+        findings.CheckKeys(path, template, [.. reference.Fields.Select(known => known.Key)]);
         Type element = list.Type.GetGenericArguments()[0];
         List<HoconField> sound = [];
         foreach (Setting setting in SettingSchema.Of(element))

@@ -21,42 +21,39 @@ internal static class OptionsReader
 
     public static NodeOptions Read(HoconInput input, HoconReaderOptions? reader)
     {
-        HoconObject root = HoconReader.Read([Reference.Value, input], reader);
         var findings = new Findings();
-        foreach (HoconField field in root.Fields.Where(field => field.Key != NodeOptions.SectionName))
-        {
-            // Other sections belong to others, but a misspelt name of ours would silently start a node on defaults.
-            if (Spelling.Nearest(field.Key, [NodeOptions.SectionName]) is not null)
-            {
-                findings.Add(new KeyPath([field.Key]).ToString(), field.Location, $"unknown key; did you mean `{NodeOptions.SectionName}`?");
-            }
-        }
-
-        return Bind(Section(root), new OptionsBinder(findings), findings);
+        HoconObject root = HoconReader.Read([Reference.Value, input], (reader ?? new HoconReaderOptions()) with { Warn = findings.Warnings.Add });
+        MisplacedSettings.Check(root, Section(root), Defaults, findings);
+        return Bind(Section(root), findings);
     }
 
     public static NodeOptions Read(IConfiguration configuration)
     {
         var findings = new Findings();
-        HoconObject given = ConfigurationTree.Of(configuration, NodeOptions.SectionName);
-        return Bind(given.MergedOver(Defaults), new OptionsBinder(findings, emptyTextIsEmptyList: true), findings);
+        findings.Warnings.AddRange((configuration as IConfigurationRoot)?.Providers.OfType<HoconConfigurationProvider>().SelectMany(file => file.Warnings) ?? []);
+        HoconObject section = ConfigurationTree.Of(configuration, [NodeOptions.SectionName]).Find(NodeOptions.SectionName) is HoconObject given ? given.MergedOver(Defaults) : Defaults;
+        MisplacedSettings.Check(ConfigurationTree.Of(configuration, Defaults.Fields.Select(field => field.Key)), section, Defaults, findings);
+        return Bind(section, findings, emptyTextIsEmptyList: true);
     }
 
-    private static NodeOptions Bind(HoconObject section, OptionsBinder binder, Findings findings)
+    /// <param name="section">The section <c>actorphysics</c>, merged over the defaults.</param>
+    /// <exception cref="ConfigurationException">It has mistakes, or <paramref name="findings"/> had some already.</exception>
+    public static NodeOptions Bind(HoconObject section, Findings findings, bool emptyTextIsEmptyList = false)
     {
-        var options = (NodeOptions?)binder.Bind(typeof(NodeOptions), NodeOptions.SectionName, section, Defaults, section.Location);
+        section = SettingAliases.Resolve(section, findings);
+        var options = (NodeOptions?)new OptionsBinder(findings, emptyTextIsEmptyList).Bind(typeof(NodeOptions), NodeOptions.SectionName, section, Defaults, section.Location);
         if (options is not null)
         {
             new NodeOptionsValidator(options, findings).Validate();
         }
 
         return findings.Errors.Count == 0
-            ? options!
+            ? options! with { Warnings = [.. findings.Warnings] }
             : throw new ConfigurationException(
                 findings.Errors.OrderBy(error => error.Location.File, StringComparer.Ordinal).ThenBy(error => error.Location.Line));
     }
 
-    private static HoconObject Section(HoconObject root)
+    public static HoconObject Section(HoconObject root)
     {
         root.TryGet(NodeOptions.SectionName, out HoconField? field);
         return field!.Value as HoconObject

@@ -34,6 +34,20 @@ internal static class SettingConverter
         return type.IsEnum ? Choose(type, text, out value) : Measure(setting, type, text, out value);
     }
 
+    /// <summary>Accepts any name, any positive number that fits the type, and Akka's <c>infinite</c> as the longest duration in range.</summary>
+    public static bool TryConvertUnrestricted(Setting setting, Type type, string text, out object? value)
+    {
+        value = type == typeof(string) && text.Length > 0 ? text : null;
+        if (setting.Range is { } range
+            && TryMeasure(setting, type, type == typeof(TimeSpan) && text == "infinite" ? range.Greatest : text, out decimal amount)
+            && amount >= 1 && amount <= long.MaxValue && type != typeof(ClockDriftBound))
+        {
+            value = FromAmount(type, type == typeof(int) ? Math.Min(amount, int.MaxValue) : amount);
+        }
+
+        return value is not null;
+    }
+
     private static string? TextProblem(Setting setting, string text)
     {
         if (text.Length == 0)
@@ -76,6 +90,11 @@ internal static class SettingConverter
         {
             string unit = type == typeof(TimeSpan) ? "times 100 ns" : type == typeof(ClockDriftBound) ? "of ppm" : "of bytes";
             return $"{Shown.Quote(text)} is not a whole number {unit}";
+        }
+
+        if (type == typeof(NodeId) && amount is < 1 or > long.MaxValue)
+        {
+            return $"{Shown.Quote(text)} is not the id of a node";
         }
 
         value = FromAmount(type, amount);

@@ -98,26 +98,39 @@ internal sealed class HoconFiles(HoconReaderOptions options)
         }
 
         string path = Path.Combine(directory, statement.File);
-        HoconInput? input = TryOpen(path, statement.Location, options)
-            ?? (Path.HasExtension(path) ? null : TryOpen(path + ".conf", statement.Location, options));
-        if (input is null)
+        HoconInput[] inputs = OpenIncluded(path, statement.Location);
+        if (inputs.Length == 0 && statement.IsFileForm)
+        {
+            // The specification resolves file(…) against the current directory. Existing files rely on the including file's, so that comes first.
+            inputs = OpenIncluded(statement.File, statement.Location);
+        }
+
+        if (inputs.Length == 0)
         {
             if (statement.IsRequired)
             {
                 throw Error($"the required file {Shown.Quote(path)} does not exist");
             }
 
-            return;
+            options.Warn?.Invoke(new ConfigurationError(statement.Location, at.ToString(), $"the included file {Shown.Quote(statement.File)} does not exist and is skipped"));
         }
 
-        string identity = Path.GetFullPath(input.Name);
-        int first = _open.FindIndex(open => Path.GetFullPath(open) == identity);
-        if (first >= 0)
+        foreach (HoconInput input in inputs)
         {
-            IEnumerable<string?> cycle = _open.Skip(first).Append(identity).Select(Path.GetFileName);
-            throw Error($"the include is circular: {string.Join(" → ", cycle)}");
-        }
+            string identity = Path.GetFullPath(input.Name);
+            int first = _open.FindIndex(open => Path.GetFullPath(open) == identity);
+            if (first >= 0)
+            {
+                IEnumerable<string?> cycle = _open.Skip(first).Append(identity).Select(Path.GetFileName);
+                throw Error($"the include is circular: {string.Join(" → ", cycle)}");
+            }
 
-        Parse(input, target, at, depth);
+            Parse(input, target, at, depth);
+        }
     }
+
+    // A name that is no file stands for the files with each known extension, merged in this order.
+    private HoconInput[] OpenIncluded(string path, SourceLocation blame) => TryOpen(path, blame, options) is { } exact
+        ? [exact]
+        : [.. new[] { path + ".json", path + ".conf" }.Select(name => TryOpen(name, blame, options)).OfType<HoconInput>()];
 }

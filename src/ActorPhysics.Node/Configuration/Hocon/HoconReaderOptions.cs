@@ -20,4 +20,7 @@ public sealed record HoconReaderOptions
 
     /// <summary>Where <c>${NAME}</c> looks when the configuration itself has no such key; null means the variable is not set.</summary>
     public Func<string, string?> EnvironmentVariable { get; init; } = Environment.GetEnvironmentVariable;
+
+    /// <summary>Is told of each optional include whose file is missing.</summary>
+    public Action<ConfigurationError>? Warn { get; init; }
 }

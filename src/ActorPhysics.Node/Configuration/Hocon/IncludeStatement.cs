@@ -1,7 +1,8 @@
 namespace ActorPhysics.Hosting.Configuration.Hocon;
 
 /// <summary>An <c>include</c> in a file. One that is not required may name a missing file, as the specification has it.</summary>
-internal sealed record IncludeStatement(SourceLocation Location, string File, bool IsRequired)
+/// <param name="IsFileForm">Whether the name stands in <c>file(…)</c>.</param>
+internal sealed record IncludeStatement(SourceLocation Location, string File, bool IsRequired, bool IsFileForm)
 {
     /// <summary>How an include may be written, for error messages.</summary>
     public const string Forms = "`include \"file\"`, `include file(\"file\")` or `include required(file(\"file\"))`";
@@ -15,6 +16,6 @@ internal sealed record IncludeStatement(SourceLocation Location, string File, bo
             ("required(", ")") or ("required(file(", "))") => true,
             _ => null,
         };
-        return file is not null && required is { } isRequired ? new IncludeStatement(location, file, isRequired) : null;
+        return file is not null && required is { } isRequired ? new IncludeStatement(location, file, isRequired, opening.EndsWith("file(", StringComparison.Ordinal)) : null;
     }
 }

@@ -40,24 +40,24 @@ public static class GroupPlan
             ?? throw new NodeStartException($"group '{group.Name}' cannot be founded: {complaint}");
     }
 
-    internal static ReplicaSettings SettingsOf(NodeOptions options, GroupOrigin group, StateMachineRegistry machines, ReplicaId self)
+    internal static ReplicaSettings SettingsOf(NodeOptions options, string group, string machine, KeysAtBirth? keys, StateMachineRegistry machines, ReplicaId self)
     {
-        KeysAtBirth? keys = group.Charter?.Keys;
-        StateMachineDefinition machine = machines.Find(group.Machine, keys, out string? complaint)
-            ?? throw new NodeStartException($"group '{group.Name}' cannot be hosted: {complaint}");
-        ProtocolSettings protocol = options.Protocol;
-        var sessions = new SessionLimits
-        {
-            MaxSessions = protocol.Session.MaxSessions,
-            WindowCommands = protocol.Session.Window,
-            IdleTimeoutMs = (ulong)protocol.Session.Timeout.TotalMilliseconds,
-            MaxRetainedBytesPerSession = protocol.Session.MaxRetainedBytesPerSession,
-            MaxRetainedBytes = protocol.Session.MaxRetainedBytes,
-            MaxResultBytes = options.Limits.MaxResultBytes,
-        };
-        var intake = new IntakeBounds(options.Limits.MaxWaitingRequests, protocol.MaxBatchBytes, protocol.MaxBatchCommands);
-        return new ReplicaSettings(self, machine, sessions, LineOptionsOf(options), intake, options.Snapshots.Keep, keys);
+        StateMachineDefinition definition = machines.Find(machine, keys, out string? complaint)
+            ?? throw new NodeStartException($"group '{group}' cannot be hosted: {complaint}");
+        return new ReplicaSettings(self, definition, SessionLimitsOf(options), LineOptionsOf(options), IntakeOf(options), options.Snapshots.Keep, keys);
     }
+
+    internal static SessionLimits SessionLimitsOf(NodeOptions options) => new()
+    {
+        MaxSessions = options.Protocol.Session.MaxSessions,
+        WindowCommands = options.Protocol.Session.Window,
+        IdleTimeoutMs = (ulong)options.Protocol.Session.Timeout.TotalMilliseconds,
+        MaxRetainedBytesPerSession = options.Protocol.Session.MaxRetainedBytesPerSession,
+        MaxRetainedBytes = options.Protocol.Session.MaxRetainedBytes,
+        MaxResultBytes = options.Limits.MaxResultBytes,
+    };
+
+    internal static IntakeBounds IntakeOf(NodeOptions options) => new(options.Limits.MaxWaitingRequests, options.Protocol.MaxBatchBytes, options.Protocol.MaxBatchCommands);
 
     internal static LineOptions LineOptionsOf(NodeOptions options)
     {

@@ -1,0 +1,137 @@
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Hosting.Configuration.Hocon;
+using Akka.Persistence.Sql;
+using AkkaHocon = Akka.Configuration.Hocon;
+using Config = Akka.Configuration.Config;
+
+namespace ActorPhysics.Akka.Configuration;
+
+/// <summary>Reads <see cref="NodeOptions"/> from an actor system's configuration, with the binder and the validator that the standalone host uses.</summary>
+internal sealed class AkkaOptionsReader
+{
+    private const string Root = NodeOptions.SectionName;
+
+    /// <summary>Settings of this host alone. <see cref="PhysicsSettings"/> and Akka read them.</summary>
+    private static readonly string[] HostKeys = ["node.restart-pause", "persistence", "journal", "snapshot-store", "dispatcher"];
+
+    private static readonly string[] StandaloneKeys = ["node.data-dir", "listen.address"];
+
+    /// <summary>What zero has always meant to this host.</summary>
+    private static readonly (string Key, string? Meaning)[] Zeros =
+    [
+        ("snapshots.every-entries", null), ("snapshots.keep", "2"), ("effects.max-in-flight", "1"), ("effects.max-attempts", "1"),
+        ("effects.min-backoff", "1 ms"), ("effects.max-backoff", "1 ms"), ("transactions.in-doubt-after", "10 ms"),
+    ];
+
+    private readonly HashSet<string> _substituted = new(StringComparer.Ordinal);
+    private readonly HoconObject _reference;
+    private readonly Findings _findings;
+
+    public AkkaOptionsReader()
+    {
+        _reference = OptionsReader.Section(TreeOf(PhysicsSettings.Reference));
+        _findings = new Findings(_reference);
+    }
+
+    /// <exception cref="ConfigurationException">The settings have mistakes: all of them are listed.</exception>
+    public NodeOptions Read(Config system)
+    {
+        HoconObject root = TreeOf(system);
+        HoconObject defaults = _reference.MergedOver(OptionsReader.Defaults);
+        HoconObject section = OptionsReader.Section(root).MergedOver(defaults);
+        MisplacedSettings.Check(root, section, defaults, _findings);
+        CheckHostKeys(OptionsReader.Section(root));
+        section = Normalize(WithoutForeignKeys(section, defaults));
+        return WithMajorityGroups(OptionsReader.Bind(section.MergedOver(OptionsReader.Defaults), _findings));
+    }
+
+    private void CheckHostKeys(HoconObject section)
+    {
+        HoconObject plugins = TreeOf(SqlPersistence.DefaultConfiguration.WithFallback(global::Akka.Persistence.Persistence.DefaultConfig()));
+        foreach (string key in (string[])["persistence", "journal", "snapshot-store"])
+        {
+            HoconValue?[] sources = [_reference.Find(key), plugins.Find($"akka.persistence.{key}.sql"), plugins.Find($"akka.persistence.{key}-plugin-fallback")];
+            if (section.Find(key) is not HoconObject given)
+            {
+                _findings.Add($"{Root}.{key}", default, "must be an object");
+            }
+            else if (given.TextAt("class") == _reference.TextAt($"{key}.class"))
+            {
+                _findings.CheckKeys(
+                    $"{Root}.{key}",
+                    given.With(given.TextAt("table-mapping") ?? "default", null),
+                    [.. sources.OfType<HoconObject>().SelectMany(source => source.Fields).Select(field => field.Key).Distinct(StringComparer.Ordinal)]);
+            }
+        }
+
+        foreach (string key in StandaloneKeys.Where(key => section.Find(key) is HoconScalar))
+        {
+            _findings.Warn($"{Root}.{key}", "has no effect in Akka.NET: data goes to journal.connection-string, and clients to node.client-address");
+        }
+    }
+
+    // Besides the host's keys, the section may hold the application's persistence plugins and the sources of its substitutions.
+    private HoconObject WithoutForeignKeys(HoconObject section, HoconObject defaults)
+    {
+        IEnumerable<string> plugins = section.Fields.Where(field => field.Value.Find("class") is not null).Select(field => field.Key);
+        IEnumerable<string> sources = _substituted.Where(path => path.StartsWith($"{Root}.", StringComparison.Ordinal)).Select(path => path[(Root.Length + 1)..]);
+        return plugins.Concat(sources).Where(key => defaults.Find(key) is null).Concat(HostKeys).Aggregate(section, (rest, key) => rest.With(key, null));
+    }
+
+    private static HoconObject Normalize(HoconObject section)
+    {
+        foreach ((string key, string? meaning) in Zeros)
+        {
+            if (section.TextAt(key) is { } text && UnitText.TryParseDuration(text, out decimal amount) && amount == 0)
+            {
+                section = section.With(key, ValueOf(meaning));
+            }
+        }
+
+        section = section.TextAt("node.zone") is "" ? section.With("node.zone", ValueOf(null)) : section;
+        section = EditList(section, "cluster.nodes", items => items.Select(node => Named(node, "node-")));
+        section = EditList(section, "groups", items => items.Select(group => Named(group, "g")));
+        return EditList(section, "effects.destinations", items => items.Where(destination => destination.Find("actor") is null));
+    }
+
+    private static HoconObject EditList(HoconObject section, string key, Func<IEnumerable<HoconValue>, IEnumerable<HoconValue>> edit) =>
+        section.Find(key) is HoconArray list ? section.With(key, new HoconArray(default, [.. edit(list.Items)])) : section;
+
+    private static HoconValue Named(HoconValue item, string prefix) =>
+        item is HoconObject fields && item.Find("name") is null ? fields.With("name", ValueOf(prefix + item.TextAt("id")?.TrimStart('0'))) : item;
+
+    // Release 0.1.0 founded every group this way and did not store how. Other quorums over its data, or beside its nodes, need not intersect with those.
+    private static NodeOptions WithMajorityGroups(NodeOptions options)
+    {
+        foreach ((int index, GroupSettings group) in options.Groups.Index())
+        {
+            if (group is not { Quorum.Kind: QuorumKind.Majority, FailureModel: GroupFailureModel.CrashRecovery })
+            {
+                const string Problem = "quorum and failure-model are ignored: in Akka.NET a configured group is founded with majorities and crash-recovery; a space may have others";
+                options = options with
+                {
+                    Groups = options.Groups.SetItem(index, group with { Quorum = NodeOptions.Default().Groups[0].Quorum, FailureModel = GroupFailureModel.CrashRecovery }),
+                    Warnings = options.Warnings.Add(new ConfigurationError(default, $"{Root}.groups[{index}]", Problem)),
+                };
+            }
+        }
+
+        return options;
+    }
+
+    private HoconObject TreeOf(Config config) => (HoconObject)TreeOf(config.Root, depth: 0);
+
+    // Akka keeps no file names or line numbers. Its substitutions are lazy and may form a cycle.
+    private HoconValue TreeOf(AkkaHocon.HoconValue value, int depth)
+    {
+        const int MaxDepth = 12;
+        _substituted.UnionWith(value.Values.OfType<AkkaHocon.HoconSubstitution>().Select(substitution => substitution.Path));
+        return depth > MaxDepth ? ValueOf(null)
+            : value.IsObject() ? new HoconObject(default, value.GetObject().Items.Select(item => new HoconField(item.Key, default, TreeOf(item.Value, depth + 1))))
+            : value.IsString() ? ValueOf(value.GetString())
+            : new HoconArray(default, [.. value.GetArray().Select(item => TreeOf(item, depth + 1))]);
+    }
+
+    private static HoconValue ValueOf(string? text) => text is null ? new HoconNull(default) : new HoconScalar(default, text);
+}
