@@ -40,6 +40,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     KeyCommands.Delete(),
     KeyCommands.CompareAndSet(),
     StatusCommand.Create(),
+    HealthCommand.Create(),
     TransferCommand.Create(),
     MembersCommand.Create(),
     RecoverCommand.Create(),

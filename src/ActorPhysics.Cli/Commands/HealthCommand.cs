@@ -1,0 +1,73 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Tells a script, by the exit code, whether every group has a quorum.</summary>
+internal static class HealthCommand
+{
+    public static Command Create()
+    {
+        var json = new Option<bool>("--json") { Description = "Print JSON." };
+        var strict = new Option<bool>("--strict") { Description = "Also exit with 1 if a node or a replica is out of service." };
+        var access = new ClusterAccess();
+        var command = new Command("health", "Exit with 0 if every group has a leader and a quorum. Example: actorphysics health --strict") { json, strict };
+        access.AddTo(command, withGroup: false);
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            Health health = await EvaluateAsync(client, cancellation);
+            if (parsed.GetValue(json))
+            {
+                JsonText.Print(new JsonObject
+                {
+                    ["health"] = health.Level.ToString().ToLowerInvariant(),
+                    ["problems"] = JsonText.ArrayOf(health.Problems, problem => problem.Description),
+                });
+            }
+            else
+            {
+                Console.WriteLine(health);
+            }
+
+            return health.Level <= (parsed.GetValue(strict) ? HealthLevel.Healthy : HealthLevel.Degraded) ? ExitCodes.Done : ExitCodes.Failed;
+        });
+        return command;
+    }
+
+    private static async Task<Health> EvaluateAsync(ActorPhysicsClient client, CancellationToken cancellation)
+    {
+        var reports = await client.StatusAsync(cancellation: cancellation);
+        NodeStatus[] answers = [.. reports.Select(report => report.Status).OfType<NodeStatus>()];
+        if (answers.Length == 0)
+        {
+            throw new ClusterUnreachableException($"No node answered. {string.Join(' ', reports.Select(report => report.Trouble))}");
+        }
+
+        Health health = Health.OfCluster(answers);
+        if (health.Level != HealthLevel.Degraded || answers.All(status => status.ConfigGroup == default))
+        {
+            return health;
+        }
+
+        // Only the config group knows of a shard whose nodes are all down.
+        var control = new ControlClient(client);
+        var shards = new List<GroupId>();
+        foreach (SpaceSummary space in await control.SpacesAsync(cancellation))
+        {
+            if (space.Stage == SpaceStage.Serving && await control.DescribeAsync(space.Settings.Name, cancellation) is { } view)
+            {
+                shards.AddRange(view.Map.Shards.Select(shard => shard.Group));
+            }
+        }
+
+        return Health.OfCluster(answers, shards);
+    }
+}

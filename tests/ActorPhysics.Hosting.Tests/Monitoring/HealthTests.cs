@@ -1,0 +1,36 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Tests.Nodes;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Tests.Monitoring;
+
+[Collection(NodeTestCollection.Name)]
+public sealed class HealthTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Health_follows_the_quorum_of_an_idle_group(bool leaderSurvives)
+    {
+        await using TestCluster cluster = await new TestCluster(settings: "protocol.quiescence { enabled = true, after = 1 s }").StartAsync();
+        NodeStatus[] all = [];
+        await TestCluster.UntilAsync(async () =>
+        {
+            all = await Task.WhenAll(cluster.Running.Select(node => cluster[node].GetStatusAsync()));
+            return Health.OfCluster(all).Level == HealthLevel.Healthy && all.All(status => status.GroupsSilent == 1);
+        });
+        NodeStatus leader = all.Single(status => status.Groups[0].LeaderNode == status.Node);
+        NodeStatus[] followers = [.. all.Where(status => status != leader)];
+
+        Assert.All(all, status => Assert.Equal("healthy", Health.OfNode(status).ToString()));
+        Assert.Equal(HealthLevel.Degraded, Health.OfCluster([leader, followers[0]]).Level);
+        Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster([leader]).Level);
+        Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(followers).Level);
+        Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(all, [new GroupId(9)]).Level);
+
+        int survivor = (int)(leaderSurvives ? leader : followers[0]).Node.Value;
+        await Task.WhenAll(cluster.Running.Except([survivor]).ToArray().Select(cluster.KillAsync));
+        await TestCluster.UntilAsync(async () => Health.OfNode(await cluster[survivor].GetStatusAsync()).Level == HealthLevel.Unhealthy);
+    }
+}
