@@ -48,6 +48,10 @@ public sealed record NodeOptions
 
     public required MetricSettings Metrics { get; init; }
 
+    public HttpSettings Http { get; init; } = new();
+
+    public AccessSettings Access { get; init; } = new();
+
     /// <summary>What was accepted but is probably a mistake. The node logs these when it starts.</summary>
     internal ImmutableArray<ConfigurationError> Warnings { get; init; } = [];
 

@@ -30,7 +30,8 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckSpaces();
         CheckEffects();
         CheckTiming();
-        if (!findings.IsAkka || options.Node.ClientAddress is not null)
+        CheckAccess();
+        if (!findings.IsAkka || options.Node.ClientAddress is not null || options.Http.Address is { IsLoopback: false })
         {
             CheckTransportTiming();
             CheckSizes();
@@ -411,6 +412,22 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             {
                 findings.Conflict($"{address} {Reason}", $"{Nodes}[{i}].address", $"{Tls}.enabled");
             }
+        }
+    }
+
+    private void CheckAccess()
+    {
+        const string Grants = $"{Root}.access.grants";
+        bool hasTls = options.Transport.Tls.Enabled;
+        Require(hasTls || options.Http.Address is not { IsLoopback: false }, "an address off loopback needs transport.tls.enabled", $"{Root}.http.address");
+        Require(hasTls || options.Access.Grants.IsEmpty, "grants need transport.tls.enabled: clients are identified by their certificates", Grants);
+        foreach ((int i, AccessGrant grant) in options.Access.Grants.Index())
+        {
+            Require(grant.Space is null || grant.Group is null, "a grant names a space or a group, not both", $"{Grants}[{i}]");
+            Require(
+                grant.Group is null || options.Groups.Any(group => group.Name == grant.Group && group.Id != options.Config.Group),
+                $"'{grant.Group}' must be one of {Root}.groups, and not the config group",
+                $"{Grants}[{i}].group");
         }
     }
 

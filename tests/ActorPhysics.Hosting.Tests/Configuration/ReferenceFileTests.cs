@@ -113,6 +113,7 @@ public sealed class ReferenceFileTests
             string key = field.Key switch
             {
                 "group-defaults" => "groups",
+                "grant-defaults" => "grants",
                 "space-defaults" => "spaces",
                 "destination-defaults" => "destinations",
                 _ => field.Key,
@@ -121,6 +122,13 @@ public sealed class ReferenceFileTests
             {
                 // No space is created by default; its name is the one key that has no default.
                 yield return "spaces.name";
+                continue;
+            }
+
+            if (field.Key == "grants")
+            {
+                yield return $"{path}grants.client";
+                yield return $"{path}grants.role";
                 continue;
             }
 

@@ -18,6 +18,7 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
     private static readonly FrozenDictionary<Type, Func<List<object>, object>> Lists = new Dictionary<Type, Func<List<object>, object>>
     {
         [typeof(string)] = items => ToArray<string>(items),
+        [typeof(AccessGrant)] = items => ToArray<AccessGrant>(items),
         [typeof(NodeId)] = items => ToArray<NodeId>(items),
         [typeof(ClusterNodeSettings)] = items => ToArray<ClusterNodeSettings>(items),
         [typeof(GroupSettings)] = items => ToArray<GroupSettings>(items),

@@ -1,0 +1,35 @@
+using System.Collections.Immutable;
+using ActorPhysics.Hosting.Configuration.Binding;
+
+namespace ActorPhysics.Hosting.Configuration;
+
+/// <summary>Each role includes those before it.</summary>
+public enum AccessRole
+{
+    Read,
+    Write,
+    Admin,
+}
+
+/// <summary>What clients may do. Without grants, every client that may connect may do everything.</summary>
+public sealed record AccessSettings
+{
+    [ElementDefaults("grant-defaults")]
+    public ImmutableArray<AccessGrant> Grants { get; init; } = [];
+}
+
+/// <summary>Gives a client a role in one space, in one group or, if neither is named, in the whole cluster.</summary>
+public sealed record AccessGrant
+{
+    /// <summary>A name in the client's certificate, or <c>*</c> for every client that may connect.</summary>
+    public required string Client { get; init; }
+
+    public required AccessRole Role { get; init; }
+
+    [Identifier]
+    public string? Space { get; init; }
+
+    /// <summary>The name of one of <see cref="NodeOptions.Groups"/>.</summary>
+    [Identifier]
+    public string? Group { get; init; }
+}

@@ -1,0 +1,8 @@
+namespace ActorPhysics.Hosting.Configuration;
+
+/// <summary>The endpoint for health probes and metrics, served by the package ActorPhysics.Http.</summary>
+public sealed record HttpSettings
+{
+    /// <summary>Null turns the endpoint off. Off loopback it serves HTTPS with the certificate of <see cref="TransportSettings.Tls"/>.</summary>
+    public HostPort? Address { get; init; }
+}
