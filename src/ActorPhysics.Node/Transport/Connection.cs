@@ -79,6 +79,9 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
     /// </summary>
     public FrameWriter Frames { get; }
 
+    /// <summary>The limit past which the listener accepted this connection; only a peer may keep it. Null within the limits.</summary>
+    internal string? ExceededLimit { get; set; }
+
     /// <summary>What <see cref="Frames"/> writes into.</summary>
     private protected PooledBuffer Output { get; }
 

@@ -53,6 +53,9 @@ public sealed class Gatekeeper(LocalNode local, TransportOptions options, PeerCo
             case HandshakeVerdict.Accepted when theirs.IsNode && peers.FindObjection(connection, theirs) is { } objection:
                 connection.Close(CloseReason.Refused(objection));
                 break;
+            case HandshakeVerdict.Accepted when !theirs.IsNode && connection.ExceededLimit is { } limit:
+                connection.Close(CloseReason.Refused(new Goodbye(GoodbyeReason.Overloaded, $"Too many connections are open: {limit}.")));
+                break;
             case HandshakeVerdict.Accepted accepted:
                 connection.TrySend(ours, ControlFrames.Encoder);
                 connection.Establish(theirs.MaxBodyBytes, theirs.IsNode ? options.IdleTimeout : options.ClientIdleTimeout);

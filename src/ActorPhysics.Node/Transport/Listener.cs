@@ -9,7 +9,8 @@ namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>
 /// Accepts connections for a loop, plain or through TLS. Each begins with <paramref name="newcomers"/> as its handler, who finds out
-/// who it is. The number of connections is bounded, those that have not yet proved anything included.
+/// who it is. The number of connections is bounded by the options and by the limit of open files. Past the bound a few more may say hello,
+/// so that clients are told why they are refused and peers still get in.
 /// </summary>
 public sealed class Listener(
     EventLoop loop,
@@ -20,18 +21,23 @@ public sealed class Listener(
 {
     private const int Backlog = 512;
     private const int MaxAcceptsPerTurn = 64;
+    private const int MaxOverLimit = 16;
+
+    // An operator can still connect when the node's own files reach into the reserve.
+    private const int MinConnections = 8;
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource _ended = new();
     private readonly List<Connection> _accepted = [];
-    private Socket? _socket;
-    private SocketWatch? _watch;
+    private readonly List<Connection> _overLimit = [];
+    private readonly List<(Socket Socket, SocketWatch Watch)> _sockets = [];
     private int _greeting;
+    private int _greetingOverLimit;
 
     /// <summary>Where it listens, with the port that the system chose if none was given.</summary>
     public EndPoint? Address { get; private set; }
 
-    /// <summary>Binds and listens. On the loop.</summary>
+    /// <summary>Binds and listens, at one more address with each call. On the loop.</summary>
     /// <exception cref="TransportConfigurationException">The address is not allowed without TLS, not this machine's, or in use.</exception>
     public void Listen(IPEndPoint address)
     {
@@ -49,43 +55,45 @@ public sealed class Listener(
             throw new TransportConfigurationException($"Listening at {address} is impossible: {Describe(cause)}", cause);
         }
 
-        _socket = socket;
-        Address = socket.LocalEndPoint;
-        _watch = loop.Watch(socket, Readiness.Readable, this);
-        loop.Own(this);
-        TransportLog.Listening(logger, Address!, credentials is null ? "plain, loopback only" : "TLS");
+        if (_sockets.Count == 0)
+        {
+            Address = socket.LocalEndPoint;
+            loop.Own(this);
+            if (OpenFileLimit.FirstReserved < options.MaxAcceptedConnections)
+            {
+                TransportLog.FewFiles(logger, OpenFileLimit.Limit, options.MaxAcceptedConnections);
+            }
+        }
+
+        _sockets.Add((socket, loop.Watch(socket, Readiness.Readable, this)));
+        TransportLog.Listening(logger, socket.LocalEndPoint!, credentials is null ? "plain, loopback only" : "TLS");
     }
 
     void IReadinessHandler.SocketReady(Readiness ready)
     {
-        for (int accepts = 0; accepts < MaxAcceptsPerTurn; accepts++)
+        foreach ((Socket listening, SocketWatch watch) in _sockets)
         {
-            if (!TryAccept(out Socket? socket))
+            for (int accepts = 0; accepts < MaxAcceptsPerTurn && TryAccept(listening, watch, out Socket? socket); accepts++)
             {
-                return;
+                Welcome(socket);
             }
-
-            Welcome(socket);
         }
     }
 
-    void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
-    {
-        if (_watch is { } watch)
-        {
-            watch.Interest = Readiness.Readable;
-        }
-    }
+    void ITimerTarget.TimerFired(TimerHandle timer, ulong tag) => _sockets.ForEach(listening => listening.Watch.Interest = Readiness.Readable);
 
     /// <summary>Stops accepting; connections that were accepted live on. On the loop.</summary>
     public void Dispose()
     {
         loop.Disown(this);
         _ended.Cancel();
-        _watch?.Dispose();
-        _watch = null;
-        _socket?.Dispose();
-        _socket = null;
+        foreach ((Socket socket, SocketWatch watch) in _sockets)
+        {
+            watch.Dispose();
+            socket.Dispose();
+        }
+
+        _sockets.Clear();
     }
 
     private static string Describe(SocketException cause) => cause.SocketErrorCode switch
@@ -96,12 +104,12 @@ public sealed class Listener(
         _ => cause.Message,
     };
 
-    private bool TryAccept([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Socket? socket)
+    private bool TryAccept(Socket listening, SocketWatch watch, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Socket? socket)
     {
         socket = null;
         try
         {
-            socket = _socket!.Accept();
+            socket = listening.Accept();
             return true;
         }
         catch (SocketException cause) when (cause.SocketErrorCode is SocketError.WouldBlock or SocketError.ConnectionAborted or SocketError.ConnectionReset)
@@ -112,7 +120,7 @@ public sealed class Listener(
         {
             // Most likely no descriptors are left; polling the listener again at once would only spin.
             TransportLog.AcceptFailed(logger, cause.Message);
-            _watch!.Interest = Readiness.None;
+            watch.Interest = Readiness.None;
             loop.SetTimer(loop.Now + PauseAfterFailure, this, tag: 0);
             return false;
         }
@@ -122,11 +130,16 @@ public sealed class Listener(
     {
         EndPoint? remote = socket.RemoteEndPointOrNull();
         _accepted.RemoveAll(static connection => !connection.IsOpen);
-        if (remote is null || _accepted.Count + _greeting >= options.MaxAcceptedConnections)
+        _overLimit.RemoveAll(static connection => !connection.IsOpen || connection.IsEstablished);
+        int open = _accepted.Count + _greeting;
+        string? limit = open >= options.MaxAcceptedConnections ? $"transport.max-accepted-connections is {options.MaxAcceptedConnections}"
+            : open >= MinConnections && OpenFileLimit.IsInReserve(socket) ? $"the node is near its limit of {OpenFileLimit.Limit} open files"
+            : null;
+        if (remote is null || (limit is not null && _overLimit.Count + _greetingOverLimit >= MaxOverLimit))
         {
             if (remote is not null)
             {
-                TransportLog.AcceptRefused(logger, remote, "too many connections are open");
+                TransportLog.AcceptRefused(logger, remote, $"too many connections are open: {limit}");
             }
 
             socket.Dispose();
@@ -137,17 +150,17 @@ public sealed class Listener(
         socket.Blocking = credentials is not null;
         if (credentials is null)
         {
-            _accepted.Add(new PlainConnection(loop, socket, remote, newcomers, options, logger));
+            Add(new PlainConnection(loop, socket, remote, newcomers, options, logger), limit);
         }
         else
         {
-            _greeting++;
-            _ = GreetAsync(socket, remote, credentials);
+            Greeting(limit)++;
+            _ = GreetAsync(socket, remote, credentials, limit);
         }
     }
 
     /// <summary>The TLS handshake, off the loop and bounded in time.</summary>
-    private async Task GreetAsync(Socket socket, EndPoint remote, TlsCredentials tls)
+    private async Task GreetAsync(Socket socket, EndPoint remote, TlsCredentials tls, string? limit)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
@@ -155,34 +168,42 @@ public sealed class Listener(
         try
         {
             (SslStream stream, PeerCertificate peer) = await TlsHandshake.AnswerAsync(socket, tls, bound.Token).ConfigureAwait(false);
-            loop.Post(new Arrival(this, stream, peer, remote));
+            loop.Post(new Arrival(this, stream, peer, remote, limit));
         }
         catch (Exception cause)
         {
             // Whatever it was, it concerns this newcomer only.
             socket.Dispose();
-            loop.Post(new Arrival(this, null, default, remote));
+            loop.Post(new Arrival(this, null, default, remote, limit));
             TransportLog.AcceptRefused(logger, remote, cause is OperationCanceledException ? "the TLS handshake took too long" : cause.Message);
         }
     }
 
-    private void Admit(SslStream? stream, PeerCertificate peer, EndPoint remote)
+    private ref int Greeting(string? limit) => ref limit is null ? ref _greeting : ref _greetingOverLimit;
+
+    private void Add(Connection connection, string? limit)
     {
-        _greeting--;
-        if (stream is not null && _socket is null)
+        connection.ExceededLimit = limit;
+        (limit is null ? _accepted : _overLimit).Add(connection);
+    }
+
+    private void Admit(SslStream? stream, PeerCertificate peer, EndPoint remote, string? limit)
+    {
+        Greeting(limit)--;
+        if (stream is not null && _sockets.Count == 0)
         {
             stream.Dispose();
         }
         else if (stream is not null)
         {
-            _accepted.Add(new TlsConnection(loop, stream, peer, remote, newcomers, options, logger));
+            Add(new TlsConnection(loop, stream, peer, remote, newcomers, options, logger), limit);
         }
     }
 
     /// <summary>The end of one TLS handshake; a null stream means that it failed.</summary>
-    private sealed class Arrival(Listener listener, SslStream? stream, PeerCertificate peer, EndPoint remote) : ILoopWork, IDroppable
+    private sealed class Arrival(Listener listener, SslStream? stream, PeerCertificate peer, EndPoint remote, string? limit) : ILoopWork, IDroppable
     {
-        public void RunOnLoop() => listener.Admit(stream, peer, remote);
+        public void RunOnLoop() => listener.Admit(stream, peer, remote, limit);
 
         public void Dropped() => stream?.Dispose();
     }

@@ -11,21 +11,26 @@ namespace ActorPhysics.Hosting.Transport;
 /// <summary>
 /// One peer: being dialled, being greeted, connected, or waiting for the next attempt; the node with the higher id only waits to be called.
 /// </summary>
-internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address) : IDialer, IConnectionHandler, ITimerTarget
+internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint[] addresses) : IDialer, IConnectionHandler, ITimerTarget
 {
     private readonly Backoff _backoff = new(owner.Options.MinReconnectBackoff, owner.Options.MaxReconnectBackoff, () => (double)owner.Random.NextBits() / ulong.MaxValue);
     private int _failedDials;
     private readonly bool _dials = owner.Local.Node.CompareTo(node) < 0;
+    private readonly Dictionary<EndPoint, string> _lastTrouble = [];
     private DialAttempt? _attempt;
     /// <summary>Dialled, our hello sent, theirs not yet here.</summary>
     private Connection? _greeting;
     private TimerHandle _nextAttempt;
     private MonotonicTime _connectedAt;
-    private string _lastTrouble = "";
+    private (ProcessRun Last, ProcessRun Previous) _runs;
+    private EndPoint _address = addresses[0];
     private bool _ended;
 
     /// <summary>The connection over which messages travel; null while there is none.</summary>
     public Connection? Connection { get; private set; }
+
+    /// <summary>Where the peer may be; they are dialled in turn.</summary>
+    public EndPoint[] Addresses { get; set; } = addresses;
 
     IConnectionHandler IDialer.NewConnectionHandler => this;
 
@@ -34,6 +39,10 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
         if (_dials)
         {
             Dial();
+        }
+        else
+        {
+            _nextAttempt = owner.Loop.SetTimer(owner.Loop.Now + owner.Options.IdleTimeout, this, tag: 0);
         }
     }
 
@@ -54,7 +63,18 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
         connection.Handler = this;
         Connection = connection;
         _connectedAt = owner.Loop.Now;
-        _lastTrouble = "";
+        _lastTrouble.Clear();
+        if (theirs.Run != _runs.Last)
+        {
+            // A run never comes back after a restart, so two of them are alive.
+            if (theirs.Run == _runs.Previous)
+            {
+                TransportLog.DuplicateNode(owner.Logger, node, connection.RemoteEndPoint);
+            }
+
+            _runs = (theirs.Run, _runs.Last);
+        }
+
         TransportLog.PeerConnected(owner.Logger, node, connection.RemoteEndPoint);
         owner.Connected(node, theirs.Run);
     }
@@ -117,7 +137,17 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
         }
     }
 
-    public void TimerFired(TimerHandle timer, ulong tag) => Dial();
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        if (_dials)
+        {
+            Dial();
+        }
+        else if (_runs.Last == default)
+        {
+            TransportLog.NeverCalled(owner.Logger, node, owner.Local.Node);
+        }
+    }
 
     private void Judge(Connection connection, Hello theirs)
     {
@@ -139,7 +169,7 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
         if (!_ended)
         {
             _attempt = DialAttempt.Begin(
-                owner.Loop, address, owner.Credentials, owner.ExpectedNameOf(node), owner.Options, this, owner.Logger);
+                owner.Loop, _address, owner.Credentials, owner.ExpectedNameOf(node), owner.Options, this, owner.Logger);
         }
     }
 
@@ -151,13 +181,15 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
         }
     }
 
-    /// <summary>Logged when it changes, not at each attempt.</summary>
+    /// <summary>Logs a failed attempt unless it repeats the last, and moves on to the next address.</summary>
     private void Trouble(string detail)
     {
-        if (detail != _lastTrouble && !_ended)
+        if (detail != _lastTrouble.GetValueOrDefault(_address) && !_ended)
         {
-            _lastTrouble = detail;
-            TransportLog.PeerUnreachable(owner.Logger, node, address, detail);
+            _lastTrouble[_address] = detail;
+            TransportLog.PeerUnreachable(owner.Logger, node, _address, detail);
         }
+
+        _address = Addresses[(Array.IndexOf(Addresses, _address) + 1) % Addresses.Length];
     }
 }

@@ -49,16 +49,34 @@ public sealed class PeerConnections
     /// <exception cref="TransportConfigurationException">The address leaves the machine and TLS is off.</exception>
     public void AddPeer(NodeId node, EndPoint address)
     {
+        RequirePeer(node, address);
+        RemovePeer(node);
+        SetAddresses(node, [address]);
+    }
+
+    /// <summary>Adds a peer, or changes the addresses at which it is dialled in turn. A working connection stays. On the loop.</summary>
+    /// <exception cref="TransportConfigurationException">An address leaves the machine and TLS is off.</exception>
+    internal void SetAddresses(NodeId node, EndPoint[] addresses)
+    {
+        Array.ForEach(addresses, address => RequirePeer(node, address));
+        if (_peers.TryGetValue(node, out Peer? peer))
+        {
+            peer.Addresses = addresses;
+            return;
+        }
+
+        peer = new Peer(this, node, addresses);
+        _peers.Add(node, peer);
+        peer.Begin();
+    }
+
+    private void RequirePeer(NodeId node, EndPoint address)
+    {
         LoopbackRule.Require(address, Credentials is not null, $"Node {node}'s address");
         if (node == Local.Node || node == default)
         {
             throw new TransportConfigurationException($"{node} cannot be a peer of {Local.Node}.");
         }
-
-        RemovePeer(node);
-        var peer = new Peer(this, node, address);
-        _peers.Add(node, peer);
-        peer.Begin();
     }
 
     /// <summary>Forgets a peer and closes its connection. On the loop.</summary>
@@ -108,7 +126,7 @@ public sealed class PeerConnections
 
         return Credentials is null || connection.Certificate.Proves(ExpectedNameOf(theirs.Node))
             ? null
-            : new Goodbye(GoodbyeReason.NotAuthorized, $"The certificate proves {connection.Certificate}, not {ExpectedNameOf(theirs.Node)}.");
+            : new Goodbye(GoodbyeReason.NotAuthorized, $"The certificate proves {connection.Certificate}, not {ExpectedNameOf(theirs.Node)}: it has the wrong name.");
     }
 
     /// <summary>Takes over an accepted connection; it replaces an older one of the same peer, which must be dead or it would not call again.</summary>

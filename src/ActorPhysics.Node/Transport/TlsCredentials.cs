@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using ActorPhysics.Wire.Dialing;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Transport;
@@ -81,8 +82,14 @@ public sealed class TlsCredentials
         }
     }
 
-    private void LogLoaded() =>
+    private void LogLoaded()
+    {
         TransportLog.CertificatesLoaded(_logger, _options.CertificatePath, _material.OwnCertificate.NotAfter);
+        if (CertificateProblems.Validity(_material.OwnCertificate) is { } problem)
+        {
+            TransportLog.OwnCertificateInvalid(_logger, _options.CertificatePath, problem);
+        }
+    }
 
     /// <summary>The content, not the time stamp: files that are replaced within one tick of the clock are told apart, too.</summary>
     private string Fingerprint()
@@ -103,37 +110,7 @@ public sealed class TlsCredentials
 
     private TlsMaterial Load()
     {
-        (X509Certificate2 own, X509Certificate2Collection chain) = LoadOwn();
-        if (!own.HasPrivateKey)
-        {
-            throw new CryptographicException($"{_options.CertificatePath} holds no private key and no key file is configured");
-        }
-
-        var authorities = new X509Certificate2Collection();
-        authorities.ImportFromPemFile(_options.AuthorityPath);
-        if (authorities.Count == 0)
-        {
-            throw new CryptographicException($"{_options.AuthorityPath} holds no certificate");
-        }
-
-        return new TlsMaterial(SslStreamCertificateContext.Create(own, chain, offline: true), own, authorities);
-    }
-
-    private (X509Certificate2 Own, X509Certificate2Collection Chain) LoadOwn()
-    {
-        var chain = new X509Certificate2Collection();
-        if (Path.GetExtension(_options.CertificatePath) is ".pfx" or ".p12")
-        {
-            chain = X509CertificateLoader.LoadPkcs12CollectionFromFile(_options.CertificatePath, _options.Password);
-            X509Certificate2? own = chain.FirstOrDefault(certificate => certificate.HasPrivateKey);
-            return (own ?? throw new CryptographicException($"{_options.CertificatePath} holds no private key"), chain);
-        }
-
-        using X509Certificate2 fromPem = _options.Password is { } password
-            ? X509Certificate2.CreateFromEncryptedPemFile(_options.CertificatePath, password, _options.KeyPath)
-            : X509Certificate2.CreateFromPemFile(_options.CertificatePath, _options.KeyPath);
-        chain.ImportFromPemFile(_options.CertificatePath);
-        // Some platforms cannot use a key that exists in memory only for TLS; through PKCS#12 it becomes one that all can.
-        return (X509CertificateLoader.LoadPkcs12(fromPem.Export(X509ContentType.Pkcs12), password: null), chain);
+        (X509Certificate2 own, X509Certificate2Collection chain) = CertificateFiles.LoadIdentity(_options.CertificatePath, _options.KeyPath, _options.Password);
+        return new TlsMaterial(SslStreamCertificateContext.Create(own, chain, offline: true), own, CertificateFiles.LoadAuthorities(_options.AuthorityPath));
     }
 }

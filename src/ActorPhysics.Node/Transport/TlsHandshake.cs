@@ -3,7 +3,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Dialing;
+using ActorPhysics.Wire.Frames;
+using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Hosting.Transport;
 
@@ -15,9 +18,23 @@ internal static class TlsHandshake
     public static async Task<(SslStream Stream, PeerCertificate Peer)> AnswerAsync(Socket socket, TlsCredentials credentials, CancellationToken cancel)
     {
         TlsMaterial material = credentials.Current;
-        SslServerAuthenticationOptions options = TlsPolicy.ForAccepting(material.Own, material.Authorities, credentials.Options.RequireClientCertificate);
+        string? problem = "the certificate was not checked";
+
+        // The handshake completes even with a bad certificate, so that the peer can be told what is wrong with it.
+        SslServerAuthenticationOptions options = TlsPolicy.ForAccepting(material.Own, material.Authorities, credentials.Options.RequireClientCertificate, found =>
+        {
+            problem = found;
+            return true;
+        });
         SslStream stream = await Dialer.SecureAsync(socket, tls => tls.AuthenticateAsServerAsync(options, cancel)).ConfigureAwait(false);
-        return (stream, PeerOf(stream));
+        if (problem is null)
+        {
+            return (stream, PeerOf(stream));
+        }
+
+        await RefuseAsync(stream, problem, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stream.DisposeAsync().ConfigureAwait(false);
+        throw new AuthenticationException(problem);
     }
 
     /// <summary>Dials a node, whose certificate must hold exactly <paramref name="expectedName"/>.</summary>
@@ -30,7 +47,7 @@ internal static class TlsHandshake
         if (!peer.Proves(expectedName))
         {
             await stream.DisposeAsync().ConfigureAwait(false);
-            throw new AuthenticationException($"the peer's certificate proves {peer}, not {expectedName}");
+            throw new AuthenticationException($"the peer's certificate proves {peer}, not {expectedName}: it has the wrong name");
         }
 
         return (stream, peer);
@@ -46,6 +63,16 @@ internal static class TlsHandshake
         SslClientAuthenticationOptions options = TlsPolicy.ForDialing(name, material.Authorities, matchHost);
         options.ClientCertificateContext = material.Own;
         return Dialer.DialAsync(address, options, cancel);
+    }
+
+    private static async Task RefuseAsync(SslStream stream, string problem, CancellationToken cancel)
+    {
+        using var output = new PooledBuffer();
+        ControlFrames.Encoder.Encode(new Goodbye(GoodbyeReason.NotAuthorized, problem), new FrameWriter(output, FrameLimits.BeforeHello));
+        await stream.WriteAsync(output.WrittenMemory, cancel).ConfigureAwait(false);
+
+        // Discard the peer's hello: closing with unread input sends a reset, which can overtake the goodbye.
+        _ = await stream.ReadAsync(new byte[FrameLimits.BeforeHello.MaxBodyBytes], cancel).ConfigureAwait(false);
     }
 
     private static PeerCertificate PeerOf(SslStream stream) => stream.RemoteCertificate is X509Certificate2 certificate

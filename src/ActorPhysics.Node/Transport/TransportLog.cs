@@ -44,7 +44,7 @@ internal static partial class TransportLog
     [LoggerMessage(EventId = 2007, Level = LogLevel.Warning, Message = "Connection with node {Node} lost: {Detail}")]
     public static partial void PeerLost(ILogger logger, NodeId node, string detail);
 
-    [LoggerMessage(EventId = 2008, Level = LogLevel.Information, Message = "Node {Node} cannot be reached at {Address}: {Detail}; trying on")]
+    [LoggerMessage(EventId = 2008, Level = LogLevel.Warning, Message = "Node {Node} cannot be reached at {Address}: {Detail}; trying on")]
     public static partial void PeerUnreachable(ILogger logger, NodeId node, EndPoint address, string detail);
 
     [LoggerMessage(EventId = 2009, Level = LogLevel.Information, Message = "TLS certificates loaded from {Path}; valid until {Until}")]
@@ -52,4 +52,19 @@ internal static partial class TransportLog
 
     [LoggerMessage(EventId = 2010, Level = LogLevel.Error, Message = "Changed TLS certificates cannot be loaded; the old ones stay in use: {Detail}")]
     public static partial void CertificatesStale(ILogger logger, string detail);
+
+    [LoggerMessage(EventId = 2011, Level = LogLevel.Error, Message = "The certificate in {Path} {Problem}; nobody will accept it")]
+    public static partial void OwnCertificateInvalid(ILogger logger, string path, string problem);
+
+    [LoggerMessage(EventId = 2012, Level = LogLevel.Warning, Message = "The limit of {Limit} open files is too low for {Connections} connections; clients are refused earlier. Raise it with ulimit -n")]
+    public static partial void FewFiles(ILogger logger, long limit, int connections);
+
+    [LoggerMessage(EventId = 2013, Level = LogLevel.Warning, Message = "{Host} resolves to loopback only ({Address}), so other machines cannot reach this node. Correct /etc/hosts or set listen.address")]
+    public static partial void LoopbackOnly(ILogger logger, string host, IPAddress address);
+
+    [LoggerMessage(EventId = 2014, Level = LogLevel.Error, Message = "Duplicate node id: two processes connect as {Node}, one of them from {Remote}. Stop one of them")]
+    public static partial void DuplicateNode(ILogger logger, NodeId node, EndPoint remote);
+
+    [LoggerMessage(EventId = 2015, Level = LogLevel.Warning, Message = "Node {Node} has not connected to this one. It is down, has another address for {Self}, or talks to a duplicate of {Self}")]
+    public static partial void NeverCalled(ILogger logger, NodeId node, NodeId self);
 }

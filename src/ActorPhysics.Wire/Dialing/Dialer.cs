@@ -8,6 +8,8 @@ namespace ActorPhysics.Wire.Dialing;
 /// <summary>Opens outgoing streams for clients, nodes and effect deliveries.</summary>
 internal static class Dialer
 {
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
+
     /// <summary>Connects to the first address of <paramref name="target"/> that accepts. Returns an <see cref="SslStream"/> if <paramref name="tls"/> is given.</summary>
     /// <exception cref="AuthenticationException">The TLS handshake failed, or there is no TLS and the target is not on loopback.</exception>
     public static async Task<Stream> DialAsync(EndPoint target, SslClientAuthenticationOptions? tls, CancellationToken cancellation)
@@ -20,20 +22,51 @@ internal static class Dialer
             throw new AuthenticationException("without TLS only loopback addresses are dialled.");
         }
 
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(addresses, port, cancellation).ConfigureAwait(false);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-
+        Socket socket = await ConnectAsync(addresses, port, cancellation).ConfigureAwait(false);
         return tls is null
             ? new NetworkStream(socket, ownsSocket: true)
             : await SecureAsync(socket, stream => stream.AuthenticateAsClientAsync(tls, cancellation)).ConfigureAwait(false);
+    }
+
+    /// <summary>Each address gets a head start over the next, so that one that drops packets does not use up the time of all.</summary>
+    public static async Task<Socket> ConnectAsync(IPAddress[] addresses, int port, CancellationToken cancellation)
+    {
+        if (addresses.Length <= 1)
+        {
+            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            try
+            {
+                await socket.ConnectAsync(addresses, port, cancellation).ConfigureAwait(false);
+                return socket;
+            }
+            catch
+            {
+                socket.Dispose();
+                throw;
+            }
+        }
+
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task<Socket> first = ConnectAsync(addresses[..1], port, race.Token);
+        await ((Task)first).WaitAsync(HeadStart, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (first.IsCompletedSuccessfully)
+        {
+            return await first.ConfigureAwait(false);
+        }
+
+        Task<Socket> rest = ConnectAsync(addresses[1..], port, race.Token);
+        Task<Socket> earlier = await Task.WhenAny(first, rest).ConfigureAwait(false);
+        Task<Socket> later = earlier == first ? rest : first;
+        if (earlier.Exception is not null || earlier.IsCanceled)
+        {
+            return await later.ConfigureAwait(false);
+        }
+
+        await race.CancelAsync().ConfigureAwait(false);
+        await CloseAsync(later).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return await earlier.ConfigureAwait(false);
+
+        static async Task CloseAsync(Task<Socket> loser) => (await loser.ConfigureAwait(false)).Dispose();
     }
 
     /// <summary>Runs a TLS handshake on a connected socket, and closes the socket if it fails.</summary>

@@ -16,20 +16,25 @@ internal static class TlsPolicy
         TargetHost = host,
         EnabledSslProtocols = Versions,
         CertificateChainPolicy = ChainPolicy(authorities),
-        RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-            certificate is not null && (matchHost ? errors : errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None,
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+            RequireNone(CertificateProblems.Describe(certificate, chain, matchHost ? errors : errors & ~SslPolicyErrors.RemoteCertificateNameMismatch, host)),
     };
 
     /// <summary>Options for an incoming connection.</summary>
-    public static SslServerAuthenticationOptions ForAccepting(SslStreamCertificateContext own, X509Certificate2Collection authorities, bool requireCertificate) => new()
+    /// <param name="judge">Gets the problem with the peer's certificate, or null, and says whether the handshake goes on.</param>
+    public static SslServerAuthenticationOptions ForAccepting(SslStreamCertificateContext own, X509Certificate2Collection authorities, bool requireCertificate, Func<string?, bool> judge) => new()
     {
         ServerCertificateContext = own,
         // Always ask for a certificate: only the callback can tell a missing one from a bad one.
         ClientCertificateRequired = true,
         EnabledSslProtocols = Versions,
         CertificateChainPolicy = ChainPolicy(authorities),
-        RemoteCertificateValidationCallback = (_, certificate, _, errors) => certificate is null ? !requireCertificate : errors == SslPolicyErrors.None,
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+            judge(certificate is null && !requireCertificate ? null : CertificateProblems.Describe(certificate, chain, errors, host: null)),
     };
+
+    // The exception ends the handshake as false would, and carries the reason to the caller.
+    private static bool RequireNone(string? problem) => problem is null ? true : throw new AuthenticationException(problem);
 
     // SslStream adds the key usage (server or client). Revocation lists are not checked: a private authority rarely publishes them,
     // and its server would become a dependency of every connection.

@@ -7,8 +7,8 @@ namespace ActorPhysics.Hosting.Tests.Transport;
 /// <summary>A certificate authority for one test, with its files in a folder of its own.</summary>
 internal sealed class CertificateMaker : IDisposable
 {
-    private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
-    private static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
+    public static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
+    public static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
 
     private readonly X509Certificate2 _authority;
 
@@ -28,12 +28,12 @@ internal sealed class CertificateMaker : IDisposable
     public static string NameOf(ulong node) => $"node-{node}.0000000000000007";
 
     /// <summary>Writes a certificate and its key and returns options that point to them.</summary>
-    public TlsOptions Issue(string file, string[] dnsNames, string commonName = "somebody", bool expired = false, bool asPfx = false)
+    public TlsOptions Issue(string file, string[] dnsNames, string commonName = "somebody", bool expired = false, bool asPfx = false, Oid? onlyFor = null)
     {
         string certificatePath = Path.Combine(Folder, file + (asPfx ? ".pfx" : ".pem"));
         string keyPath = Path.Combine(Folder, file + ".key");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using X509Certificate2 issued = Sign(key, dnsNames, commonName, expired);
+        using X509Certificate2 issued = Sign(key, dnsNames, commonName, expired, onlyFor);
         using X509Certificate2 own = issued.CopyWithPrivateKey(key);
         if (asPfx)
         {
@@ -63,10 +63,10 @@ internal sealed class CertificateMaker : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    private X509Certificate2 Sign(ECDsa key, string[] dnsNames, string commonName, bool expired)
+    private X509Certificate2 Sign(ECDsa key, string[] dnsNames, string commonName, bool expired, Oid? onlyFor)
     {
         var request = new CertificateRequest($"CN={commonName}", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], false));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(onlyFor is null ? [ServerAuthentication, ClientAuthentication] : [onlyFor], false));
         if (dnsNames.Length > 0)
         {
             var names = new SubjectAlternativeNameBuilder();

@@ -210,13 +210,16 @@ public sealed class ConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_number_of_accepted_connections_is_bounded_and_a_closed_one_makes_room()
+    public async Task The_number_of_accepted_connections_is_bounded_except_for_peers_and_a_closed_one_makes_room()
     {
         using TestNode node = await TestNode.StartAsync(TestNode.Identity(2), TestNode.Quick with { MaxAcceptedConnections = 2 });
         using RawPeer first = await RawPeer.ConnectAsClientAsync(node.Address);
         using RawPeer second = await RawPeer.ConnectAsClientAsync(node.Address);
         using RawPeer refused = await RawPeer.ConnectAsync(node.Address);
-        Assert.Null(await refused.ReadAsync());
+        await refused.SendAsync(RawPeer.FrameOf(RawPeer.ClientHello()));
+        Assert.Equal(GoodbyeReason.Overloaded, (await refused.ReadToEndAsync())?.Reason);
+        using TestNode peer = await TestNode.StartAsync(1);
+        await PeerTests.ConnectAsync(peer, node);
 
         first.EndSending();
         await first.ReadToEndAsync();

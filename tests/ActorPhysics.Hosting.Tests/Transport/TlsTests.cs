@@ -127,14 +127,35 @@ public sealed class TlsTests : IDisposable
         await second.Logger.SeesAsync("The certificate proves *.0000000000000007");
     }
 
-    [Fact]
-    public async Task An_expired_certificate_is_refused()
+    [Theory]
+    [InlineData(1, "expired on")]
+    [InlineData(2, "expired on")]
+    [InlineData(1, "wrong name")]
+    [InlineData(2, "wrong name")]
+    [InlineData(1, "unknown authority")]
+    [InlineData(2, "unknown authority")]
+    [InlineData(1, "clientAuth")]
+    [InlineData(2, "serverAuth")]
+    public async Task A_bad_certificate_is_refused_with_its_own_reason(ulong owner, string reason)
     {
-        using TestNode first = await StartAsync(1, _certificates.Issue("old", [CertificateMaker.NameOf(1)], expired: true));
-        using TestNode second = await StartAsync(2, _certificates.IssueNode(2));
+        using var others = new CertificateMaker();
+        string[] name = [CertificateMaker.NameOf(owner)];
+        Dictionary<string, TlsOptions> bad = new()
+        {
+            ["expired on"] = _certificates.Issue("expired", name, expired: true),
+            ["wrong name"] = _certificates.IssueNode(3),
+            ["unknown authority"] = others.IssueNode(owner) with { AuthorityPath = _certificates.AuthorityPath },
+            ["clientAuth"] = _certificates.Issue("server", name, onlyFor: CertificateMaker.ServerAuthentication),
+            ["serverAuth"] = _certificates.Issue("client", name, onlyFor: CertificateMaker.ClientAuthentication),
+        };
+        using TestNode first = await StartAsync(1, owner == 1 ? bad[reason] : _certificates.IssueNode(1));
+        using TestNode second = await StartAsync(2, owner == 2 ? bad[reason] : _certificates.IssueNode(2));
         await second.AddPeerAsync(first);
         await first.AddPeerAsync(second);
-        await second.Logger.SeesAsync("Connection from");
+
+        await first.Logger.SeesAsync(reason);
+        await (owner == 1 ? second : first).Logger.SeesAsync(reason);
+        Assert.Equal(reason, Assert.Single(bad.Keys, text => first.Logger.Count(text) > 0));
         Assert.Equal(0, second.Logger.Count("Connected with node"));
     }
 
