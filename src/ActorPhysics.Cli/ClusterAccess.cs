@@ -10,11 +10,10 @@ namespace ActorPhysics.Cli;
 /// <summary>The options with which a command reaches a cluster.</summary>
 internal sealed class ClusterAccess
 {
-    public Option<string> Nodes { get; } = new("--nodes", "-n")
-    {
-        Description = "Some nodes of the cluster as host:port, separated by commas; one that answers is enough.",
-        DefaultValueFactory = _ => "127.0.0.1:7101",
-    };
+    private readonly TlsCommandLine _tls = new();
+
+    public Option<string> Nodes { get; } = EnvironmentOption.Create(
+        "--nodes", "Some nodes of the cluster as host:port, separated by commas; one that answers is enough.", "127.0.0.1:7101", "-n");
 
     public Option<ulong> Group { get; } = new("--group", "-g")
     {
@@ -36,6 +35,7 @@ internal sealed class ClusterAccess
     public void AddTo(Command command, bool withGroup = true)
     {
         command.Options.Add(Nodes);
+        _tls.AddTo(command, Nodes.Recursive);
         command.Options.Add(TimeoutSeconds);
         if (withGroup)
         {
@@ -63,7 +63,7 @@ internal sealed class ClusterAccess
     {
         const int PartsOfTimeout = 4;
         var timeout = TimeSpan.FromSeconds(parsed.GetValue(TimeoutSeconds));
-        var options = new ClientOptions { Nodes = ParseNodes(parsed.GetValue(Nodes)!), Name = "actorphysics-cli", RequestTimeout = timeout };
+        var options = new ClientOptions { Nodes = ParseNodes(parsed.GetValue(Nodes)!), Name = "actorphysics-cli", RequestTimeout = timeout, Tls = _tls.OptionsOf(parsed) };
 
         // Who is told to try for long may find a busy machine on which connecting takes its time, too.
         return timeout / PartsOfTimeout > options.ConnectTimeout ? options with { ConnectTimeout = timeout / PartsOfTimeout } : options;

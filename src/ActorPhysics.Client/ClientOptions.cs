@@ -97,6 +97,9 @@ public sealed record ClientTlsOptions
     /// <summary>The client's certificate with its private key; null where nodes do not ask for one.</summary>
     public X509Certificate2? Certificate { get; init; }
 
+    /// <summary>The intermediate authorities between <see cref="Certificate"/> and the root that the nodes trust.</summary>
+    public X509Certificate2Collection? Intermediates { get; init; }
+
     /// <summary>The authorities that may have signed the nodes' certificates; no others are trusted, the system's included.</summary>
     public required X509Certificate2Collection TrustedRoots { get; init; }
 

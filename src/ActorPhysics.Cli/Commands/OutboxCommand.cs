@@ -24,8 +24,7 @@ internal static class OutboxCommand
         var most = new Option<int>("--most") { Description = "Show at most so many effects of a group.", DefaultValueFactory = _ => 100 };
         var json = new Option<bool>("--json") { Description = "Print JSON.", Recursive = true };
         var command = new Command("outbox", "Show the external effects that are to be delivered. Example: actorphysics outbox --dead") { group, dead, most, json };
-        command.Options.Add(access.Nodes);
-        command.Options.Add(access.TimeoutSeconds);
+        access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);

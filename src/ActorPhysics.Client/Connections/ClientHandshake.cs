@@ -53,7 +53,15 @@ internal static class ClientHandshake
         }
 
         SslClientAuthenticationOptions options = TlsPolicy.ForDialing(address.Host, tls.TrustedRoots, matchHost: false);
-        options.ClientCertificates = tls.Certificate is { } certificate ? [certificate] : null;
+        if (tls is { Certificate: { } own, Intermediates: { } chain })
+        {
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(own, chain, offline: true);
+        }
+        else
+        {
+            options.ClientCertificates = tls.Certificate is { } certificate ? [certificate] : null;
+        }
+
         return options;
     }
 
@@ -67,7 +75,7 @@ internal static class ClientHandshake
         string name = NodeName.Of(options.Tls!.NodeNamePattern, theirs.Node, theirs.Cluster);
         if (secure.RemoteCertificate is not X509Certificate2 shown || !shown.MatchesHostname(name, allowWildcards: false, allowCommonName: true))
         {
-            throw new DialException($"{address}: calls itself {theirs.Node}, and its certificate does not prove {name}.");
+            throw new DialException($"{address}: calls itself {theirs.Node}, and its certificate does not prove {name}: it has the wrong name.");
         }
     }
 
