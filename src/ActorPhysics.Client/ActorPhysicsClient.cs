@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Requests;
-using ActorPhysics.Client.Routing;
 using ActorPhysics.Client.Sessions;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
@@ -34,12 +33,16 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
 
     private readonly ClientCore _core;
 
-    private ActorPhysicsClient(ClientCore core)
+    internal ActorPhysicsClient(ClientCore core)
     {
         _core = core;
-        Transactions = new TransactionClient(new ClientTransactionCarrier(this));
-        core.OnLock = Transactions.Hurry;
+        Transactions = TransactionsBy(new ClientTransactionCarrier(this));
     }
+
+    internal ClientCore Core => _core;
+
+    /// <summary>A node owns this client and closes its core; <see cref="DisposeAsync"/> does nothing.</summary>
+    internal bool IsOwnedByNode { get; init; }
 
     /// <summary>Transactions over many keys.</summary>
     public TransactionClient Transactions { get; }
@@ -49,6 +52,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     public static async Task<ActorPhysicsClient> ConnectAsync(ClientOptions options, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(options);
+        options = options.WithFiniteTimeouts();
         options.Validate();
         var core = new ClientCore(options);
         try
@@ -85,7 +89,6 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     {
         PendingRequest request = Prepare(RequestKind.Read, group, query, timeout);
         request.ReadLevel = level;
-        request.RouteKind = level.NeedsLeader ? RouteKind.Leader : RouteKind.AnyReplica;
         return _core.Submit(request, cancellation);
     }
 
@@ -125,6 +128,11 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     /// <summary>Ends what is open (as unknown where it was sent), closes the sessions and the connections.</summary>
     public async ValueTask DisposeAsync()
     {
+        if (IsOwnedByNode)
+        {
+            return;
+        }
+
         List<ClientSession> sessions;
         lock (_core.Gate)
         {
@@ -141,7 +149,15 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         await _core.DisposeAsync().ConfigureAwait(false);
     }
 
-    private PendingRequest Prepare(RequestKind kind, GroupId group, ReadOnlyMemory<byte> payload, TimeSpan? timeout)
+    /// <summary>Transactions that release their locks early when a request of this client waits for one.</summary>
+    internal TransactionClient TransactionsBy(ITransactionCarrier carrier)
+    {
+        var transactions = new TransactionClient(carrier, _core.Runtime);
+        _core.OnLock += transactions.Hurry;
+        return transactions;
+    }
+
+    internal PendingRequest Prepare(RequestKind kind, GroupId group, ReadOnlyMemory<byte> payload, TimeSpan? timeout)
     {
         if (payload.Length > _core.Options.MaxPayloadBytes)
         {
@@ -153,7 +169,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         request.Kind = kind;
         request.Group = group;
         request.Payload = payload;
-        request.Deadline = _core.Now + (timeout ?? _core.Options.RequestTimeout);
+        request.Deadline = _core.Now + TimeLimit.Finite(timeout ?? _core.Options.RequestTimeout);
         return request;
     }
 
@@ -217,7 +233,6 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         request.Space = space;
         request.Key = key;
         request.ReadLevel = level;
-        request.RouteKind = level.NeedsLeader ? RouteKind.Leader : RouteKind.AnyReplica;
         return _core.Submit(request, cancellation);
     }
 
@@ -228,23 +243,21 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         PendingRequest request = Prepare(RequestKind.Read, group, query, timeout);
         request.Scope = scope;
         request.ReadLevel = level;
-        request.RouteKind = level.NeedsLeader ? RouteKind.Leader : RouteKind.AnyReplica;
         return _core.Submit(request, cancellation);
     }
 
-    /// <summary>Has the group of a transaction's part carry out a command about it. Repetitions are harmless, so no session is needed.</summary>
-    internal ValueTask<Reply<ReadOnlyMemory<byte>>> OrderPartAsync(
-        PartAnchor anchor, CommandKind kind, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation)
+    /// <summary>Prepares a request for a key of a space or, if the anchor names no space, for its group.</summary>
+    internal PendingRequest PrepareFor(PartAnchor anchor, RequestKind kind, ReadOnlyMemory<byte> payload, TimeSpan? timeout, bool isPatient)
     {
-        PendingRequest request = Prepare(RequestKind.Command, anchor.Space.Length == 0 ? anchor.Group : default, payload, timeout);
-        request.CommandKind = kind;
+        PendingRequest request = Prepare(kind, anchor.Space.Length == 0 ? anchor.Group : default, payload, timeout);
+        request.IsPatient = isPatient;
         if (anchor.Space.Length > 0)
         {
             request.Space = RouteTo(anchor.Space);
             request.Key = anchor.Key.Bytes.ToArray();
         }
 
-        return _core.Submit(request, cancellation);
+        return request;
     }
 
     internal SpaceRoute RouteTo(string space)
@@ -257,9 +270,9 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     }
 
     /// <summary>The space's map: the one that is known, or, where <paramref name="isFresh"/>, one that is read from now on.</summary>
-    internal async Task<ShardMap> MapOfAsync(SpaceRoute space, bool isFresh, TimeSpan timeout, CancellationToken cancellation)
+    internal async Task<ShardMap> MapOfAsync(SpaceRoute space, bool isFresh, TimeSpan timeout, CancellationToken cancellation, bool isPatient = false)
     {
-        var wish = new MapWish();
+        var wish = new MapWish(_core.Runtime, isPatient);
         lock (_core.Gate)
         {
             ObjectDisposedException.ThrowIf(_core.Closing.IsCancellationRequested, this);
@@ -274,7 +287,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
 
         try
         {
-            return await wish.Source.Task.WaitAsync(timeout, _core.Options.Clock, cancellation).ConfigureAwait(false);
+            return await wish.Task.WaitAsync(TimeLimit.ForTimer(timeout), _core.Options.Clock, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

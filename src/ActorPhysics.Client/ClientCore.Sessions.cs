@@ -107,6 +107,13 @@ internal sealed partial class ClientCore
         return true;
     }
 
+    /// <summary>Retries a patient request later: its group may be about to be created.</summary>
+    public void AwaitGroup(PendingRequest request)
+    {
+        request.LastTrouble = $"No node hosts {request.Group}.";
+        Postpone(request, Options.LongestBackoff);
+    }
+
     public void FollowHints()
     {
         foreach (GroupRoute route in _hinted)
@@ -127,9 +134,9 @@ internal sealed partial class ClientCore
     private NodeLink? Hinted(GroupRoute route) =>
         route is { Target: null, HintIsNews: true } && _links.TryGetValue(route.Hint!.Value, out NodeLink? link) && link.Connection is { IsClosed: false } ? link : null;
 
-    /// <summary>What the client needs for itself, and what lets go of locks, is always sent.</summary>
+    /// <summary>Whether the request is throttled. The client's own requests, patient ones and those that release locks are always sent.</summary>
     private static bool IsUsers(PendingRequest request) =>
-        !request.IsInternal && (request.Kind == RequestKind.Read || (request.Kind == RequestKind.Command && request.CommandKind == CommandKind.User));
+        request is { IsInternal: false, IsPatient: false } && (request.Kind == RequestKind.Read || (request.Kind == RequestKind.Command && request.CommandKind == CommandKind.User));
 
     /// <summary>
     /// Whether an overloaded node would not get the command anyway: it is held back before it has a number, or those that are would take the session's window from those

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
@@ -26,12 +25,13 @@ internal sealed partial class ClientCore : IAsyncDisposable
     private readonly Dictionary<GroupId, ClientSession> _sessions = [];
     private readonly List<GroupRoute> _hinted = [];
     private readonly RequestClock _clock;
-    private readonly ProcessRun _run = new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+    private readonly ProcessRun _run;
     private long _pendingBytes;
 
     public ClientCore(ClientOptions options)
     {
         Options = options;
+        _run = new ProcessRun(Runtime.NextId());
         _pool = new PendingRequestPool(options.InlineContinuations);
         Pending = new PendingTable(options.MaxPendingRequests);
         Random = options.RandomSeed is { } seed ? new Random(seed) : new Random();
@@ -49,6 +49,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
     /// <summary>Guards every member of this and of what hangs on it, unless it says otherwise.</summary>
     public Lock Gate { get; } = new();
     public ClientOptions Options { get; }
+    public ClientRuntime Runtime => Options.Runtime;
     public PendingTable Pending { get; }
     public ResponseRules Responses { get; }
     public SpaceRouting Spaces { get; }
@@ -94,7 +95,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
     public Action? OnLock { get; set; }
 
     /// <summary>A request has met a key that a transaction holds.</summary>
-    public void LockMet() => ThreadPool.UnsafeQueueUserWorkItem(static core => core.OnLock?.Invoke(), this, preferLocal: false);
+    public void LockMet() => Runtime.Post(() => OnLock?.Invoke());
 
     /// <summary>The link to an address, made on first use; null when it is none of the user's and too many are known already.</summary>
     public NodeLink? LinkTo(NodeAddress address)
@@ -204,6 +205,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
             if (!connection.IsClosed && connection.TrySend(request, Now))
             {
+                _pendingBytes += request.Payload.Length;
                 _clock.WakeBy(request.Deadline);
                 return task;
             }
@@ -243,6 +245,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
         }
 
         request.Session = session;
+        session.NeedsKeepAlive |= !request.IsPatient;
         session.Waiting.Add(request);
         Admit(session);
         if (session.State == SessionState.Closed)

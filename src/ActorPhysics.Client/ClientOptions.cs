@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography.X509Certificates;
+using ActorPhysics.Client.Connections;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Client;
 
-/// <summary>How a client reaches its cluster and how patient it is.</summary>
+/// <summary>How a client reaches its cluster and how patient it is. Each timeout may be <see cref="Timeout.InfiniteTimeSpan"/>.</summary>
 public sealed record ClientOptions
 {
     /// <summary>
@@ -69,6 +70,17 @@ public sealed record ClientOptions
 
     /// <summary>Makes jitter, and the order in which nodes are tried, repeatable; null draws a seed.</summary>
     public int? RandomSeed { get; init; }
+
+    internal NodeDialer Dialer { get; init; } = TcpConnection.DialAsync;
+
+    internal ClientRuntime Runtime { get; init; } = ClientRuntime.Default;
+
+    internal ClientOptions WithFiniteTimeouts() => this with
+    {
+        RequestTimeout = TimeLimit.Finite(RequestTimeout),
+        ConnectTimeout = TimeLimit.Finite(ConnectTimeout),
+        AttemptTimeout = TimeLimit.Finite(AttemptTimeout),
+    };
 
     internal void Validate()
     {

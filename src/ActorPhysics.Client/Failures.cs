@@ -73,6 +73,12 @@ public sealed class RequestRefusedException(ResponseOutcome outcome, string deta
 {
     public ResponseOutcome Outcome { get; } = outcome;
 
+    /// <summary>The node's response; <c>default</c> if the client itself refused.</summary>
+    internal Reply<ReadOnlyMemory<byte>> Reply { get; set; }
+
+    /// <summary>The reason, without the outcome and the node's address.</summary>
+    internal string Reason { get; set; } = detail;
+
     /// <summary>True only for <see cref="ResponseOutcome.ResultTooLarge"/>: the command did take effect, its result was dropped.</summary>
     public override bool MayHaveTakenEffect => Outcome == ResponseOutcome.ResultTooLarge;
 }

@@ -6,7 +6,7 @@ namespace ActorPhysics.Client;
 /// <summary>How fresh a read must be (seed §5.4). <c>default</c> is <see cref="Strong"/>.</summary>
 public readonly record struct ReadLevel
 {
-    private ReadLevel(ConsistencyLevel level, ulong maxLagEntries = 0, uint maxLagMs = 0, LogTime moment = default)
+    internal ReadLevel(ConsistencyLevel level, ulong maxLagEntries = 0, uint maxLagMs = 0, LogTime moment = default)
     {
         Moment = moment;
         _level = level;
@@ -41,6 +41,7 @@ public readonly record struct ReadLevel
     /// <summary>Any replica that is at most so long behind; rounded up to whole milliseconds.</summary>
     public static ReadLevel Within(TimeSpan maxLag)
     {
+        maxLag = TimeLimit.Finite(maxLag);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(maxLag, TimeSpan.Zero);
         return new ReadLevel(ConsistencyLevel.BoundedStaleness, maxLagMs: (uint)Math.Clamp(Math.Ceiling(maxLag.TotalMilliseconds), 1, uint.MaxValue));
     }

@@ -4,6 +4,7 @@ using ActorPhysics.Client.Routing;
 using ActorPhysics.Client.Sessions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client;
 
@@ -125,6 +126,7 @@ internal sealed class RequestClock : IAsyncDisposable
                 next = request.Next;
                 if (request.Route is { Kind: RouteKind.Leader } route)
                 {
+                    RetransmitIfDue(link.Connection!, request, now);
                     if (!route.Searching && now.Since(route.DoubtedAt) >= bearable)
                     {
                         route.DoubtedAt = now;
@@ -142,13 +144,26 @@ internal sealed class RequestClock : IAsyncDisposable
         }
     }
 
+    /// <summary>A lossy connection may have dropped the request or its answer. The interval doubles, since the node may only be slow.</summary>
+    private void RetransmitIfDue(NodeConnection connection, PendingRequest request, MonotonicTime now)
+    {
+        const int MaxFactor = 4;
+        long patience = _core.Options.AttemptTimeout.Ticks;
+        long interval = Math.Min(patience + request.TransmittedAt.Since(request.SentAt).Ticks, MaxFactor * patience);
+        bool isRepeatable = request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.ReadOutbox;
+        if (connection.IsLossy && isRepeatable && now.Since(request.TransmittedAt).Ticks >= interval)
+        {
+            connection.Transmit(request, now);
+        }
+    }
+
     private void KeepSessionsAlive(MonotonicTime now)
     {
         const int TimesPerTimeout = 4;
         List<ClientSession>? idle = null;
         foreach (ClientSession session in _core.Sessions)
         {
-            if (session.State == SessionState.Open && now.Since(session.LastUsed) > session.IdleTimeout / TimesPerTimeout)
+            if (session is { State: SessionState.Open, NeedsKeepAlive: true } && now.Since(session.LastUsed) > session.IdleTimeout / TimesPerTimeout)
             {
                 session.LastUsed = now;
                 (idle ??= []).Add(session);
@@ -160,7 +175,7 @@ internal sealed class RequestClock : IAsyncDisposable
             _ = new SessionHousekeeping(_core, session).SendAsync(CommandKind.KeepAlive, _core.Options.RequestTimeout);
         }
 
-        if (_core.Sessions.Any(session => session.State == SessionState.Open))
+        if (_core.Sessions.Any(session => session is { State: SessionState.Open, NeedsKeepAlive: true }))
         {
             WakeForSessions(now);
         }

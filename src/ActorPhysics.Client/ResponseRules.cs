@@ -18,13 +18,13 @@ internal sealed class ResponseRules(ClientCore core)
 {
     private const int LongestDetail = 512;
 
-    /// <summary>Takes one answer; requests that it ends are added to <paramref name="completed"/>.</summary>
-    public void Take(NodeConnection connection, in ClientResponse response, ClientResponseBatchReader frame, List<PendingRequest> completed)
+    /// <summary>Handles one response. Returns the request if it has ended; the caller completes it outside the gate.</summary>
+    public PendingRequest? Take(NodeConnection connection, in ClientResponse response, ReadOnlyMemory<byte> proof)
     {
         if (core.Pending.Find(response.RequestId) is not { } request || request.Connection != connection)
         {
             // A second answer, or one to an attempt that was given up.
-            return;
+            return null;
         }
 
         PendingTable.EndAttempt(request);
@@ -42,33 +42,29 @@ internal sealed class ResponseRules(ClientCore core)
 
         if (response.Outcome == ResponseOutcome.Ok)
         {
-            Finish(request, response, frame);
-            completed.Add(request);
-            return;
+            request.Route?.Served();
+            core.Remove(request);
+            request.Succeed(ReplyOf(response, proof));
+            return request;
         }
 
         request.LastTrouble = $"{connection.Link.Address}: {response.Outcome}. {Reason(response)}";
-        if (Answer(connection.Link, request, response) is { } failure)
+        if (Answer(connection.Link, request, response) is not { } failure)
         {
-            End(request, failure, response.Outcome);
-            completed.Add(request);
+            return null;
         }
+
+        if (failure is RequestRefusedException refusal)
+        {
+            (refusal.Reply, refusal.Reason) = (ReplyOf(response, proof), Reason(response));
+        }
+
+        End(request, failure, response.Outcome);
+        return request;
     }
 
-    private void Finish(PendingRequest request, in ClientResponse response, ClientResponseBatchReader frame)
-    {
-        var reply = new Reply<ReadOnlyMemory<byte>>(
-            response.Result.ToArray(),
-            response.Coordinate,
-            response.Ordinal,
-            response.Frontier,
-            response.Level,
-            frame.CopyOf(response.Proof),
-            response.KnownLagEntries);
-        request.Route?.Served();
-        core.Remove(request);
-        request.Succeed(reply);
-    }
+    private static Reply<ReadOnlyMemory<byte>> ReplyOf(in ClientResponse response, ReadOnlyMemory<byte> proof) =>
+        new(response.Result.ToArray(), response.Coordinate, response.Ordinal, response.Frontier, response.Level, proof, response.KnownLagEntries);
 
     /// <summary>Sees to it that the request goes on, or says how it ends.</summary>
     private Exception? Answer(NodeLink from, PendingRequest request, in ClientResponse response)
@@ -131,7 +127,7 @@ internal sealed class ResponseRules(ClientCore core)
     {
         const int MostRounds = 3;
         route.Lost(from);
-        if (route.Kind == RouteKind.AnyReplica && ++request.Postponements > MostRounds * core.Links.Count())
+        if (route.Kind == RouteKind.AnyReplica && !request.IsPatient && ++request.Postponements > MostRounds * core.Links.Count())
         {
             if (request.Space is not null && request.Scope.IsEmpty)
             {
@@ -168,7 +164,7 @@ internal sealed class ResponseRules(ClientCore core)
     /// </summary>
     private RequestRefusedException? AskWithoutLease(PendingRequest request)
     {
-        if (core.Options.StrongReadWithoutLease)
+        if (core.Options.StrongReadWithoutLease && !request.IsPatient)
         {
             request.ReadLevel = ReadLevel.Strong;
             core.Send(request);
@@ -205,7 +201,7 @@ internal sealed class ResponseRules(ClientCore core)
     private OverloadedException? AskLater(PendingRequest request, in ClientResponse response)
     {
         TimeSpan advised = AdvisedBy(response);
-        if (++request.OverloadRetries > core.Options.MaxOverloadRetries)
+        if (++request.OverloadRetries > core.Options.MaxOverloadRetries && !request.IsPatient)
         {
             return new OverloadedException(request.LastTrouble, advised);
         }
@@ -215,12 +211,19 @@ internal sealed class ResponseRules(ClientCore core)
         return null;
     }
 
-    private SessionExpiredException EndSession(PendingRequest request)
+    private SessionExpiredException? EndSession(PendingRequest request)
     {
         // A session that came along with keys may be unknown to their new group and alive at its own.
         if (request.Session is { } session && session.Group == request.Group)
         {
             core.Expire(session);
+        }
+
+        if (request is { IsPatient: true, OpenAttempts: 0 })
+        {
+            core.Renumber(request);
+            core.Place(request);
+            return null;
         }
 
         return new SessionExpiredException(request.Group, sentMoreThanOnce: request.OpenAttempts > 0);

@@ -23,6 +23,24 @@ public class RoutingTests
     }
 
     [Fact]
+    public async Task Client_finds_the_leader_among_nodes_that_give_no_status()
+    {
+        await using var cluster = new FakeCluster();
+        cluster.InterceptStatus = call =>
+        {
+            call.Answer(ResponseOutcome.BadRequest);
+            return true;
+        };
+        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+
+        foreach (FakeNode leader in cluster.Nodes)
+        {
+            cluster.Elect(leader);
+            Assert.Equal($"a={leader.Id.Value}", (await client.WriteText("a").Soon()).Text());
+        }
+    }
+
+    [Fact]
     public async Task Client_survives_the_death_of_the_leader()
     {
         await using var cluster = new FakeCluster();

@@ -19,7 +19,7 @@ internal static class ClientHandshake
     /// <exception cref="DialException">The node cannot be used; the message says why.</exception>
     public static async Task<DialledNode> DialAsync(ClientOptions options, NodeAddress address, Hello ours, CancellationToken cancellation)
     {
-        using var timeout = new CancellationTokenSource(options.ConnectTimeout, options.Clock);
+        using var timeout = new CancellationTokenSource(TimeLimit.ForTimer(options.ConnectTimeout), options.Clock);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         Stream? stream = null;
         try

@@ -15,6 +15,9 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
     /// <summary>Null while the node is not connected.</summary>
     public NodeConnection? Connection { get; private set; }
 
+    /// <summary>The node was lost and has not been heard since, over a transport on which dialling cannot fail. A leader search asks it but does not wait for it.</summary>
+    public bool IsSuspect { get; set; }
+
     /// <summary>Connects, or joins the attempt that is under way, so that many who need a node dial it once.</summary>
     /// <exception cref="DialException">The node cannot be used; the message says why.</exception>
     public Task<NodeConnection> ConnectAsync()
@@ -26,7 +29,7 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
                 return Task.FromResult(connected);
             }
 
-            return _connecting ??= DialAsync();
+            return _connecting is { IsCompleted: false } ? _connecting : _connecting = core.Options.Dialer(core, this);
         }
     }
 
@@ -35,46 +38,11 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
     {
         if (Connection == connection)
         {
-            Connection = null;
+            (Connection, IsSuspect) = (null, connection.IsLossy);
         }
     }
 
-    private async Task<NodeConnection> DialAsync()
-    {
-        // The caller holds the gate: nothing of the dialling may run inside it.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        try
-        {
-            DialledNode dialled = await ClientHandshake.DialAsync(core.Options, Address, core.OurHello(), core.Closing).ConfigureAwait(false);
-            return Adopt(dialled);
-        }
-        finally
-        {
-            lock (core.Gate)
-            {
-                _connecting = null;
-            }
-        }
-    }
-
-    private NodeConnection Adopt(DialledNode dialled)
-    {
-        NodeConnection connection;
-        lock (core.Gate)
-        {
-            if (core.Closing.IsCancellationRequested || !core.AcceptsCluster(dialled.Peer.Cluster))
-            {
-                dialled.Dispose();
-                throw new DialException($"{Address}: belongs to cluster {dialled.Peer.Cluster}, this client to {core.Cluster}.");
-            }
-
-            connection = new NodeConnection(core, this, dialled);
-            Connection = connection;
-        }
-
-        connection.Start();
-        return connection;
-    }
+    public NodeConnection Attach(NodeConnection connection) => Connection = connection;
 }
 
 /// <summary>A node could not be connected; the message names it and says why.</summary>

@@ -1,6 +1,5 @@
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
-using ActorPhysics.Client.Routing;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
@@ -24,8 +23,7 @@ internal static class ConfigGroupAccess
         request.Group = await FindGroupAsync(core, timeout, cancellation).ConfigureAwait(false);
         request.Payload = ConfigCodec.Encode(query);
         request.ReadLevel = level;
-        request.RouteKind = level.NeedsLeader ? RouteKind.Leader : RouteKind.AnyReplica;
-        request.Deadline = core.Now + timeout;
+        request.Deadline = core.Now + TimeLimit.Finite(timeout);
         Reply<ReadOnlyMemory<byte>> reply = await core.Submit(request, cancellation, isInternal: true).ConfigureAwait(false);
         return ConfigCodec.TryRead(reply.Result.Span, out ConfigAnswer? answer, out string? refusal) ? answer : throw new ReplyUnreadableException(refusal, default);
     }
@@ -38,7 +36,7 @@ internal static class ConfigGroupAccess
         request.Kind = RequestKind.Command;
         request.Group = await FindGroupAsync(core, timeout, cancellation).ConfigureAwait(false);
         request.Payload = ConfigCodec.Encode(command);
-        request.Deadline = core.Now + timeout;
+        request.Deadline = core.Now + TimeLimit.Finite(timeout);
         Reply<ReadOnlyMemory<byte>> reply = await core.Submit(request, cancellation, isInternal: true).ConfigureAwait(false);
         return ConfigCodec.TryRead(reply.Result.Span, out ConfigResult? result, out string? refusal) ? result : throw new ReplyUnreadableException(refusal, reply.Coordinate);
     }
@@ -86,7 +84,7 @@ internal static class ConfigGroupAccess
             PendingRequest request = core.Rent();
             request.Kind = RequestKind.Status;
             request.Group = NoGroup;
-            request.Deadline = core.Now + (timeout < core.Options.AttemptTimeout ? timeout : core.Options.AttemptTimeout);
+            request.Deadline = core.Now + (TimeLimit.Finite(timeout) < core.Options.AttemptTimeout ? timeout : core.Options.AttemptTimeout);
             Reply<ReadOnlyMemory<byte>> reply = await core.SubmitTo(connection, request).ConfigureAwait(false);
             return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status) ? status.ConfigGroup : default;
         }

@@ -10,12 +10,12 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
 {
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(50);
 
-    private readonly long _began = client.Options.Clock.GetTimestamp();
+    private readonly TimeLimit _deadline = new(client.Options.Clock, timeout);
     private string _said = "";
 
     public CancellationToken Cancellation => cancellation;
 
-    public bool IsOver => client.Options.Clock.GetElapsedTime(_began) >= timeout;
+    public bool IsOver => _deadline.IsPast;
 
     public void Report(string text)
     {

@@ -85,7 +85,7 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         MembershipPlanner planner, IProgress<MembershipProgress>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(planner);
-        var run = new ChangeRun(client.Options.Clock, timeout ?? DefaultTimeout, progress);
+        var run = new ChangeRun(client.Options.Clock, TimeLimit.Finite(timeout ?? DefaultTimeout), progress);
         MembershipView view = await BeginningAsync(run, cancellation).ConfigureAwait(false);
         if (planner.Expected is { } expected && expected != view.Configuration.Epoch)
         {

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Client.Connections;
-using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Requests;
 

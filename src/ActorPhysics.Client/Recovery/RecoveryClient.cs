@@ -1,5 +1,4 @@
 using ActorPhysics.Client.Connections;
-using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Requests;
 

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Requests;
@@ -19,13 +20,14 @@ namespace ActorPhysics.Client.Requests;
 internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byte>>>
 {
     private readonly PendingRequestPool _pool;
+    private readonly bool _inlineContinuations;
     private ManualResetValueTaskSourceCore<Reply<ReadOnlyMemory<byte>>> _completion;
     private Reply<ReadOnlyMemory<byte>> _reply;
     private Exception? _failure;
 
     public PendingRequest(PendingRequestPool pool, bool inlineContinuations)
     {
-        _pool = pool;
+        (_pool, _inlineContinuations) = (pool, inlineContinuations);
         _completion.RunContinuationsAsynchronously = !inlineContinuations;
     }
 
@@ -64,6 +66,12 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>Whether the client asks for itself; set by the table.</summary>
     public bool IsInternal;
 
+    /// <summary>
+    /// Whether refusals that may pass are retried until the deadline instead of reported: overload, an expired session, a missing lease, and a group or
+    /// space that does not exist yet. The actors of the Akka.NET host promise this.
+    /// </summary>
+    public bool IsPatient;
+
     // Where it is.
     public int Slot = -1;
     public RequestId AttemptId;
@@ -74,7 +82,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public PendingRequest? Next;
 
     /// <summary>What must serve it, unless it belongs to one connection.</summary>
-    public RouteKind RouteKind;
+    public RouteKind RouteKind => ReadLevel.NeedsLeader ? RouteKind.Leader : RouteKind.AnyReplica;
 
     /// <summary>Who finds the node to ask; null for a request that belongs to one connection.</summary>
     public GroupRoute? Route;
@@ -82,6 +90,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>The connection that carries the current attempt.</summary>
     public NodeConnection? Connection;
     public MonotonicTime SentAt;
+
+    /// <summary>When the last copy of the current attempt left.</summary>
+    public MonotonicTime TransmittedAt;
 
     /// <summary>For a postponed request: when it is tried again.</summary>
     public MonotonicTime NotBefore;
@@ -123,6 +134,38 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
 
     /// <summary>Whether giving up now leaves it open what becomes of it.</summary>
     public bool MayTakeEffect => (Kind is RequestKind.Command or RequestKind.ChangeMembership) && OpenAttempts > 0;
+
+    public CommandView AsCommand() => new()
+    {
+        Session = CommandKind == CommandKind.OpenSession ? new(Nonce.Value) : Session?.Id ?? default,
+        Sequence = Sequence,
+        CompletedThrough = Session?.CompletedThrough ?? default,
+        Kind = CommandKind,
+        Payload = Payload.Span,
+    };
+
+    public ReadOperation AsRead() => new()
+    {
+        Query = Payload.Span,
+        Level = ReadLevel.Level,
+        MaxLagEntries = ReadLevel.MaxLagEntries,
+        MaxLagMs = ReadLevel.MaxLagMs,
+        Scope = Scope.Span,
+        Moment = ReadLevel.Moment,
+    };
+
+    /// <summary>The bytes of <see cref="ClientRequest.Operation"/>. For admin calls the payload is the whole operation.</summary>
+    public byte[] EncodeOperation() => Kind switch
+    {
+        RequestKind.Command => ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(AsCommand()),
+        RequestKind.Read => ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(AsRead()),
+        RequestKind.Status => ProtoEncoding.ToArray<StatusOperation.Encoder, StatusOperation>(new StatusOperation(WithStateHash)),
+        RequestKind.TransferLeadership => ProtoEncoding.ToArray<TransferOperation.Encoder, TransferOperation>(new TransferOperation(TransferTarget)),
+        _ => Payload.ToArray(),
+    };
+
+    /// <summary>Runs this request's continuation on the thread that completes it. The continuation must not block.</summary>
+    public void ContinueInline() => _completion.RunContinuationsAsynchronously = false;
 
     /// <summary>Notes the outcome, under the gate; <see cref="Complete"/> follows outside it.</summary>
     public void Succeed(in Reply<ReadOnlyMemory<byte>> reply) => _reply = reply;
@@ -170,6 +213,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     private void Reset()
     {
         _completion.Reset();
+        _completion.RunContinuationsAsynchronously = !_inlineContinuations;
         _reply = default;
         _failure = null;
         Kind = default;
@@ -188,7 +232,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         Deadline = default;
         Cancellation = default;
         Registration = default;
-        RouteKind = default;
+        IsPatient = false;
         Route = null;
         Connection = null;
         Attempts = 0;

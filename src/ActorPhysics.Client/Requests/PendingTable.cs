@@ -8,7 +8,7 @@ namespace ActorPhysics.Client.Requests;
 /// </summary>
 internal sealed class PendingTable(int maxRequests)
 {
-    private const int SlotBits = 16;
+    private const int SlotBits = 19;
     private const int SlotMask = Capacity - 1;
 
     /// <summary>The most requests that any table can hold.</summary>

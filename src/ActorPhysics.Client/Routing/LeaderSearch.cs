@@ -14,6 +14,7 @@ namespace ActorPhysics.Client.Routing;
 /// </summary>
 internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDoubt)
 {
+    private const int MaxProbeFactor = 8;
     private static readonly TimeSpan LongestProbe = TimeSpan.FromSeconds(1);
 
     /// <summary>There is a target that may lead still. Once it is lost, whoever leads is welcome, be it the same again.</summary>
@@ -22,13 +23,16 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     /// <summary>How many nodes answered in the last round.</summary>
     private int _answering;
 
-    private TimeSpan ProbeTime => core.Options.AttemptTimeout < LongestProbe ? core.Options.AttemptTimeout : LongestProbe;
+    /// <summary>Grows while nodes that are alive answer probes too late.</summary>
+    private int _probeFactor = 1;
+
+    private TimeSpan ProbeTime => (core.Options.AttemptTimeout < LongestProbe ? core.Options.AttemptTimeout : LongestProbe) * _probeFactor;
 
     /// <summary>Runs until a node is found, nobody waits any more, or the client closes. The route is told.</summary>
     public async Task RunAsync()
     {
         // The caller holds the gate.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await core.Runtime.Yield();
         try
         {
             if (EarlierLosses() is > 1 and int losses)
@@ -117,6 +121,12 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
                     continue;
                 }
 
+                if (request.IsPatient)
+                {
+                    core.AwaitGroup(request);
+                    continue;
+                }
+
                 core.GiveUp(
                     request, UnknownCause.LaterRefusal, new RequestRefusedException(ResponseOutcome.NoSuchGroup, $"No node hosts {route.Group}."));
                 completed.Add(request);
@@ -135,10 +145,10 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private async Task<Finding> FindLeaderAsync()
     {
         var asked = new HashSet<NodeLink>();
-        if (Hinted() is { } hinted && asked.Add(hinted))
+        if (Hinted() is { } hinted && !hinted.IsSuspect && asked.Add(hinted))
         {
             Probe probe = await AskAsync(hinted).ConfigureAwait(false);
-            if (probe.Leads && !_isDoubt)
+            if ((probe.Leads || probe.MayLead) && !_isDoubt)
             {
                 return new Finding(hinted, probe.Epoch, string.Empty, NobodyHosts: false);
             }
@@ -159,19 +169,22 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             silent = SilentTarget();
         }
 
-        Task<Probe>? unlikely = null;
+        var unlikely = new List<Task<Probe>>();
         foreach (NodeLink link in KnownLinks())
         {
             asked.Add(link);
             Task<Probe> probe = AskAsync(link);
             open.Add(probe);
-            unlikely = link == silent ? probe : unlikely;
+            if (link == silent || link.IsSuspect)
+            {
+                unlikely.Add(probe);
+            }
         }
 
         Probe? best = null;
         while (open.Count > 0)
         {
-            if (open is [var last] && last == unlikely)
+            if (open.TrueForAll(unlikely.Contains))
             {
                 // Waiting for the silent one would keep the next round waiting, by which the others may have elected. It may host the group alone.
                 return Judge(heard, best) with { NobodyHosts = false };
@@ -207,8 +220,26 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             ? route.Target
             : null;
 
-    private static Finding Judge(List<Probe> heard, Probe? best)
+    /// <summary>Picks one of the nodes that give no status, keeping the current target. If it does not lead, its refusal names the leader.</summary>
+    private Probe? Guess(List<Probe> heard)
     {
+        List<Probe> candidates = heard.FindAll(probe => probe.MayLead);
+        lock (core.Gate)
+        {
+            int current = candidates.FindIndex(probe => probe.Link == route.Target);
+            return candidates.Count == 0 ? null : candidates[current >= 0 ? current : core.Random.Next(candidates.Count)];
+        }
+    }
+
+    private Finding Judge(List<Probe> heard, Probe? best)
+    {
+        best ??= Guess(heard);
+        if (best is null && heard.Find(probe => probe.Follows).Link?.Connection is { IsLossy: true } follower)
+        {
+            // Followers of a quiescent group notice a dead leader by its broken connection, which a lossy transport reports late. A command wakes them.
+            _ = new TimeNote(core, route).SendAsync(follower);
+        }
+
         int answers = heard.Count(probe => probe.Answered);
         bool nobodyHosts = heard.Count > 0 && heard.TrueForAll(probe => probe is { Answered: true, Hosts: false });
         string trouble = string.Join(" ", heard.Where(probe => probe.Trouble.Length > 0).Select(probe => probe.Trouble).Take(5));
@@ -253,14 +284,21 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         try
         {
             connection = await link.ConnectAsync().ConfigureAwait(false);
+            began = core.Now;
             PendingRequest request = core.Rent();
             request.Kind = RequestKind.Status;
             request.Group = route.Group;
             request.Deadline = core.Now + ProbeTime;
             Reply<ReadOnlyMemory<byte>> reply = await core.SubmitTo(connection, request).ConfigureAwait(false);
             return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status)
-                ? Read(link, status)
+                ? Read(connection, status)
                 : new Probe(link) { Trouble = $"{link.Address}: sent no status." };
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup)
+        {
+            // An Akka.NET node of version 0.1 passes a status request to its replica, if it has one, and the replica refuses it.
+            bool hosts = refusal.Outcome == ResponseOutcome.BadRequest;
+            return new Probe(link) { Answered = true, Hosts = hosts, MayLead = hosts, Epoch = route.NewestEpoch };
         }
         catch (Exception trouble) when (trouble is DialException or RequestException or ObjectDisposedException)
         {
@@ -275,8 +313,10 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         lock (core.Gate)
         {
             // What a doubted node has taken would all be sent again: it is left to its requests until it has been silent for the whole patience and a probe.
-            isSilent = trouble is RequestTimedOutException && connection is not null && connection.LastHeard < began
+            isSilent = trouble is RequestTimedOutException && connection is not null && connection.LastHeard <= began
                 && (!_isDoubt || connection.SilentFor(core.Now) >= core.Options.AttemptTimeout + ProbeTime);
+            bool isSlow = trouble is RequestTimedOutException && connection?.LastHeard > began;
+            _probeFactor = Math.Min(_probeFactor + (isSlow ? 1 : 0), MaxProbeFactor);
             core.Forget(link);
         }
 
@@ -287,8 +327,10 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         }
     }
 
-    private Probe Read(NodeLink link, NodeStatus status)
+    private Probe Read(NodeConnection connection, NodeStatus status)
     {
+        NodeLink link = connection.Link;
+        connection.Node = status.Node;
         GroupStatus? group = status.Groups.FirstOrDefault(group => group.Group == route.Group);
         if (group is null)
         {
@@ -304,6 +346,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             Answered = true,
             Hosts = hosts,
             Leads = leads,
+            Follows = hosts && !leads && group.LeaderNode != default,
             Epoch = group.LeaderEpoch,
             Others = leads ? [] : OthersOf(group, status, hosts),
         };
@@ -340,7 +383,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     {
         lock (core.Gate)
         {
-            return core.Links.FirstOrDefault(link => node != default && link.Connection?.Peer.Node == node)
+            return core.Links.FirstOrDefault(link => node != default && link.Connection?.Node == node)
                 ?? (NodeAddress.TryParse(address, out NodeAddress? parsed) ? core.LinkTo(parsed.Value) : null);
         }
     }
@@ -372,7 +415,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
                 links.Add(avoided);
             }
 
-            return links;
+            return [.. links.OrderBy(link => link.IsSuspect)];
         }
     }
 
@@ -386,6 +429,10 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         public bool Answered { get; init; }
         public bool Hosts { get; init; }
         public bool Leads { get; init; }
+        public bool Follows { get; init; }
+
+        /// <summary>It hosts a replica but does not say who leads.</summary>
+        public bool MayLead { get; init; }
         public LeaderEpoch Epoch { get; init; }
 
         /// <summary>Who may know more, when it does not lead itself.</summary>

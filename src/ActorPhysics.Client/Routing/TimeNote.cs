@@ -1,3 +1,4 @@
+using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
@@ -7,10 +8,11 @@ namespace ActorPhysics.Client.Routing;
 /// <summary>Has a group that nobody writes to note the time, so that a moment which somebody wants to read is past in its log.</summary>
 internal sealed class TimeNote(ClientCore core, GroupRoute route)
 {
-    public async Task SendAsync()
+    /// <param name="only">The one node to ask; null for the leader.</param>
+    public async Task SendAsync(NodeConnection? only = null)
     {
         // The caller holds the gate.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await core.Runtime.Yield();
         PendingRequest request = core.Rent();
         request.Kind = RequestKind.Command;
         request.CommandKind = CommandKind.NoteTime;
@@ -18,7 +20,7 @@ internal sealed class TimeNote(ClientCore core, GroupRoute route)
         request.Deadline = core.Now + core.Options.AttemptTimeout;
         try
         {
-            await core.Submit(request, CancellationToken.None, isInternal: true).ConfigureAwait(false);
+            await (only is null ? core.Submit(request, CancellationToken.None, isInternal: true) : core.SubmitTo(only, request)).ConfigureAwait(false);
         }
         catch (Exception missed) when (missed is RequestException or ObjectDisposedException)
         {
@@ -28,7 +30,7 @@ internal sealed class TimeNote(ClientCore core, GroupRoute route)
 
         lock (core.Gate)
         {
-            route.NotesTime = false;
+            route.NotesTime &= only is not null;
         }
     }
 }

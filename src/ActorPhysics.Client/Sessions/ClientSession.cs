@@ -42,6 +42,9 @@ internal sealed class ClientSession(GroupId group)
     /// <summary>When a command of this session was last sent.</summary>
     public MonotonicTime LastUsed { get; set; }
 
+    /// <summary>False while only patient commands have used it. They survive its expiry, so an idle group need not be woken for them.</summary>
+    public bool NeedsKeepAlive { get; set; }
+
     public bool HasRoom => State == SessionState.Open && _numbers!.HasRoom;
 
     public void BeginOpening() => State = SessionState.Opening;

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
@@ -11,13 +10,13 @@ namespace ActorPhysics.Client.Sessions;
 /// </summary>
 internal sealed class SessionOpening(ClientCore core, ClientSession session)
 {
-    private readonly SessionNonce _nonce = DrawNonce();
+    private readonly SessionNonce _nonce = new(core.Runtime.NextId() | 1);
 
     /// <summary>Runs until the session is open, nobody waits for it any more, or the group refuses. Reports to the session and to those who wait.</summary>
     public async Task RunAsync()
     {
         // The caller holds the gate.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await core.Runtime.Yield();
         while (true)
         {
             try
@@ -90,6 +89,12 @@ internal sealed class SessionOpening(ClientCore core, ClientSession session)
                     continue;
                 }
 
+                if (isGone && waiting.IsPatient)
+                {
+                    core.AwaitGroup(waiting);
+                    continue;
+                }
+
                 core.Remove(waiting);
                 waiting.Fail(refusal);
                 completed.Add(waiting);
@@ -97,18 +102,6 @@ internal sealed class SessionOpening(ClientCore core, ClientSession session)
         }
 
         ClientCore.Complete(completed);
-    }
-
-    private static SessionNonce DrawNonce()
-    {
-        ulong drawn;
-        do
-        {
-            drawn = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        }
-        while (drawn == 0);
-
-        return new SessionNonce(drawn);
     }
 }
 
@@ -119,7 +112,7 @@ internal sealed class SessionHousekeeping(ClientCore core, ClientSession session
     public async Task SendAsync(CommandKind kind, TimeSpan patience)
     {
         // The caller may hold the gate.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await core.Runtime.Yield();
         PendingRequest request = core.Rent();
         request.Kind = RequestKind.Command;
         request.CommandKind = kind;

@@ -19,7 +19,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
     public async Task RunAsync()
     {
         // The caller holds the gate.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await core.Runtime.Yield();
         try
         {
             for (int round = 0; !await TryRoundAsync().ConfigureAwait(false);)
@@ -142,7 +142,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
             space.NeedsStrongRead |= reading.Kind == MapReadingKind.NoSuchSpace;
         }
 
-        bool isOver = !space.IsAwaited || core.Closing.IsCancellationRequested;
+        bool isOver = !space.IsAwaited;
         space.IsReading = !isOver;
         if (isOver && space.Cache is { IsBehind: true, Map: not null })
         {
@@ -166,27 +166,30 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         foreach (MapWish wish in wishes)
         {
             space.Wishes.Remove(wish);
-            wish.Source.TrySetResult(space.Cache.Map!);
+            wish.Grant(space.Cache.Map!);
         }
     }
 
     private void EndForLackOfSpace(List<PendingRequest> completed)
     {
         var refusal = new RequestRefusedException(ResponseOutcome.BadRequest, $"There is no space named '{space.Name}'.");
-        while (space.Waiting.First is { } request)
+        space.LastTrouble = $"'{space.Name}': there is no such space";
+        for (int left = space.Waiting.Count; left > 0 && space.Waiting.Take() is { } request; left--)
         {
+            if (request.IsPatient)
+            {
+                space.Waiting.Add(request);
+                continue;
+            }
+
             core.GiveUp(request, UnknownCause.LaterRefusal, refusal);
             completed.Add(request);
         }
 
         space.Cache.Forget();
-        space.NeedsStrongRead = false;
-        foreach (MapWish wish in space.Wishes)
-        {
-            wish.Source.TrySetException(refusal);
-        }
-
-        space.Wishes.Clear();
+        space.Wishes.FindAll(wish => !wish.IsPatient).ForEach(wish => wish.Fail(refusal));
+        space.Wishes.RemoveAll(wish => !wish.IsPatient);
+        space.NeedsStrongRead = space.IsAwaited;
     }
 
     private void End(Exception reason)
@@ -195,7 +198,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         {
             foreach (MapWish wish in space.Wishes)
             {
-                wish.Source.TrySetException(reason);
+                wish.Fail(reason);
             }
 
             space.Wishes.Clear();

@@ -10,7 +10,7 @@ namespace ActorPhysics.Client.Spaces;
 /// </summary>
 internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan timeout)
 {
-    private readonly long _began = client.Options.Clock.GetTimestamp();
+    private readonly TimeLimit _deadline = new(client.Options.Clock, timeout);
 
     public async Task<IReadOnlyList<ShardAnswer>> RunAsync(KeyRange range, CancellationToken cancellation)
     {
@@ -40,8 +40,8 @@ internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, Rea
         }
     }
 
-    private TimeSpan Remaining => timeout - client.Options.Clock.GetElapsedTime(_began) is var left && left > TimeSpan.Zero
-        ? left
+    private TimeSpan Remaining => !_deadline.IsPast
+        ? _deadline.Remaining
         : throw new RequestTimedOutException($"The keys of '{space.Name}' were changing their groups. {space.LastTrouble}".TrimEnd());
 
     private static IEnumerable<ShardPart> PartsOf(ShardMap map, List<KeyRange> open) =>

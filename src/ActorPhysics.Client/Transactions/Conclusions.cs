@@ -9,7 +9,7 @@ namespace ActorPhysics.Client.Transactions;
 /// Tells groups how transactions ended that are over for their callers. It leaves with the client's next transaction for the same group, so that both become one log entry;
 /// if none comes soon, alone. One such request to a group is under way at a time, with all that came up during the last one. Called from many threads.
 /// </summary>
-internal sealed class Conclusions(ITransactionCarrier carrier)
+internal sealed class Conclusions(ITransactionCarrier carrier, ClientRuntime runtime)
 {
     private const int MostAtOnce = 256;
 
@@ -211,12 +211,14 @@ internal sealed class Conclusions(ITransactionCarrier carrier)
 
         for (int i = 0; i < batch.Length; i++)
         {
-            batch[i].Reply.SetResult(answers?.Length == batch.Length ? new PartReply(answers[i], reply.Coordinate, reply.EncodedProof) : null);
+            TaskCompletionSource<PartReply?> waiter = batch[i].Reply;
+            PartReply? answer = answers?.Length == batch.Length ? new PartReply(answers[i], reply.Coordinate, reply.EncodedProof) : null;
+            runtime.Post(() => waiter.SetResult(answer));
         }
     }
 
     private sealed record Conclusion(CommandKind Kind, PartAnchor Anchor, byte[] Payload)
     {
-        public TaskCompletionSource<PartReply?> Reply { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<PartReply?> Reply { get; } = new();
     }
 }

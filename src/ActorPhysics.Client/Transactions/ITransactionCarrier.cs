@@ -1,6 +1,8 @@
+using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Transactions;
 
@@ -33,20 +35,24 @@ public interface ITransactionCarrier
 }
 
 /// <summary>A client's connections.</summary>
-internal sealed class ClientTransactionCarrier(ActorPhysicsClient client) : ITransactionCarrier
+/// <param name="isPatient">See <see cref="PendingRequest.IsPatient"/>.</param>
+internal class ClientTransactionCarrier(ActorPhysicsClient client, bool isPatient = false) : ITransactionCarrier
 {
     public TimeProvider Clock => client.Options.Clock;
     public TimeSpan RequestTimeout => client.Options.RequestTimeout;
     public TimeSpan AttemptTimeout => client.Options.AttemptTimeout;
 
-    public Task<Reply<ReadOnlyMemory<byte>>> OrderAsync(
-        PartAnchor anchor, CommandKind kind, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation) =>
-        client.OrderPartAsync(anchor, kind, payload, timeout, cancellation).AsTask();
+    public virtual Task<Reply<ReadOnlyMemory<byte>>> OrderAsync(
+        PartAnchor anchor, CommandKind kind, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation)
+    {
+        PendingRequest request = client.PrepareFor(anchor, RequestKind.Command, payload, timeout, isPatient);
+        request.CommandKind = kind;
+        return client.Core.Submit(request, cancellation).AsTask();
+    }
 
-    public Task<Reply<ReadOnlyMemory<byte>>> ReadAsync(PartAnchor anchor, ReadOnlyMemory<byte> query, CancellationToken cancellation) => (anchor.Space.Length == 0
-        ? client.ReadAsync(anchor.Group, query, ReadLevel.Strong, timeout: null, cancellation)
-        : client.ReadKeyAsync(client.RouteTo(anchor.Space), anchor.Key.Bytes.ToArray(), query, ReadLevel.Strong, timeout: null, cancellation)).AsTask();
+    public virtual Task<Reply<ReadOnlyMemory<byte>>> ReadAsync(PartAnchor anchor, ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
+        client.Core.Submit(client.PrepareFor(anchor, RequestKind.Read, query, timeout: null, isPatient), cancellation).AsTask();
 
     public Task<ShardMap> MapOfAsync(string space, bool isFresh, TimeSpan timeout, CancellationToken cancellation) =>
-        client.MapOfAsync(client.RouteTo(space), isFresh, timeout, cancellation);
+        client.MapOfAsync(client.RouteTo(space), isFresh, timeout, cancellation, isPatient);
 }

@@ -9,7 +9,7 @@ using ActorPhysics.Wire.Transactions;
 namespace ActorPhysics.Client.Transactions;
 
 /// <summary>Carries commands about transactions to the groups of their parts, wherever those are by now, and settles transactions. Called from many threads.</summary>
-internal sealed class PartRequests(ITransactionCarrier carrier)
+internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime runtime)
 {
     /// <summary>A transaction is mostly over within a round trip or two: so often its locks are waited for before anybody settles it.</summary>
     private const int PatientRounds = 4;
@@ -20,7 +20,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
     /// <summary>Where round trips are slow, this ends the patient rounds early: a waiting transaction holds its other keys, and more queue up behind it.</summary>
     private static readonly TimeSpan PatienceWithYounger = TimeSpan.FromMilliseconds(50);
 
-    private static readonly Backoff Pauses = new(TimeSpan.Zero, TimeSpan.Zero, Random.Shared.NextDouble);
+    private readonly Backoff _pauses = new(TimeSpan.Zero, TimeSpan.Zero, runtime.NextJitter);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<TransactionId, Task> _settling = [];
@@ -30,7 +30,9 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
 
     public TimeProvider Clock => carrier.Clock;
 
-    public Conclusions Conclusions { get; } = new(carrier);
+    public Conclusions Conclusions { get; } = new(carrier, runtime);
+
+    public ClientRuntime Runtime => runtime;
 
     /// <summary>When a transaction begins that begins now, as its groups see it.</summary>
     public LogTime Now => new((ulong)Math.Max(0, Clock.GetUtcNow().ToUnixTimeMilliseconds() + Interlocked.Read(ref _aheadMs)));
@@ -40,10 +42,10 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
 
     /// <summary>Waits before a key is asked for again that another transaction held.</summary>
     /// <param name="round">How often it was asked for in vain before.</param>
-    public Task PauseForLockAsync(int round, CancellationToken cancellation) => Task.Delay(Pauses.PauseOfLock(round), Clock, cancellation);
+    public Task PauseForLockAsync(int round, CancellationToken cancellation) => runtime.DelayAsync(_pauses.PauseOfLock(round), Clock, cancellation);
 
     /// <summary>How long it may take to learn what became of a transaction whose time is over.</summary>
-    public TimeSpan Grace => 2 * carrier.AttemptTimeout;
+    public TimeSpan Grace => 2 * TimeLimit.Finite(carrier.AttemptTimeout);
 
     /// <exception cref="RequestException">Nobody answered in time, or nobody can.</exception>
     public async Task<PartReply> AskAsync(CommandKind kind, PartAnchor anchor, byte[] payload, TimeSpan timeout, CancellationToken cancellation)
@@ -81,7 +83,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
             {
                 // The key is free some round trips before the settlement ends, so a slow one is not waited out.
                 Task settled = SettleAsync(new TransactionHandle(answer.Holder, answer.HolderParts));
-                await Task.WhenAny(settled, Task.Delay(PatienceWithYounger, Clock, cancellation)).Unwrap().WaitAsync(deadline.Remaining, Clock, cancellation).ConfigureAwait(false);
+                await Task.WhenAny(settled, runtime.DelayAsync(PatienceWithYounger, Clock, cancellation)).Unwrap().WaitAsync(deadline.Remaining, Clock, cancellation).ConfigureAwait(false);
             }
 
             await PauseForLockAsync(round, cancellation).ConfigureAwait(false);
@@ -96,7 +98,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
             if (!_settling.TryGetValue(handle.Id, out Task? under))
             {
                 // Nothing that goes to the groups may run inside the gate.
-                under = Task.Run(() => EndAsync(new SettlementRun(this, handle)));
+                under = EndLaterAsync(new SettlementRun(this, handle));
                 _settling.Add(handle.Id, under);
                 _ = ForgetAsync(handle.Id, under);
             }
@@ -130,10 +132,16 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
         }
 
         Conclusions.Hurry();
-        await Task.WhenAny(Task.WhenAll(open), Task.Delay(patience, Clock)).ConfigureAwait(false);
+        await Task.WhenAny(Task.WhenAll(open), Task.Delay(TimeLimit.ForTimer(patience), Clock)).ConfigureAwait(false);
     }
 
     private Task EndAsync(SettlementRun run) => run.RunAsync(static settlement => settlement.IsOver, new TimeLimit(Clock, carrier.RequestTimeout));
+
+    private async Task EndLaterAsync(SettlementRun run)
+    {
+        await runtime.Yield();
+        await EndAsync(run).ConfigureAwait(false);
+    }
 
     private async Task ForgetAsync(TransactionId id, Task ending)
     {
@@ -156,16 +164,3 @@ internal sealed class PartRequests(ITransactionCarrier carrier)
 /// <param name="At">The entry whose result it is.</param>
 /// <param name="EncodedProof">Proves that the entry is committed; empty when none came along.</param>
 internal sealed record PartReply(TransactionAnswer Answer, Coordinate At, ReadOnlyMemory<byte> EncodedProof);
-
-/// <summary>Until when something may take.</summary>
-internal readonly struct TimeLimit(TimeProvider clock, TimeSpan timeout)
-{
-    private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
-
-    private readonly long _began = clock.GetTimestamp();
-
-    public bool IsPast => clock.GetElapsedTime(_began) >= timeout;
-
-    /// <summary>What is left, never nothing: what is asked then fails by its own deadline.</summary>
-    public TimeSpan Remaining => timeout - clock.GetElapsedTime(_began) is var left && left > Least ? left : Least;
-}

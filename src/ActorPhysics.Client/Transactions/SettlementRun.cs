@@ -11,6 +11,8 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
+    private bool _isClientClosed;
+
     public TransactionHandle Handle { get; } = handle;
 
     /// <summary>Nobody waits for it: its orders may go together with those of others.</summary>
@@ -35,7 +37,7 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
     /// <summary>Goes on until enough is known or the time is over; never throws because somebody does not answer.</summary>
     public async Task RunAsync(Func<TransactionSettlement, bool> isEnough, TimeLimit deadline)
     {
-        while (!isEnough(Settlement) && !deadline.IsPast && Settlement.Next() is { Count: > 0 } orders)
+        while (!isEnough(Settlement) && !deadline.IsPast && !_isClientClosed && Settlement.Next() is { Count: > 0 } orders)
         {
             PartReply?[] answers = await Task.WhenAll(orders.Select(order => AskAsync(order, deadline))).ConfigureAwait(false);
             bool isWhole = true;
@@ -88,6 +90,7 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
         }
         catch (Exception trouble) when (trouble is RequestException or ObjectDisposedException)
         {
+            _isClientClosed = trouble is ObjectDisposedException;
             return null;
         }
     }

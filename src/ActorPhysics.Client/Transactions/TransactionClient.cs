@@ -13,7 +13,12 @@ public sealed class TransactionClient
     private readonly PartRequests _requests;
 
     /// <param name="carrier">Brings commands to groups.</param>
-    public TransactionClient(ITransactionCarrier carrier) => (_carrier, _requests) = (carrier, new PartRequests(carrier));
+    public TransactionClient(ITransactionCarrier carrier)
+        : this(carrier, ClientRuntime.Default)
+    {
+    }
+
+    internal TransactionClient(ITransactionCarrier carrier, ClientRuntime runtime) => (_carrier, _requests) = (carrier, new PartRequests(carrier, runtime));
 
     /// <summary>
     /// Carries steps out as one transaction. Where all keys belong to one group that is one round trip, like a plain command; otherwise each group is asked

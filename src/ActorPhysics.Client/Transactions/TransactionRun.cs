@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -29,7 +27,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
         _start = now.MillisecondsSince(_start) > TransactionLimits.HorizonMs / 2 || TransactionLimits.IsAhead(_start, now) ? now : _start;
         for (int round = 0; ; round++)
         {
-            var id = new TransactionId(_start, DrawName());
+            var id = new TransactionId(_start, new UInt128(requests.Runtime.NextId(), requests.Runtime.NextId() | 1));
             if (await TryReadMapsAsync(cancellation).ConfigureAwait(false) is not { } maps)
             {
                 // Nobody was asked for anything, in this round.
@@ -54,13 +52,6 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
 
             await requests.PauseForLockAsync(round, CancellationToken.None).ConfigureAwait(false);
         }
-    }
-
-    private static UInt128 DrawName()
-    {
-        Span<byte> bits = stackalloc byte[16];
-        RandomNumberGenerator.Fill(bits);
-        return BinaryPrimitives.ReadUInt128LittleEndian(bits) | 1;
     }
 
     /// <summary>Executes the only part, or prepares all of them at once. What was heard stands in the run; who did not answer in time is not in it.</summary>
@@ -122,7 +113,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
 
         if (giveUp is not null && reply?.Answer.State is not (PartState.Prepared or PartState.Committed))
         {
-            await giveUp.CancelAsync().ConfigureAwait(false);
+            await requests.Runtime.CancelAsync(giveUp).ConfigureAwait(false);
         }
 
         return reply;

@@ -17,7 +17,7 @@ public sealed class ConclusionsTests
     private readonly SlowGroup _group = new();
     private readonly Conclusions _conclusions;
 
-    public ConclusionsTests() => _conclusions = new Conclusions(_group);
+    public ConclusionsTests() => _conclusions = new Conclusions(_group, ClientRuntime.Default);
 
     [Fact]
     public async Task It_leaves_with_the_next_transaction_for_the_group()

@@ -1,0 +1,46 @@
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Client.Tests.Fakes;
+using ActorPhysics.Client.Transactions;
+
+namespace ActorPhysics.Client.Tests;
+
+public sealed class TimeoutTests
+{
+    public static TheoryData<long> Unlimited => [Timeout.InfiniteTimeSpan.Ticks, TimeSpan.MaxValue.Ticks, TimeSpan.FromDays(1000).Ticks];
+
+    [Theory]
+    [MemberData(nameof(Unlimited))]
+    public async Task A_write_without_a_limit_outlasts_one_that_waits_a_day(long ticks)
+    {
+        var (clock, unlimited) = (new ManualClock(), new TimeSpan(ticks));
+        await using var cluster = new FakeCluster { Intercept = call => call.IsUserCommand };
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(
+            options => options with { Clock = clock, RequestTimeout = unlimited, ConnectTimeout = unlimited, AttemptTimeout = unlimited });
+        var byOptions = client.WriteText("a").AsTask();
+        var byArgument = client.WriteText("b", unlimited).AsTask();
+        var limited = client.WriteText("c", TimeSpan.FromDays(1)).AsTask();
+        await Waiting.Until(() => cluster.UserCommands.Count == 3);
+
+        clock.Advance(TimeSpan.FromDays(2));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => limited.Soon());
+        cluster.UserCommands.ForEach(cluster.Serve);
+
+        Assert.Equal(("a=1", "b=2"), ((await byOptions.Soon()).Text(), (await byArgument.Soon()).Text()));
+    }
+
+    [Theory]
+    [MemberData(nameof(Unlimited))]
+    public async Task Scans_and_transactions_accept_no_limit(long ticks)
+    {
+        await using var space = new FakeSpace();
+        (ActorPhysicsClient client, KvSpaceClient kv) = await space.ConnectAsync();
+        await using ActorPhysicsClient closing = client;
+
+        Assert.Equal(3, (await kv.Space.ReadShardsAsync(Core.Space.KeyRange.All, Wire.Machines.KvQueries.Range(), timeout: new TimeSpan(ticks)).Soon()).Count);
+
+        space.Intercept = call => call.CommandKind == Wire.Commands.CommandKind.Execute;
+        _ = client.Transactions.ExecuteAsync([kv.Add("a", 1)], new TimeSpan(ticks));
+        await Waiting.Until(() => space.Cluster.Calls.Any(space.Intercept));
+        Assert.Equal(uint.MaxValue, space.Cluster.Calls.First(space.Intercept).PatienceMs);
+    }
+}
