@@ -1,8 +1,10 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Effects;
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Remote.Transport.DotNetty;
 
 namespace ActorPhysics.Akka;
 
@@ -13,6 +15,9 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
 
     /// <summary>They go before those that the settings name.</summary>
     public EffectDeliverers Effects { get; } = effects ?? new EffectDeliverers();
+
+    /// <summary>Registers what needs the system's services, just before the node starts.</summary>
+    internal Action<PhysicsSetup, ActorSystem>? Complete { get; init; }
 }
 
 /// <summary>Finds the <see cref="PhysicsNode"/> of an actor system. Named in <c>akka.extensions</c> it begins with the system, else when it is first asked for.</summary>
@@ -31,11 +36,11 @@ public sealed class ActorPhysics : ExtensionIdProvider<PhysicsNode>
     }
 }
 
-/// <summary>Extension methods in the manner of Akka.Hosting, which they do not need.</summary>
+/// <summary>ActorPhysics for a system that is created without Akka.Hosting.</summary>
 public static class PhysicsSetupExtensions
 {
     /// <summary>Adds the state machines of ActorPhysics to what a system is created with.</summary>
-    /// <param name="setup">What it is created with so far. The configuration may be added before or after this call.</param>
+    /// <param name="setup">What it is created with so far. A configuration that is added after this call does not get our defaults for remoting and downing.</param>
     /// <param name="machines">Registers the machines of the groups.</param>
     /// <param name="effects">Registers who carries out the effects that the machines emit, by destination; null: only those whom the settings name.</param>
     public static ActorSystemSetup WithActorPhysics(this ActorSystemSetup setup, Action<StateMachineRegistry> machines, Action<EffectDeliverers>? effects = null)
@@ -46,6 +51,12 @@ public static class PhysicsSetupExtensions
         machines(registry);
         var deliverers = new EffectDeliverers();
         effects?.Invoke(deliverers);
+        if (setup.Get<BootstrapSetup>() is { HasValue: true, Value: { Config: { HasValue: true, Value: { } config } } bootstrap })
+        {
+            setup = setup.And(bootstrap.WithConfig(SystemDefaults.AddTo(config)));
+            setup = !setup.Get<DotNettySslSetup>().HasValue && RemoteTls.SetupFor(config) is { } tls ? setup.And(tls) : setup;
+        }
+
         return DatabaseSetup.AddTo(setup).And(new PhysicsSetup(registry, deliverers));
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Groups;
@@ -43,6 +44,9 @@ public sealed class PhysicsNode : IExtension
         _system = system;
         system.Settings.InjectTopLevelFallback(PhysicsSettings.ReferenceFor(system.Settings.Config));
         Settings = PhysicsSettings.Read(system.Settings.Config);
+        setup.Complete?.Invoke(setup, system);
+        SystemChecks.Run(system, Settings);
+        NodeDiscovery.StartIfConfigured(system, Settings.Options);
         if (system.Settings.Setup.Get<Persistence.DatabaseSetup>() is { HasValue: true } databases)
         {
             Settings = Settings with { SqliteJournal = databases.Value.Apply(system, Settings) };

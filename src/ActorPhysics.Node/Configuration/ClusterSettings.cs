@@ -18,6 +18,12 @@ public sealed record ClusterSettings
     public required string Id { get; init; }
 
     public required ImmutableArray<ClusterNodeSettings> Nodes { get; init; }
+
+    /// <summary>Akka.NET only: the service under which Akka.Discovery lists the other nodes; null for none.</summary>
+    public string? Discovery { get; init; }
+
+    /// <summary>The name of that service's Akka.Remote port; null if the discovery method needs none.</summary>
+    public string? DiscoveryPortName { get; init; }
 }
 
 /// <summary>One process of the cluster.</summary>

@@ -35,8 +35,9 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         {
             CheckTransportTiming();
             CheckSizes();
-            CheckSecurity();
         }
+
+        CheckSecurity();
     }
 
     private void CheckCluster()
@@ -45,6 +46,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         RequireUnique(nodes, node => node.Id.Value, Nodes, "id");
         RequireUnique(nodes, node => node.Name, Nodes, "name");
         RequireUnique(nodes, node => node.Address, Nodes, "address");
+        Require(findings.IsAkka || options.Cluster.Discovery is null, "is for Akka.NET nodes", $"{Root}.cluster.discovery");
         if (options.Node.ClientAddress is { } forClients)
         {
             Require(findings.IsAkka, "is for Akka.NET nodes; a standalone node serves clients at its address in cluster.nodes", ClientAddress);
@@ -131,7 +133,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             {
                 findings.Conflict($"node {member.Value} is a member twice", $"{key}[{i}]");
             }
-            else if (!options.Config.IsOn && !options.Cluster.Nodes.Any(node => node.Id == member))
+            else if (!options.Config.IsOn && options.Cluster.Discovery is null && !options.Cluster.Nodes.Any(node => node.Id == member))
             {
                 findings.Conflict($"node {member.Value} is not in {Nodes}", $"{key}[{i}]", Nodes);
             }
@@ -146,6 +148,14 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         if (!options.Config.IsOn)
         {
             return;
+        }
+
+        foreach ((int index, GroupSettings group) in options.Groups.Index())
+        {
+            if (options.Cluster.Discovery is null && group.Members.Contains(options.Node.Id) && 2 * options.Cluster.Nodes.Count(node => group.Members.Contains(node.Id)) <= group.Members.Length)
+            {
+                findings.Warn($"{Root}.groups[{index}].members", $"{Nodes} lists no majority of them: the group is founded only when the others report");
+            }
         }
 
         for (int i = 0; i < options.Groups.Length; i++)
@@ -170,7 +180,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             $"{Root}.groups[{options.Groups.IndexOf(config)}].machine",
             ConfigGroup);
         Require(
-            config.Members.Any(member => options.Cluster.Nodes.Any(node => node.Id == member)),
+            options.Cluster.Discovery is not null || config.Members.Any(member => options.Cluster.Nodes.Any(node => node.Id == member)),
             $"none of the config group's founding members is in {Nodes}: nobody would know where to begin",
             $"{Root}.groups[{options.Groups.IndexOf(config)}].members",
             Nodes);
@@ -255,7 +265,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
                 "election and commit are for the kinds flexible and domains",
                 $"{Spaces}[{i}].quorum");
             int voters = options.Spaces[i].Replicas + options.Spaces[i].Witnesses;
-            if (voters > options.Cluster.Nodes.Length)
+            if (voters > options.Cluster.Nodes.Length && options.Cluster.Discovery is null)
             {
                 findings.Warn($"{Spaces}[{i}]", $"the space is created only when the cluster has {voters} nodes; {Nodes} lists {options.Cluster.Nodes.Length}");
             }
@@ -397,7 +407,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         if (findings.IsAkka)
         {
             // The other addresses are Akka.Remote's, which has TLS settings of its own.
-            Require(options.Node.ClientAddress is { IsLoopback: true }, $"{options.Node.ClientAddress} {Reason}", ClientAddress, $"{Tls}.enabled");
+            Require(options.Node.ClientAddress is null or { IsLoopback: true }, $"{options.Node.ClientAddress} {Reason}", ClientAddress, $"{Tls}.enabled");
             return;
         }
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Hosting.Transport;
 
 namespace ActorPhysics.Hosting.Configuration;
 
@@ -71,4 +72,15 @@ public sealed record TlsSettings
     /// <summary>How often the files are looked at for a change.</summary>
     [Within("1 s", "30 d")]
     public required TimeSpan ReloadInterval { get; init; }
+
+    internal TlsOptions ToOptions() => new()
+    {
+        CertificatePath = Certificate!,
+        KeyPath = Key,
+        Password = Password,
+        NodeNamePattern = NodeNamePattern,
+        AuthorityPath = Ca!,
+        RequireClientCertificate = RequireClientCertificate,
+        ReloadInterval = ReloadInterval,
+    };
 }

@@ -38,7 +38,7 @@ internal static class TlsPolicy
 
     // SslStream adds the key usage (server or client). Revocation lists are not checked: a private authority rarely publishes them,
     // and its server would become a dependency of every connection.
-    private static X509ChainPolicy ChainPolicy(X509Certificate2Collection authorities)
+    public static X509ChainPolicy ChainPolicy(X509Certificate2Collection authorities)
     {
         var policy = new X509ChainPolicy
         {

@@ -1,0 +1,74 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Clustering;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Machines;
+using ActorPhysics.Akka.Persistence;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.DependencyInjection;
+using Akka.Hosting;
+using Akka.Persistence.Sql.Config;
+using Akka.Remote.Transport.DotNetty;
+
+namespace ActorPhysics.Akka;
+
+/// <summary>ActorPhysics for Akka.Hosting.</summary>
+public static class ActorPhysicsHostingExtensions
+{
+    /// <summary>
+    /// Starts a node with the actor system, puts the actors of its machines into the registry, and adds the health checks <c>actorphysics.live</c> and
+    /// <c>actorphysics.ready</c>. Call it once, after any calls that configure remoting or clustering.
+    /// </summary>
+    /// <exception cref="PhysicsConfigurationException">The options contradict each other. Other mistakes fail the start of the host.</exception>
+    public static AkkaConfigurationBuilder WithActorPhysics(this AkkaConfigurationBuilder builder, Action<ActorPhysicsOptions>? configure = null)
+    {
+        var options = new ActorPhysicsOptions();
+        configure?.Invoke(options);
+        return builder.WithActorPhysics(options);
+    }
+
+    /// <inheritdoc cref="WithActorPhysics(AkkaConfigurationBuilder, Action{ActorPhysicsOptions})"/>
+    public static AkkaConfigurationBuilder WithActorPhysics(this AkkaConfigurationBuilder builder, ActorPhysicsOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(options);
+        if (builder.Setups.OfType<PhysicsSetup>().Any())
+        {
+            throw new PhysicsConfigurationException("WithActorPhysics was called twice: an actor system has one node");
+        }
+
+        Config application = builder.Configuration.GetOrElse(Config.Empty);
+        bool formsCluster = application.IsEmpty || !application.HasPath("akka.actor.provider");
+        Config config = SystemDefaults.AddTo(TypedOptions.Over(options, application));
+        builder.AddHocon(config, HoconAddMode.Prepend);
+        builder.AddSetup(builder.Setups.OfType<MultiDataOptionsSetup>().FirstOrDefault() ?? new MultiDataOptionsSetup());
+        builder.AddSetup(new DatabaseSetup(config));
+        if (!builder.Setups.OfType<DotNettySslSetup>().Any() && RemoteTls.SetupFor(config) is { } tls)
+        {
+            builder.AddSetup(tls);
+        }
+
+        builder.AddSetup(new PhysicsSetup(StateMachineRegistry.WithBuiltIns())
+        {
+            Complete = (setup, system) => options.Registrations.ForEach(register => register(setup, ServicesOf(system))),
+        });
+        return builder.StartActors((system, registry) => StartAsync(system, registry, options, formsCluster && builder.ActorRefProvider.IsEmpty));
+    }
+
+    private static async Task StartAsync(ActorSystem system, IActorRegistry registry, ActorPhysicsOptions options, bool formsCluster)
+    {
+        PhysicsNode node = system.GetActorPhysics();
+        if (formsCluster && system.Settings.HasCluster && system.Settings.Config.GetStringList("akka.cluster.seed-nodes").Count == 0)
+        {
+            system.ActorOf(Props.Create<ClusterJoiner>(node.Settings).WithDeploy(Deploy.Local), "actorphysics-joiner");
+        }
+
+        await node.Started.ConfigureAwait(false);
+        foreach (MachineRegistration machine in options.MachineClasses.Values)
+        {
+            await machine.RegisterActorAsync(system, registry, ServicesOf(system)).ConfigureAwait(false);
+        }
+    }
+
+    private static IServiceProvider ServicesOf(ActorSystem system) => DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
+}

@@ -1,0 +1,97 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Machines;
+using ActorPhysics.Effects;
+
+namespace ActorPhysics.Akka;
+
+/// <summary>The common settings of a node under Akka.Hosting. The properties can be bound from <c>IConfiguration</c>; one that is not set leaves the HOCON setting in force.</summary>
+public sealed class ActorPhysicsOptions
+{
+    /// <summary>Part of all stored data, so it never changes. <c>local</c> by default.</summary>
+    public string? ClusterId { get; set; }
+
+    /// <summary>This node's number, from 1. It belongs to the node's database and is never given to another node. Required in a cluster of several.</summary>
+    public long? NodeId { get; set; }
+
+    /// <summary>The <c>host:port</c> of each node's Akka.Remote, node 1 first. Empty for a single node without remoting, and with <see cref="DiscoveryService"/>.</summary>
+    public IList<string> Nodes { get; set; } = [];
+
+    /// <summary>The service under which Akka.Discovery lists the nodes. Requires <see cref="NodeId"/> and <see cref="Founders"/>.</summary>
+    public string? DiscoveryService { get; set; }
+
+    /// <summary>With <see cref="DiscoveryService"/>, this node's <c>host:port</c>. By default that of the remoting that is configured already.</summary>
+    public string? Address { get; set; }
+
+    /// <summary>Nodes 1 to this number found the groups. It is the same on all nodes and never changes. By default the number of <see cref="Nodes"/>, at most three.</summary>
+    public int? Founders { get; set; }
+
+    /// <summary>False for a system that only uses the groups of others.</summary>
+    public bool? TakesReplicas { get; set; }
+
+    /// <summary>The <c>host:port</c> at which the node serves the command line and <c>ActorPhysicsClient</c>.</summary>
+    public string? ClientAddress { get; set; }
+
+    /// <summary>The node's database. By default the SQLite file actorphysics.db in the current directory.</summary>
+    public string? ConnectionString { get; set; }
+
+    /// <summary>The database's linq2db provider, such as <c>PostgreSQL.15</c>. SQLite by default.</summary>
+    public string? ProviderName { get; set; }
+
+    internal List<(string Name, string Machine, long Id)> Groups { get; } = [];
+
+    internal List<(string Name, string Machine, int Shards, int? Replicas)> Spaces { get; } = [];
+
+    internal Dictionary<Type, MachineRegistration> MachineClasses { get; } = [];
+
+    internal List<Action<PhysicsSetup, IServiceProvider>> Registrations { get; } = [];
+
+    /// <summary>Adds a group that runs a built-in or registered machine.</summary>
+    /// <param name="id">By default one more than the previous group's, from 1. It never changes, so add new groups last.</param>
+    public ActorPhysicsOptions AddGroup(string name, string machine = "kv", long? id = null)
+    {
+        Groups.Add((name, machine, id ?? (Groups.LastOrDefault().Id + 1)));
+        return this;
+    }
+
+    /// <summary>Adds a group and its machine, both under this name. The actor registry gets an actor for its commands and queries, with the machine's class as key.</summary>
+    /// <typeparam name="TMachine">A state machine. Its constructor's arguments come from dependency injection.</typeparam>
+    /// <param name="version">The machine's version.</param>
+    public ActorPhysicsOptions AddGroup<TMachine>(string name, long? id = null, int version = 1)
+        where TMachine : class => AddMachine<TMachine>(name, isSpace: false, version).AddGroup(name, name, id);
+
+    /// <summary>Adds a space that runs a built-in or registered machine.</summary>
+    /// <param name="replicas">Of each shard. By default the number of founders, at most three.</param>
+    public ActorPhysicsOptions AddSpace(string name, string machine = "kv", int shards = 1, int? replicas = null)
+    {
+        Spaces.Add((name, machine, shards, replicas));
+        return this;
+    }
+
+    /// <summary>As <see cref="AddGroup{TMachine}"/>, for a machine that implements <see cref="IPartitioned{TCommand, TQuery}"/>.</summary>
+    public ActorPhysicsOptions AddSpace<TMachine>(string name, int shards = 1, int? replicas = null, int version = 1)
+        where TMachine : class => AddMachine<TMachine>(name, isSpace: true, version).AddSpace(name, name, shards, replicas);
+
+    /// <summary>Registers machines with factories or codecs of their own.</summary>
+    public ActorPhysicsOptions ConfigureMachines(Action<StateMachineRegistry, IServiceProvider> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        Registrations.Add((setup, services) => configure(setup.Machines, services));
+        return this;
+    }
+
+    /// <summary>Registers the deliverers of effects.</summary>
+    public ActorPhysicsOptions ConfigureEffects(Action<EffectDeliverers, IServiceProvider> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        Registrations.Add((setup, services) => configure(setup.Effects, services));
+        return this;
+    }
+
+    private ActorPhysicsOptions AddMachine<TMachine>(string name, bool isSpace, int version)
+    {
+        MachineRegistration machine = MachineRegistration.Of<TMachine>(name, isSpace, version);
+        return MachineClasses.TryAdd(typeof(TMachine), machine)
+            ? ConfigureMachines(machine.AddTo)
+            : throw new ArgumentException($"{typeof(TMachine).Name} is already a key of the actor registry. Add '{name}' with the machine's name instead.", nameof(name));
+    }
+}

@@ -1,0 +1,40 @@
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Core.Coordinates;
+using Akka.Actor;
+using Akka.Cluster;
+
+namespace ActorPhysics.Akka.Clustering;
+
+/// <summary>Joins the Akka cluster with the known nodes as seed nodes, for an application that forms no cluster of its own. Consensus does not depend on it.</summary>
+internal sealed class ClusterJoiner(PhysicsSettings settings) : UntypedActor
+{
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly SortedDictionary<NodeId, string> _nodes = new(settings.Nodes.ToDictionary(node => node.Node, node => node.Address));
+
+    protected override void PreStart()
+    {
+        IActorRef self = Self;
+        _cluster.RegisterOnMemberUp(() => self.Tell(PoisonPill.Instance));
+        Context.System.EventStream.Subscribe(Self, typeof(NodeDiscovered));
+        Join();
+    }
+
+    protected override void OnReceive(object message)
+    {
+        if (message is NodeDiscovered { Node: var node } && _nodes.GetValueOrDefault(node.Node) != node.Address)
+        {
+            _nodes[node.Node] = node.Address;
+            Join();
+        }
+    }
+
+    // The first seed node forms a new cluster if no other answers. Only the lowest founder may be first, once it knows where to ask most founders.
+    private void Join()
+    {
+        NodeId[] founders = [.. settings.Groups.SelectMany(group => group.Members).Distinct().Order()];
+        bool mayForm = founders.FirstOrDefault() == settings.Node && 2 * founders.Count(_nodes.ContainsKey) > founders.Length;
+        Address self = _cluster.SelfAddress;
+        IEnumerable<Address> others = _nodes.Where(node => node.Key != settings.Node).Select(node => Address.Parse($"{self.Protocol}://{self.System}@{node.Value}"));
+        _cluster.JoinSeedNodes(mayForm ? others.Prepend(self) : others);
+    }
+}

@@ -1,0 +1,75 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Dialing;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.IO;
+using Akka.Remote.Transport.DotNetty;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorPhysics.Akka.Clustering;
+
+/// <summary>
+/// Mutual TLS for Akka.Remote with the files of <c>transport.tls</c>. By itself Akka accepts any certificate that the machine trusts. Here it must come from
+/// the configured authority and name a node of this cluster, so a client's certificate cannot speak as a node.
+/// </summary>
+internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
+{
+    private const string Tcp = "akka.remote.dot-netty.tcp";
+
+    private readonly Regex _nodeName = new(
+        $@"\A{string.Join("[0-9]+", credentials.Options.NodeNamePattern.Replace("{cluster}", cluster, StringComparison.Ordinal).Split("{node}").Select(Regex.Escape))}\z",
+        RegexOptions.IgnoreCase | RegexOptions.NonBacktracking);
+
+    /// <summary>Null unless both Akka.Remote and our transport have TLS on, and Akka has no certificate of its own.</summary>
+    /// <exception cref="PhysicsConfigurationException">The settings or the files cannot be used.</exception>
+    public static DotNettySslSetup? SetupFor(Config config)
+    {
+        if (config.IsEmpty || !config.GetBoolean($"{Tcp}.enable-ssl") || config.HasPath($"{Tcp}.ssl.certificate") || !config.HasPath("actorphysics.transport.tls"))
+        {
+            return null;
+        }
+
+        try
+        {
+            NodeOptions options = PhysicsSettings.Read(config).Options;
+            return options.Transport.Tls.Enabled
+                ? new RemoteTls(new TlsCredentials(options.Transport.Tls.ToOptions(), NullLogger.Instance), GroupPlan.ClusterOf(options.Cluster).ToString()).ToSetup()
+                : null;
+        }
+        catch (TransportConfigurationException wrong)
+        {
+            throw new PhysicsConfigurationException(wrong.Message);
+        }
+    }
+
+    private DotNettySslSetup ToSetup() => DotNettySslSetup.FromSource(
+        TlsCertificateSource.FromCallback(() => credentials.Current.OwnCertificate),
+        suppressValidation: false,
+        requireMutualAuthentication: true,
+        validateCertificateHostname: false,
+        (certificate, presented, peer, _, log) =>
+        {
+            string? problem = certificate is null ? "it has no certificate" : ProblemWith(certificate, presented);
+            if (problem is not null)
+            {
+                log.Warning("The connection with {0} is refused: {1}", peer, problem);
+            }
+
+            return problem is null;
+        });
+
+    private string? ProblemWith(X509Certificate2 certificate, X509Chain? presented)
+    {
+        using var chain = new X509Chain { ChainPolicy = TlsPolicy.ChainPolicy(credentials.Current.Authorities) };
+        chain.ChainPolicy.ExtraStore.AddRange(presented?.ChainPolicy.ExtraStore ?? []);
+        IEnumerable<string> names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(extension => extension.EnumerateDnsNames());
+        return !chain.Build(certificate) ? CertificateProblems.Describe(certificate, chain, System.Net.Security.SslPolicyErrors.RemoteCertificateChainErrors, host: null) ?? "its certificate is invalid"
+            : names.DefaultIfEmpty(certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)).Any(_nodeName.IsMatch) ? null
+            : $"its certificate names no node: it needs the DNS name {credentials.Options.NodeNamePattern}, where {{cluster}} is {cluster}";
+    }
+}

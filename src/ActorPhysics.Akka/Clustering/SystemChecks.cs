@@ -1,0 +1,72 @@
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Hosting.Configuration;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote.Transport.DotNetty;
+using ClusterSettings = Akka.Cluster.ClusterSettings;
+
+namespace ActorPhysics.Akka.Clustering;
+
+/// <summary>Compares the node's settings with the actor system that it runs in.</summary>
+internal static class SystemChecks
+{
+    private const string Tcp = "akka.remote.dot-netty.tcp";
+    private const string Resolver = "akka.cluster.split-brain-resolver";
+
+    /// <summary>Logs a warning for each risk.</summary>
+    /// <exception cref="PhysicsConfigurationException">The node cannot work in this system.</exception>
+    public static void Run(ExtendedActorSystem system, PhysicsSettings settings)
+    {
+        Config config = system.Settings.Config;
+        Address self = system.Provider.DefaultAddress;
+        if (self.HasLocalScope && (settings.Options.Cluster.Discovery is not null || settings.Groups.Any(group => group.Members.Any(member => member != settings.Node))))
+        {
+            throw new PhysicsConfigurationException("the settings name other nodes, and this actor system has no remoting: set akka.actor.provider = cluster");
+        }
+
+        string?[] warnings =
+        [
+            self.HasLocalScope ? null : TransportRisk(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!)),
+            self.HasLocalScope || settings.Nodes.Length == 1 || $"{self.Host}:{self.Port}" == settings.Options.OwnNode.Address.ToString() ? null
+                : $"actorphysics.cluster.nodes has this node at {settings.Options.OwnNode.Address}, but the actor system is at {self}: other nodes will ignore it",
+            system.Settings.HasCluster ? DowningRisk(config, Cluster.Get(system).Settings, settings) : null,
+        ];
+        foreach (string warning in warnings.OfType<string>())
+        {
+            system.Log.Warning("{0}", warning);
+        }
+    }
+
+    internal static string? TransportRisk(Config config, DotNettySslSetup? tls)
+    {
+        string host = config.GetString($"{Tcp}.hostname") is { Length: > 0 } given ? given : "0.0.0.0";
+        bool checksPeers = tls is null
+            ? config.GetBoolean($"{Tcp}.ssl.require-mutual-authentication", true) && !config.GetBoolean($"{Tcp}.ssl.suppress-validation")
+            : tls.RequireMutualAuthentication && (tls.CustomValidator is not null || !tls.SuppressValidation);
+        string? weakness = !config.GetBoolean($"{Tcp}.enable-ssl") ? "in plain text" : checksPeers ? null : "without checking certificates";
+        return weakness is null || new HostPort(host, 0).IsLoopback
+            ? null
+            : $"Akka.Remote listens on {host} {weakness}: whoever reaches the port can read and change all data, and vote as a node. Use mutual TLS (docs/akka.md)";
+    }
+
+    private static string? DowningRisk(Config config, ClusterSettings cluster, PhysicsSettings settings)
+    {
+        bool isFounder = settings.Groups.Any(group => group.Members.Contains(settings.Node));
+        if (cluster.DowningProviderType == typeof(ReplicaAwareDowning) && SystemDefaults.CountsAllMembers(config))
+        {
+            return isFounder || !settings.TakesReplicas || settings.ConfigGroup != default
+                ? null
+                : "This node founds no group, but the split-brain resolver counts it as a voter. If it is only a client, set actorphysics.node.takes-replicas = off";
+        }
+
+        string strategy = config.GetString($"{Resolver}.active-strategy");
+        bool countsVoters = strategy is "keep-majority" or "static-quorum" or "lease-majority"
+            && config.GetString($"{Resolver}.{strategy}.role") is { Length: > 0 } role && cluster.Roles.Contains(role) == (isFounder || settings.TakesReplicas);
+        return countsVoters || cluster.DowningProviderType == typeof(NoDowning)
+            ? null
+            : $"This system's split-brain resolver ({strategy}) can down healthy voters when members without replicas fail. Configure no resolver and call "
+                + $"WithActorPhysics after the configuration, or use keep-majority and set {ReplicaAwareDowning.RoleKey} to a role that exactly the members with replicas have";
+    }
+}

@@ -1,0 +1,47 @@
+using ActorPhysics.Hosting.Configuration.Hocon;
+using Akka.Configuration;
+
+namespace ActorPhysics.Akka.Clustering;
+
+/// <summary>The settings of Akka itself that suit consensus. Akka reads them while the system is created, so they cannot come from our reference file.</summary>
+internal static class SystemDefaults
+{
+    private const string ProviderKey = "akka.cluster.downing-provider-class";
+
+    private const string Remoting = """
+        akka.remote {
+          retry-gate-closed-for = 100 ms        # a restarted node is heard at once
+          use-passive-connections = off         # else it may never hear a peer that dialled it at the same moment
+          dot-netty.tcp.batching.enabled = off  # batching delays each message of a write by up to 40 ms
+        }
+        """;
+
+    /// <summary>Whatever the application has set stays; only its list of roles is extended.</summary>
+    public static Config AddTo(Config application)
+    {
+        Config config = application.WithFallback(Remoting);
+        List<string> roles = [.. config.GetStringList("akka.cluster.roles")];
+        if (MayHoldReplicas(config))
+        {
+            roles.Add(ReplicaAwareDowning.ReplicaRole);
+        }
+
+        if (!config.HasPath(ProviderKey) && !config.HasPath("akka.cluster.auto-down-unreachable-after") && CountsAllMembers(config))
+        {
+            roles.Add(ReplicaAwareDowning.ProviderRole);
+            config = config.WithFallback($"{ProviderKey} = \"{typeof(ReplicaAwareDowning).AssemblyQualifiedName}\"");
+        }
+
+        return $"akka.cluster.roles = [{string.Join(", ", roles.Distinct(StringComparer.Ordinal).Select(HoconTree.Quote))}]" + config;
+    }
+
+    /// <summary>Whether the resolver's strategy is Akka's default.</summary>
+    public static bool CountsAllMembers(Config config) =>
+        config.GetString("akka.cluster.split-brain-resolver.active-strategy", "keep-majority") == "keep-majority" && string.IsNullOrEmpty(config.GetString(ReplicaAwareDowning.RoleKey));
+
+    // The settings are not validated yet, and this must not throw.
+    private static bool MayHoldReplicas(Config config) =>
+        config.GetString("actorphysics.node.takes-replicas") is not ("off" or "false" or "no")
+        || (config.GetValue("actorphysics.groups")?.GetArray() ?? [])
+            .Any(group => group.ToConfig().GetStringList("members").Contains(config.GetString("actorphysics.node.id", "1")));
+}

@@ -1,0 +1,92 @@
+using ActorPhysics.Hosting.Configuration;
+using Akka.Configuration;
+using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+
+namespace ActorPhysics.Akka.Configuration;
+
+/// <summary>Turns <see cref="ActorPhysicsOptions"/> into HOCON, which is then validated like any other.</summary>
+internal static class TypedOptions
+{
+    private const string Tcp = "akka.remote.dot-netty.tcp";
+    private const int ConfigGroup = 1000;
+    private const int DefaultVoters = 3;
+    private const int MaxFounders = 64;
+
+    /// <exception cref="PhysicsConfigurationException">The options contradict each other or the application's configuration.</exception>
+    public static Config Over(ActorPhysicsOptions options, Config application)
+    {
+        application = application.WithFallback("actorphysics {}");
+        Check(options, application);
+        long self = options.NodeId ?? application.GetLong("actorphysics.node.id", 1);
+        (long Id, string Address)[] nodes = options.DiscoveryService is null
+            ? [.. options.Nodes.Select((address, index) => (index + 1L, address))]
+            : [(self, options.Address ?? RemotingAddress(application))];
+        int founders = options.Founders ?? Math.Clamp(nodes.Length, 1, DefaultVoters);
+        string members = string.Join(", ", Enumerable.Range(1, founders));
+        bool hasGroups = options.Groups.Count + options.Spaces.Count > 0;
+        (string Name, string Machine, long Id)[] groups = hasGroups ? [.. options.Groups, ("config", ConfigSettings.MachineName, ConfigGroup)] : [];
+        (string Key, string? Value)[] settings =
+        [
+            ("cluster.id", Text(options.ClusterId)),
+            ("cluster.discovery", Text(options.DiscoveryService)),
+            ("cluster.nodes", List(nodes, node => $"id = {node.Id}, address = {Quote(node.Address)}")),
+            ("node.id", options.NodeId is null ? null : $"{self}"),
+            ("node.takes-replicas", options.TakesReplicas is { } takes ? takes ? "on" : "off" : null),
+            ("node.client-address", Text(options.ClientAddress)),
+            ("journal.connection-string", Text(options.ConnectionString)),
+            ("journal.provider-name", Text(options.ProviderName)),
+            ("config.group", hasGroups ? $"{ConfigGroup}" : null),
+            ("groups", List(groups, group => $"id = {group.Id}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)}, members = [{members}]")),
+            ("spaces", List(options.Spaces, space =>
+                $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
+        ];
+        Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
+        return WithRemoting(config, self).WithFallback($"{Tcp}.maximum-frame-size = 4 MiB");
+    }
+
+    private static void Check(ActorPhysicsOptions options, Config application)
+    {
+        bool discovers = options.DiscoveryService is not null;
+        bool hasId = options.NodeId is not null || application.HasPath("actorphysics.node.id");
+        bool hasGroups = options.Groups.Count + options.Spaces.Count > 0;
+        bool listsNodes = options.Nodes.Count > 0;
+        string? problem = options switch
+        {
+            _ when !hasId && (discovers || options.Nodes.Count > 1) => "NodeId must be set: every node has a number of its own, the same at every start",
+            _ when discovers && listsNodes => "set either Nodes or DiscoveryService",
+            { Address: not null } when !discovers => "Address is for DiscoveryService; otherwise the node's address is its entry in Nodes",
+            { Founders: null } when hasGroups && !listsNodes && (discovers || application.HasPath("actorphysics.cluster.nodes")) =>
+                "Founders must be set: nodes 1 to that number found the groups",
+            { Founders: < 1 or > MaxFounders } => $"Founders must be from 1 to {MaxFounders}",
+            _ when listsNodes && options.Founders > options.Nodes.Count => $"Founders is {options.Founders}, and Nodes has only {options.Nodes.Count}",
+            _ when (hasGroups && application.HasPath("actorphysics.groups")) || (options.Spaces.Count > 0 && application.HasPath("actorphysics.spaces")) =>
+                "groups and spaces are defined both here and in HOCON; keep one of the two",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            throw new PhysicsConfigurationException($"{nameof(ActorPhysicsOptions)}: {problem}");
+        }
+    }
+
+    private static Config WithRemoting(Config config, long self)
+    {
+        Config? own = config.GetValue("actorphysics.cluster.nodes")?.GetArray().Select(node => node.ToConfig()).FirstOrDefault(node => node.GetString("id") == $"{self}");
+        return HostPort.TryParse(own?.GetString("address") ?? "", out HostPort address)
+            ? config.WithFallback($"akka.actor.provider = cluster\n{Tcp} {{ hostname = {Quote(address.Host)}, port = {address.Port} }}")
+            : config;
+    }
+
+    private static string RemotingAddress(Config config)
+    {
+        string Setting(string name) => new[] { $"public-{name}", name }.Select(key => config.GetString($"{Tcp}.{key}")).FirstOrDefault(value => value is not (null or "" or "0" or "0.0.0.0"))
+            ?? throw new PhysicsConfigurationException($"{nameof(ActorPhysicsOptions)}: Address must be set, or the remoting's public {name} before WithActorPhysics");
+
+        return $"{Setting("hostname")}:{Setting("port")}";
+    }
+
+    private static string? Text(string? value) => value is null ? null : Quote(value);
+
+    private static string? List<T>(IReadOnlyCollection<T> items, Func<T, string> fields) =>
+        items.Count == 0 ? null : $"[{string.Join(", ", items.Select(item => $"{{ {fields(item)} }}"))}]";
+}

@@ -1,0 +1,71 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Core.Space;
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Akka.Machines;
+
+/// <summary>A machine class that dependency injection constructs. C# cannot infer its four message types from the class, so reflection does.</summary>
+internal abstract class MachineRegistration
+{
+    /// <exception cref="ArgumentException">The class is no state machine, or cannot be sharded.</exception>
+    public static MachineRegistration Of<TMachine>(string name, bool isSpace, int version)
+    {
+        for (Type? type = typeof(TMachine).IsAbstract ? null : typeof(TMachine); type is not null; type = type.BaseType)
+        {
+            if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(StateMachine<,,,>))
+            {
+                Type[] messages = type.GetGenericArguments();
+                return !isSpace || typeof(TMachine).IsAssignableTo(typeof(IPartitioned<,>).MakeGenericType(messages[0], messages[2]))
+                    ? (MachineRegistration)Activator.CreateInstance(typeof(Typed<,,,,>).MakeGenericType([typeof(TMachine), .. messages]), name, isSpace, version)!
+                    : throw new ArgumentException($"{typeof(TMachine).Name} must implement IPartitioned to run in space '{name}'.", nameof(name));
+            }
+        }
+
+        throw new ArgumentException($"{typeof(TMachine).Name} must be a concrete StateMachine<TCommand, TResult, TQuery, TAnswer> to run as '{name}'.", nameof(name));
+    }
+
+    public abstract void AddTo(StateMachineRegistry machines, IServiceProvider services);
+
+    public abstract Task RegisterActorAsync(ActorSystem system, IActorRegistry registry, IServiceProvider services);
+
+    private sealed class Typed<TMachine, TCommand, TResult, TQuery, TAnswer>(string name, bool isSpace, int version) : MachineRegistration
+        where TMachine : StateMachine<TCommand, TResult, TQuery, TAnswer>
+    {
+        public override void AddTo(StateMachineRegistry machines, IServiceProvider services)
+        {
+            // Every replica needs an instance of its own, so the class itself is never resolved. A factory without services keeps snapshot verification on.
+            Func<TMachine> create = typeof(TMachine).GetConstructors().All(constructor => constructor.GetParameters().Length == 0)
+                ? Activator.CreateInstance<TMachine>
+                : () => ActivatorUtilities.CreateInstance<TMachine>(services);
+
+            // A missing service fails the start, not a replica that arrives later.
+            (create() as IDisposable)?.Dispose();
+            machines.Add<TCommand, TResult, TQuery, TAnswer>(name, create, version: version);
+        }
+
+        public override async Task RegisterActorAsync(ActorSystem system, IActorRegistry registry, IServiceProvider services)
+        {
+            if (isSpace)
+            {
+                var keys = (IPartitioned<TCommand, TQuery>)ActivatorUtilities.CreateInstance<TMachine>(services);
+                var space = await system.GetActorPhysics().MachineSpaceAsync<TCommand, TResult, TQuery, TAnswer>(
+                    name, command => Required(keys.KeyOfCommand(command)), query => Required(keys.KeyOfQuery(query))).ConfigureAwait(false);
+                Register(space.Actor, command => space.ApplyAsync(command), query => space.QueryAsync(query));
+            }
+            else
+            {
+                var group = await system.GetActorPhysics().MachineAsync<TCommand, TResult, TQuery, TAnswer>(name).ConfigureAwait(false);
+                Register(group.Actor, command => group.ApplyAsync(command), query => group.QueryAsync(query));
+            }
+
+            void Register(IActorRef target, Func<TCommand, Task<(TResult, OperationReply)>> apply, Func<TQuery, Task<(TAnswer, OperationReply)>> query) =>
+                registry.Register<TMachine>(system.ActorOf(
+                    Props.Create<MachineActor<TCommand, TResult, TQuery, TAnswer>>(target, apply, query).WithDeploy(Deploy.Local), $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
+        }
+
+        private SpaceKey Required(SpaceKey? key) => key ?? throw new InvalidOperationException($"The message has no key, so space '{name}' cannot route it.");
+    }
+}

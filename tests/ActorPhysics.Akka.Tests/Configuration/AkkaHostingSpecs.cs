@@ -1,0 +1,75 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Core.Space;
+using Akka.Cluster;
+using Microsoft.Extensions.Hosting;
+using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
+
+namespace ActorPhysics.Akka.Tests.Configuration;
+
+public sealed class AkkaHostingSpecs
+{
+    [Fact]
+    public async Task One_node_needs_no_settings_and_its_machines_get_services()
+    {
+        await using var nodes = new HostedNodes();
+        ActorPhysicsOptions options = new ActorPhysicsOptions().AddGroup<Counter>("counter").AddSpace<Surcharge>("fees", shards: 2);
+        IHost host = await nodes.StartAsync(options);
+
+        Assert.Equal(new Total(5, 1), await AskAsync<Counter>(host, new Add(5)));
+        Assert.Equal(new Total(107, 1), await AskAsync<Surcharge>(host, new Add(7)));
+        await Assert.ThrowsAsync<ArgumentException>(() => AskAsync<Counter>(host, "neither"));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => AskAsync<Surcharge>(host, new AskTotal()));
+
+        await host.StopAsync();
+        Assert.Equal(new Total(5, 1), await AskAsync<Counter>(await nodes.StartAsync(options), new AskTotal()));
+    }
+
+    [Fact]
+    public async Task Three_nodes_need_only_their_addresses()
+    {
+        await using var nodes = new HostedNodes();
+        IHost[] hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => nodes.StartAsync(new ActorPhysicsOptions { NodeId = id, Nodes = nodes.Addresses[..3] }.AddGroup<Counter>("counter"))));
+
+        await AskAsync<Counter>(hosts[0], new Add(5));
+        Assert.Equal(new Total(5, 1), await AskAsync<Counter>(hosts[2], new AskTotal()));
+        Assert.False(SystemOf(hosts[0]).Settings.Config.GetBoolean("akka.remote.use-passive-connections"));
+        await UntilAsync(() => Cluster.Get(SystemOf(hosts[2])).State.Members.Count == 3);
+    }
+
+    [Fact]
+    public void Options_that_could_found_a_group_twice_or_hide_one_are_refused()
+    {
+        static void AssertRefused(string cause, ActorPhysicsOptions options, string hocon = "") =>
+            Assert.Contains(cause, Assert.Throws<PhysicsConfigurationException>(() => TypedOptions.Over(options.AddGroup("main"), hocon)).Message, StringComparison.Ordinal);
+
+        AssertRefused("NodeId must be set", new() { Nodes = ["127.0.0.1:1", "127.0.0.1:2"] });
+        AssertRefused("NodeId must be set", new() { DiscoveryService = "shop", Founders = 3 });
+        AssertRefused("Founders must be set", new() { DiscoveryService = "shop", NodeId = 2 });
+        AssertRefused("Address must be set", new() { DiscoveryService = "shop", NodeId = 2, Founders = 3 });
+        AssertRefused("Nodes has only 1", new() { Nodes = ["127.0.0.1:1"], Founders = 3 });
+        AssertRefused("both here and in HOCON", new(), "actorphysics.groups = [ { id = 1, members = [1] } ]");
+    }
+
+    /// <summary>Adds an injected fee to each amount. It has no state.</summary>
+    public sealed class Surcharge(Add fee) : StateMachine<Add, Total, AskTotal, Total>, IPartitioned<Add, AskTotal>
+    {
+        public override Total Apply(in ApplyContext context, Add command) => new(command.Amount + fee.Amount, 1);
+
+        public override Total Query(AskTotal query) => new(fee.Amount, 0);
+
+        public override IStateCapture Capture() => StateCapture.Json(0);
+
+        public override void Restore(Stream snapshot) => StateCapture.ReadJson<int>(snapshot);
+
+        public SpaceKey? KeyOfCommand(Add command) => SpaceKey.OfText($"{command.Amount}");
+
+        public SpaceKey? KeyOfQuery(AskTotal query) => null;
+
+        public IStateCapture Partition(KeyRange range, ShardingKind kind) => Capture();
+
+        public void Absorb(Stream part) => Restore(part);
+
+        public SpaceKey? MiddleKey(KeyRange range) => null;
+    }
+}
