@@ -9,7 +9,11 @@ namespace ActorPhysics.Samples.Banking;
 /// <param name="Tellers">How many order transfers at the same time.</param>
 /// <param name="Seed">Decides which transfers they order.</param>
 /// <param name="File">A file of transfers that is carried out as well; null for none.</param>
-internal sealed record DemonstrationPlan(TimeSpan Duration, int Tellers, int Accounts, int Seed, string? File);
+internal sealed record DemonstrationPlan(TimeSpan Duration, int Tellers, int Accounts, int Seed, string? File)
+{
+    /// <summary>The content of <see cref="File"/>.</summary>
+    public TransferFile Transfers { get; init; } = TransferFile.Empty;
+}
 
 /// <summary>Opens the bank, lets tellers transfer money and pay it out while nodes and the payment service are in trouble, then audits.</summary>
 internal sealed class Demonstration(DemonstrationPlan plan)
@@ -39,7 +43,7 @@ internal sealed class Demonstration(DemonstrationPlan plan)
     /// <returns>Whether the audit found everything in order.</returns>
     public async Task<bool> RunAsync(IBankHost host)
     {
-        TransferFile file = plan.File is { } path ? await TransferFile.ReadAsync(path) : TransferFile.Empty;
+        TransferFile file = plan.Transfers;
         ImmutableArray<IBank> branches = await OpenAsync(host);
         AnsiConsole.WriteLine($"{plan.Tellers} tellers in {branches.Length} branches share {plan.Accounts:N0} accounts.");
 

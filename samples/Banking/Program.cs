@@ -2,9 +2,11 @@ using System.CommandLine;
 using ActorPhysics.Samples.Banking;
 using Spectre.Console;
 
+const int BadFile = 2;
+
 var seconds = new Option<double>("--seconds") { Description = "How long money is transferred.", DefaultValueFactory = _ => 20 };
 var minutes = new Option<double?>("--minutes") { Description = "The same in minutes, for a long run." };
-var file = new Option<string?>("--file") { Description = "A file of transfers to carry out as well, with the lines from,to,amount,reference; what became of them is written beside it." };
+var file = new Option<string?>("--file") { Description = "A CSV file of further transfers, with the columns from, to, amount and reference. Results go to FILE.reconciled.csv." };
 var clients = new Option<int>("--clients") { Description = "How many tellers transfer at the same time.", DefaultValueFactory = _ => 64 };
 var accounts = new Option<int>("--accounts") { Description = "How many accounts there are.", DefaultValueFactory = _ => 1_000 };
 var seed = new Option<int>("--seed") { Description = "Decides which transfers are ordered.", DefaultValueFactory = _ => 1 };
@@ -17,7 +19,7 @@ var host = new Option<string>("--host")
     Description = "Where the bank runs: akka-processes (three Akka.NET cluster processes), akka (three actor systems in this process), or standalone (three node processes without Akka.NET).",
     DefaultValueFactory = _ => "akka-processes",
 };
-var compare = new Option<bool>("--compare") { Description = "Measures standalone nodes and akka one after the other, with all accounts in one group and without troubles, and gives the ratio." };
+var compare = new Option<bool>("--compare") { Description = "Measures standalone nodes and akka one after the other, with all accounts in one group and without faults, and gives the ratio." };
 var vault = new Option<int?>("--vault") { Description = "Runs only this vault's Akka.NET actor system, 1 to 3, until it is stopped; --keep names its folder, which may be in use again." };
 var ports = new Option<int[]>("--ports") { Description = "With --vault: the ports of the three vaults, the tellers and the payment service, instead of those of hocon/akka-bank.conf.", AllowMultipleArgumentsPerToken = true };
 var root = new RootCommand(
@@ -48,21 +50,77 @@ root.SetAction(async (parsed, _) =>
         return 0;
     }
 
+    if (await ReadTransfersAsync(parsed.GetValue(file)) is not { } transfers)
+    {
+        return BadFile;
+    }
+
     var plan = new DemonstrationPlan(
         TimeSpan.FromSeconds(parsed.GetValue(minutes) is { } wanted ? wanted * 60 : parsed.GetValue(seconds)),
-        parsed.GetValue(clients), parsed.GetValue(accounts), parsed.GetValue(seed), parsed.GetValue(file));
+        parsed.GetValue(clients), parsed.GetValue(accounts), parsed.GetValue(seed), parsed.GetValue(file))
+    {
+        Transfers = transfers,
+    };
     return await RunAsync(parsed.GetValue(keep), folder => parsed.GetValue(compare) ? Comparison.RunAsync(plan, folder) : DemonstrateAsync(plan, kind, folder));
 });
 root.Subcommands.Add(GenerateCommand());
+root.Subcommands.Add(ValidateCommand());
 root.Subcommands.Add(PaymentCommand());
 root.Subcommands.Add(NodeCommand());
-return await root.Parse(args).InvokeAsync();
+if (Console.IsOutputRedirected)
+{
+    // No escape codes and no wrapped lines in a pipe or a file.
+    AnsiConsole.Profile.Capabilities.Ansi = false;
+    AnsiConsole.Profile.Capabilities.ColorSystem = ColorSystem.NoColors;
+    AnsiConsole.Profile.Width = 4096;
+}
+
+ParseResult commandLine;
+try
+{
+    commandLine = root.Parse(args);
+}
+catch (InvalidOperationException invalid)
+{
+    // Thrown when a validator reads an option whose text does not convert to its type.
+    Console.Error.WriteLine($"error: {invalid.Message}");
+    return 1;
+}
+
+return await commandLine.InvokeAsync();
+
+static async Task<TransferFile?> ReadTransfersAsync(string? path)
+{
+    try
+    {
+        return path is null ? TransferFile.Empty : await TransferFile.ReadAsync(path);
+    }
+    catch (Exception failure) when (failure is InvalidDataException or IOException or UnauthorizedAccessException or ArgumentException)
+    {
+        Console.Error.WriteLine($"error: {path}: {failure.Message}");
+        return null;
+    }
+}
+
+static Command ValidateCommand()
+{
+    var file = new Argument<string>("file") { Description = "A CSV file of transfers." };
+    var command = new Command("validate", "Print the transfers of a file as the bank understands them, without executing them.") { file };
+    command.SetAction(async (parsed, _) =>
+    {
+        TransferFile? transfers = await ReadTransfersAsync(parsed.GetValue(file));
+        Console.Write(transfers?.ToCsv());
+        return transfers is null ? BadFile : 0;
+    });
+    return command;
+}
 
 static Command GenerateCommand()
 {
-    var transfers = new Option<int>("--transfers") { Description = "How many.", DefaultValueFactory = _ => 100_000 };
-    var accounts = new Option<int>("--accounts") { Description = "Among how many accounts.", DefaultValueFactory = _ => 1_000 };
-    var seed = new Option<int>("--seed") { Description = "Decides which.", DefaultValueFactory = _ => 1 };
+    var transfers = new Option<int>("--transfers") { Description = "The number of transfers.", DefaultValueFactory = _ => 100_000 };
+    var accounts = new Option<int>("--accounts") { Description = "The number of accounts.", DefaultValueFactory = _ => 1_000 };
+    var seed = new Option<int>("--seed") { Description = "The random seed.", DefaultValueFactory = _ => 1 };
+    Require(accounts, value => value >= 2, "--accounts must be at least 2");
     var command = new Command("generate", "Write a file of transfers to standard output. Example: generate --transfers 1000 > transfers.csv") { transfers, accounts, seed };
     command.SetAction(async (parsed, _) =>
     {

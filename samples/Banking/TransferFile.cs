@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
 using ActorPhysics.Client;
 
 namespace ActorPhysics.Samples.Banking;
@@ -26,28 +27,11 @@ internal sealed class TransferFile
     /// <summary>How many lines were carried out so far, all readings together.</summary>
     public int Done => _done;
 
-    /// <exception cref="InvalidDataException">Names the first line that makes no sense.</exception>
-    public static async Task<TransferFile> ReadAsync(string path)
-    {
-        var lines = new List<Transfer>();
-        await foreach (string line in File.ReadLinesAsync(path))
-        {
-            string[] fields = line.Split(',', StringSplitOptions.TrimEntries);
-            if (lines.Count == 0 && fields is ["from", ..])
-            {
-                continue;
-            }
+    /// <inheritdoc cref="TransferCsv.Read"/>
+    public static async Task<TransferFile> ReadAsync(string path) => new(TransferCsv.Read(await File.ReadAllBytesAsync(path)));
 
-            decimal amount = 0;
-            bool isSense = fields is [{ Length: > 0 }, { Length: > 0 }, _, { Length: > 0 }]
-                && decimal.TryParse(fields[2], CultureInfo.InvariantCulture, out amount) && decimal.IsInteger(amount * 100);
-            lines.Add(isSense
-                ? new Transfer(fields[3], fields[0], fields[1], (long)(amount * 100), MayComeAgain: true)
-                : throw new InvalidDataException($"{path}: '{line}' is no transfer; write from,to,amount,reference"));
-        }
-
-        return new TransferFile([.. lines]);
-    }
+    /// <summary>The transfers as they were understood, as CSV.</summary>
+    public string ToCsv() => SpreadsheetText.Write([TransferCsv.Columns, .. _lines.Select(line => new object[] { line.From, line.To, line.Cents / 100m, line.Id })]);
 
     /// <summary>Writes such a file, the same for the same seed.</summary>
     public static async Task GenerateAsync(TextWriter output, int transfers, int accounts, int seed)
@@ -84,12 +68,14 @@ internal sealed class TransferFile
     /// <summary>Writes what became of each line.</summary>
     public async Task ReconcileAsync(string path, BankResult[] results)
     {
-        await using var output = new StreamWriter(path);
-        await output.WriteLineAsync("reference,from,to,amount,outcome");
-        foreach ((Transfer line, BankResult result) in _lines.Zip(results))
-        {
-            await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{line.Id},{line.From},{line.To},{line.Cents / 100m:0.00},{result}"));
-        }
+        string csv = SpreadsheetText.Write(
+        [
+            ["reference", "from", "to", "amount", "outcome"],
+            .. _lines.Zip(results, (line, result) => new object[] { line.Id, line.From, line.To, line.Cents / 100m, result }),
+        ]);
+
+        // Excel needs a byte-order mark to recognize UTF-8.
+        await File.WriteAllTextAsync(path, csv, new UTF8Encoding(encoderShouldEmitUTF8Identifier: !Ascii.IsValid(csv)));
     }
 
     /// <summary>A refusal is noted too, so that it stands when the line is read again; if the line was here before, the bank says what became of it then.</summary>
