@@ -11,6 +11,8 @@ namespace ActorPhysics.Wire.Machines;
 /// </summary>
 public static class KvCommands
 {
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
     /// <summary>Stores a value; with <paramref name="ifAbsent"/> only where there is none.</summary>
     /// <exception cref="ArgumentException">A limit is exceeded; so for all methods.</exception>
     public static byte[] Put(string key, ReadOnlySpan<byte> value, bool ifAbsent = false) =>
@@ -48,7 +50,17 @@ public static class KvCommands
 
     private static byte[] NumberBytes(long number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 
-    internal static byte[] KeyBytes(string key) => Encoding.UTF8.GetBytes(key);
+    internal static byte[] KeyBytes(string key)
+    {
+        try
+        {
+            return StrictUtf8.GetBytes(key);
+        }
+        catch (EncoderFallbackException invalid)
+        {
+            throw new ArgumentException($"A kv key must be valid Unicode; this one has half a surrogate pair at index {invalid.Index}.", invalid);
+        }
+    }
 
     internal static byte[] Encode(in KvRequest request)
     {
@@ -74,9 +86,25 @@ public static class KvQueries
     public static byte[] Range(string from = "", string to = "", string prefix = "", int limit = 0) => KvCommands.Encode(new KvRequest
     {
         Operation = KvOperation.Range,
-        Key = KvCommands.KeyBytes(from),
-        To = KvCommands.KeyBytes(to),
+        Key = BoundBytes(from),
+        To = BoundBytes(to),
         Prefix = KvCommands.KeyBytes(prefix),
-        Limit = checked((uint)limit),
+        Limit = limit >= 0 ? (uint)limit : throw new ArgumentOutOfRangeException(nameof(limit), limit, "The limit of a kv range must not be negative."),
     });
+
+    /// <summary>
+    /// The bound after a key is <c>key + "\0"</c>, which is one byte too long for a key of the maximum length. No key extends such a key, so incrementing
+    /// its last byte gives an equivalent bound. UTF-8 has no byte 0xFF that could overflow.
+    /// </summary>
+    private static ReadOnlySpan<byte> BoundBytes(string bound)
+    {
+        Span<byte> bytes = KvCommands.KeyBytes(bound);
+        if (bytes.Length == KvLimits.MaxKeyBytes + 1 && bytes[^1] == 0)
+        {
+            bytes = bytes[..^1];
+            bytes[^1]++;
+        }
+
+        return bytes;
+    }
 }
