@@ -79,7 +79,7 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
             // FileShare.None is an operating system lock (flock on Unix): it ends with the process, however the process ends.
             return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
-        catch (IOException fault) when (fault is not (DirectoryNotFoundException or FileNotFoundException) && !DiskErrors.IsFull(fault))
+        catch (IOException fault) when (DiskErrors.IsLocked(fault))
         {
             throw new StorageException(StorageFaultKind.InUse, $"The file '{path}' is locked by another live process.", fault);
         }
