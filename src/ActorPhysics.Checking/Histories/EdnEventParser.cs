@@ -214,7 +214,7 @@ internal sealed class EdnEventParser : EventParser
             }
 
             _at++;
-            return Encoding.UTF8.GetString(unescaped.ToArray());
+            return TextCache.Decode(unescaped.ToArray());
         }
 
         private void Unescape(List<byte> into)

@@ -51,12 +51,12 @@ public sealed class EventPairing
 
         if (Close(next) is not { } operation)
         {
-            return new HistoryFault(next.Line, $"event {next.Index}: process {next.Process.Number} completes an operation that it did not invoke");
+            return new HistoryFault(next.Line, $"event {next.Index}: process {next.Process.Label} completes an operation that it did not invoke");
         }
 
         if (_invocations[operation].Function != next.Function)
         {
-            return new HistoryFault(next.Line, $"event {next.Index}: process {next.Process.Number} completes {next.Function}, but invoked {_invocations[operation].Function}");
+            return new HistoryFault(next.Line, $"event {next.Index}: process {next.Process.Label} completes {next.Function}, but invoked {_invocations[operation].Function}");
         }
 
         _completions[operation] = (next, position);

@@ -2,7 +2,7 @@ namespace ActorPhysics.Checking.Histories;
 
 /// <summary>
 /// Reads a history event by event from bytes that are fed to it in pieces of any size, so that a file need never be in memory as a whole.
-/// Events that no client caused (those whose process is no integer, such as Jepsen's nemesis) are left out. After a fault it reads no more.
+/// Events that no client caused (such as those of Jepsen's nemesis) are left out. After a fault it reads no more.
 /// </summary>
 public sealed class HistoryReader
 {

@@ -5,9 +5,14 @@ namespace ActorPhysics.Checking.Histories;
 /// <summary>A logical client: it waits for one operation before it invokes the next. <c>default</c> is process 0.</summary>
 public readonly record struct ProcessId(long Number) : IComparable<ProcessId>
 {
+    /// <summary>The name in the history file, if it gives no number.</summary>
+    internal string? Name { get; init; }
+
+    internal string Label => Name ?? Number.ToString(CultureInfo.InvariantCulture);
+
     public int CompareTo(ProcessId other) => Number.CompareTo(other.Number);
 
-    public override string ToString() => "p" + Number.ToString(CultureInfo.InvariantCulture);
+    public override string ToString() => (Name is null ? "p" : "p:") + Label;
 }
 
 /// <summary>The number of an event in its file: as stated there, else its place among the events. It names events in reports.</summary>

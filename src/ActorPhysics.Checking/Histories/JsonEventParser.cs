@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
@@ -79,7 +80,10 @@ internal sealed class JsonEventParser : EventParser
             case JsonTokenType.True or JsonTokenType.False:
                 return Value.Of(reader.TokenType == JsonTokenType.True);
             case JsonTokenType.Number:
-                return reader.TryGetInt64(out long number) ? Value.Of(number) : Value.Of(Encoding.UTF8.GetString(reader.ValueSpan));
+                // JSON has one number type: 1, 1.0 and 1e0 are equal.
+                return reader.TryGetInt64(out long number) || long.TryParse(reader.ValueSpan, NumberStyles.Float, CultureInfo.InvariantCulture, out number)
+                    ? Value.Of(number)
+                    : Value.Of(Encoding.UTF8.GetString(reader.ValueSpan));
             case JsonTokenType.String:
                 return Value.Of(TextOf(ref reader));
             case JsonTokenType.StartArray:

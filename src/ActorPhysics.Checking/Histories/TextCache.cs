@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 
 namespace ActorPhysics.Checking.Histories;
 
@@ -13,6 +14,9 @@ internal sealed class TextCache
 
     private readonly (byte[] Utf8, string Text)[] _slots = new (byte[], string)[Slots];
 
+    /// <summary>Invalid UTF-8 is read as Latin-1. Replacement characters would make different values equal.</summary>
+    public static string Decode(ReadOnlySpan<byte> bytes) => (Utf8.IsValid(bytes) ? Encoding.UTF8 : Encoding.Latin1).GetString(bytes);
+
     public string Get(ReadOnlySpan<byte> utf8)
     {
         if (utf8.IsEmpty)
@@ -22,7 +26,7 @@ internal sealed class TextCache
 
         if (utf8.Length > MaxBytes)
         {
-            return Encoding.UTF8.GetString(utf8);
+            return Decode(utf8);
         }
 
         uint hash = 0x811C_9DC5;
@@ -34,7 +38,7 @@ internal sealed class TextCache
         ref (byte[] Utf8, string Text) slot = ref _slots[(hash ^ (hash >> 16)) % Slots];
         if (slot.Utf8 is null || !utf8.SequenceEqual(slot.Utf8))
         {
-            slot = (utf8.ToArray(), Encoding.UTF8.GetString(utf8));
+            slot = (utf8.ToArray(), Decode(utf8));
         }
 
         return slot.Text;

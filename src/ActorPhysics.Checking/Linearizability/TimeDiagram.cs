@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using ActorPhysics.Checking.Histories;
 
@@ -35,7 +34,7 @@ public static class TimeDiagram
     }
 
     /// <summary>The name of a process in a drawing.</summary>
-    public static string NameOf(ProcessId process) => "process " + process.Number.ToString(CultureInfo.InvariantCulture);
+    public static string NameOf(ProcessId process) => "process " + process.Label;
 
     /// <summary>The column of each event, so far apart that every text fits.</summary>
     private static Dictionary<int, int> Columns(Row[] rows, out int width)
