@@ -67,7 +67,7 @@ internal static class ControlText
                 $"{answer.Replicas}", leading.TryGetValue(answer.Node.Node, out int leads) ? $"{leads}" : "", heard);
         }
 
-        AnsiConsole.Write(table);
+        Tables.Print(table);
     }
 
     public static void Print(ImmutableArray<SpaceSummary> spaces, bool json)
@@ -87,7 +87,7 @@ internal static class ControlText
                 $"{space.Shards}", space.Version.ToString(), Lower(space.Stage));
         }
 
-        AnsiConsole.Write(table);
+        Tables.Print(table);
     }
 
     public static void Print(SpaceView view, ImmutableArray<NodeAnswer> nodes, ImmutableArray<NodeReport> reports, bool json)
@@ -126,7 +126,7 @@ internal static class ControlText
             AddRow(table, $"{line.Shard}", line.Range, $"{line.Group}", line.Leader ?? "none", string.Join(", ", line.Members), SizeOf(line.SizeBytes), $"{line.Entries}", line.UnderWay ?? "");
         }
 
-        AnsiConsole.Write(table);
+        Tables.Print(table);
     }
 
     /// <param name="SizeBytes">What the leader keeps: its newest snapshot and the entries since.</param>

@@ -37,12 +37,12 @@ internal static class Failures
 
     private static int? CodeOf(Exception failure, int misused) => failure switch
     {
-        ConfigurationException or ArgumentException or FormatException or MutantException => misused,
+        ConfigurationException or ArgumentException or FormatException or OverflowException or MutantException => misused,
         NodeStartException or StorageException => ExitCodes.CannotStart,
         OutcomeUnknownException or RequestTimedOutException or ClusterUnreachableException or OverloadedException => ExitCodes.Unavailable,
         RequestException => ExitCodes.Failed,
         IOException or UnauthorizedAccessException => ExitCodes.CannotStart,
-        OperationCanceledException => ExitCodes.Unavailable,
+        OperationCanceledException or TimeoutException => ExitCodes.Unavailable,
         _ => null,
     };
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using ActorPhysics.Checking.Causal;
 using ActorPhysics.Checking.Histories;
 
@@ -6,11 +7,11 @@ namespace ActorPhysics.Cli;
 /// <summary>Reads a history from a file or from the standard input, piece by piece.</summary>
 internal static class HistoryFile
 {
-    private const int PieceBytes = 1 << 20;
+    private const int PieceBytes = 256 * 1024;
 
     /// <param name="path">A name that ends in .edn, .json, .jsonl or .txt (the plain notation of <see cref="PlainTransactions"/>) tells the notation; else, and for - (the standard input), the first bytes tell it.</param>
     /// <returns>Why it cannot be read; null where it can.</returns>
-    public static HistoryFault? Read(string path, out IReadOnlyList<Operation> operations)
+    public static HistoryFault? Read(string path, CheckMemory memory, out IReadOnlyList<Operation> operations)
     {
         operations = [];
         Stream stream;
@@ -25,18 +26,18 @@ internal static class HistoryFile
 
         using (stream)
         {
-            if (Path.GetExtension(path) == ".txt" && File.ReadAllText(path) is var text && text.TrimStart() is ['r' or 'w', ..])
+            if (Path.GetExtension(path).Equals(".txt", StringComparison.OrdinalIgnoreCase) && IsPlainNotation(path))
             {
-                PlainTransactions.TryRead(text, out operations, out HistoryFault? fault);
+                PlainTransactions.TryRead(File.ReadAllText(path), out operations, out HistoryFault? fault);
                 return fault;
             }
 
             var pairing = new EventPairing();
             HistoryReader? reader = null;
-            byte[] buffer = new byte[PieceBytes];
-            for (int read = stream.ReadAtLeast(buffer, PieceBytes, throwOnEndOfStream: false); read > 0; read = stream.Read(buffer))
+            foreach (ReadOnlyMemory<byte> bytes in Utf8Pieces(stream))
             {
-                ReadOnlySpan<byte> piece = buffer.AsSpan(0, read);
+                memory.ThrowIfExhausted();
+                ReadOnlySpan<byte> piece = bytes.Span;
                 reader ??= new HistoryReader(FormatOf(path, piece));
                 while (reader.TryRead(ref piece, out OperationEvent next))
                 {
@@ -54,6 +55,36 @@ internal static class HistoryFile
 
             operations = pairing.Operations();
             return reader?.End();
+        }
+    }
+
+    private static bool IsPlainNotation(string path)
+    {
+        using StreamReader text = File.OpenText(path);
+        int first;
+        do
+        {
+            first = text.Read();
+        }
+        while (first >= 0 && char.IsWhiteSpace((char)first));
+        return first is 'r' or 'w';
+    }
+
+    /// <summary>Converts UTF-16 with a byte-order mark, which Windows PowerShell writes. A piece is valid until the next is read.</summary>
+    private static IEnumerable<ReadOnlyMemory<byte>> Utf8Pieces(Stream stream)
+    {
+        byte[] buffer = new byte[PieceBytes];
+        int read = stream.ReadAtLeast(buffer, PieceBytes, throwOnEndOfStream: false);
+        Decoder? utf16 = buffer switch
+        {
+            [0xFF, 0xFE, ..] => Encoding.Unicode.GetDecoder(),
+            [0xFE, 0xFF, ..] => Encoding.BigEndianUnicode.GetDecoder(),
+            _ => null,
+        };
+        char[] characters = utf16 is null ? [] : new char[PieceBytes];
+        for (; read > 0; read = stream.Read(buffer))
+        {
+            yield return utf16 is null ? buffer.AsMemory(0, read) : Encoding.UTF8.GetBytes(characters, 0, utf16.GetChars(buffer, 0, read, characters, 0));
         }
     }
 

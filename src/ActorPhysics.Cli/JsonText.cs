@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -6,10 +7,13 @@ using ActorPhysics.Cli.Mutants;
 
 namespace ActorPhysics.Cli;
 
-/// <summary>What commands print with <c>--json</c>. None of it needs reflection, which a program that was compiled to machine code lacks.</summary>
+/// <summary>What commands print with <c>--json</c>. None of it needs reflection, which the Native AOT build lacks.</summary>
 internal static class JsonText
 {
     private static readonly JsonSerializerOptions Indented = new(JsonSerializerDefaults.Web) { WriteIndented = true };
+
+    /// <summary>The flag takes no value, so that it does not consume a following argument <c>true</c> or <c>false</c>.</summary>
+    public static Option<bool> Option(string description = "Print JSON.") => new("--json") { Description = description, Arity = ArgumentArity.Zero };
 
     public static void Print(JsonNode node) => Console.WriteLine(node.ToJsonString(Indented));
 

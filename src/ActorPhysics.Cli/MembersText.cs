@@ -39,7 +39,7 @@ internal static class MembersText
             table.AddRow(retired.Replica.ToString(), Markup.Escape(NameOf(view, retired.Node)), "none", retired.Role.ToString(), "", "", Markup.Escape(retired.StoppedBecause));
         }
 
-        AnsiConsole.Write(table);
+        Tables.Print(table);
     }
 
     public static void PrintPlan(MembershipView view, MembershipPlan? plan, string? refusal, bool json)

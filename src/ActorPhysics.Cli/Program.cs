@@ -37,6 +37,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     ClusterCommand.Create(),
     KeyCommands.Put(),
     KeyCommands.Get(),
+    ListCommand.Create(),
     KeyCommands.Delete(),
     KeyCommands.CompareAndSet(),
     StatusCommand.Create(),
@@ -65,8 +66,17 @@ foreach (Command command in commands)
     root.Add(command);
 }
 
-ParseResult parsed = root.Parse(args);
-int misused = parsed.CommandResult.Command.Name == CheckCommand.Name ? CheckCommand.Misused : ExitCodes.Usage;
-return parsed.Errors.Count > 0
-    ? Failures.ReportUsage(parsed.Errors.Select(error => error.Message), misused)
-    : await Failures.GuardAsync(() => parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false }), misused).ConfigureAwait(false);
+return await Failures.GuardAsync(RunAsync, UsageCodeOf(args.FirstOrDefault())).ConfigureAwait(false);
+
+Task<int> RunAsync()
+{
+    ParseResult parsed = ResponseFiles.Parse(root, args);
+
+    // The command's name may have come from a response file.
+    int usage = UsageCodeOf(parsed.CommandResult.Command.Name);
+    return ArgumentChecks.ErrorsOf(parsed) is { Count: > 0 } errors
+        ? Task.FromResult(Failures.ReportUsage(errors, usage))
+        : Failures.GuardAsync(() => parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false }), usage);
+}
+
+static int UsageCodeOf(string? command) => command == CheckCommand.Name ? CheckCommand.Misused : ExitCodes.Usage;

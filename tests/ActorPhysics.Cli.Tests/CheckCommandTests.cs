@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 
 namespace ActorPhysics.Cli.Tests;
@@ -108,6 +109,68 @@ public sealed class CheckCommandTests : IDisposable
 
         Assert.True(result.ExitCode == 2, result.ToString());
         Assert.Contains("memory", result.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("{:process :nemesis :type :info :f :kill}")]
+    [InlineData("{:process 0 :type :invoke :f :write :value 1}")]
+    [InlineData("{:process 0 :type :invoke :f :write :val 1} {:process 0 :type :ok :f :write :val 1}")]
+    public async Task A_history_with_nothing_to_check_is_undecided(string history)
+    {
+        CliResult result = await Cli.RunAsync("check", "--model", "register", Write("nothing.edn", history));
+
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains("nothing was checked", result.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("holds", result.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("utf-16", "\"web\"", "2.0", 0)]
+    [InlineData("utf-8", "\"web\"", "1", 1)]
+    [InlineData("utf-8", "1.0", "2.5", 1)]
+    public async Task Named_processes_decimal_points_and_UTF16_are_read(string encoding, string process, string seen, int exitCode)
+    {
+        string path = Path.Combine(_folder.FullName, "other.jsonl");
+        string history = Fresh.Replace("\"process\":1", $"\"process\":{process}").Replace("read\",\"value\":2", $"read\",\"value\":{seen}");
+        await File.WriteAllTextAsync(path, history, Encoding.GetEncoding(encoding));
+
+        CliResult result = await Cli.RunAsync("check", "--model", "register", path);
+
+        Assert.Equal(exitCode, result.ExitCode);
+        Assert.Contains("3 operations", result.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_failed_cas_is_a_comparison_only_on_request()
+    {
+        string path = Write("cas.jsonl", Fresh + """{"process":1,"type":"invoke","f":"cas","value":[2,9]} {"process":1,"type":"fail","f":"cas"}""");
+
+        Assert.Equal(0, (await Cli.RunAsync("check", "--model", "register", path)).ExitCode);
+        Assert.Equal(1, (await Cli.RunAsync("check", "--model", "register", "--cas-fail", "compare", path)).ExitCode);
+    }
+
+    [Fact]
+    public async Task Transactions_need_no_function()
+    {
+        CliResult result = await Cli.RunAsync("check", "--model", "list-append", Write("aborted.edn", """
+            {:process :writer :type :invoke :value [[:append 5 1]]} {:process :writer :type :fail}
+            {:process :reader :type :invoke :value [[:r 5 nil]]} {:process :reader :type :ok :value [[:r 5 [1]]]}
+            """));
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("G1a", result.Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("ap check --memory 16")]
+    [InlineData("DOTNET_GCHeapHardLimit=0x3000000 ap check")]
+    public async Task An_endless_history_is_undecided_when_it_fills_the_memory(string command)
+    {
+        CliResult result = await Cli.ShellAsync(_folder.FullName, $"yes '{Fresh}' | {command} --model register -");
+
+        Assert.True(result.ExitCode == 2, result.ToString());
+        Assert.Contains("MiB of memory", result.Output, StringComparison.Ordinal);
     }
 
     public void Dispose() => _folder.Delete(recursive: true);

@@ -24,9 +24,15 @@ internal static class Cli
     public static Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Patience, arguments);
 
     /// <summary>As the other, for a command that takes longer than most: one that compiles a mutant, say.</summary>
-    public static async Task<CliResult> RunAsync(TimeSpan patience, params string[] arguments)
+    public static Task<CliResult> RunAsync(TimeSpan patience, params string[] arguments) => RunAsync(Program, patience, arguments);
+
+    /// <summary>Runs a shell script in a folder, for tests of pipes and raw bytes. The script calls the program as <c>ap</c>.</summary>
+    public static Task<CliResult> ShellAsync(string folder, string script) =>
+        RunAsync("/bin/sh", Patience, ["-ec", $"cd \"$1\"; ap() {{ \"$0\" \"$@\"; }}; {script}", Program, folder]);
+
+    private static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments)
     {
-        using Process process = Start(arguments);
+        using Process process = Launch(program, arguments);
         process.StandardInput.Close();
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         Task<string> errors = process.StandardError.ReadToEndAsync();
@@ -44,9 +50,14 @@ internal static class Cli
         return new CliResult(process.ExitCode, await output, await errors);
     }
 
-    public static Process Start(params string[] arguments)
+    public static Process Start(params string[] arguments) => Launch(Program, arguments);
+
+    /// <summary>A child would inherit an ignored SIGHUP from a test run under nohup.</summary>
+    public static Process StartWithDefaultSignals(string[] arguments) => Launch("env", ["--default-signal=HUP", Program, .. arguments]);
+
+    private static Process Launch(string program, string[] arguments)
     {
-        var start = new ProcessStartInfo(Program)
+        var start = new ProcessStartInfo(program)
         {
             UseShellExecute = false,
             RedirectStandardInput = true,
@@ -61,7 +72,7 @@ internal static class Cli
             start.ArgumentList.Add(argument);
         }
 
-        return Process.Start(start) ?? throw new InvalidOperationException($"{Program} could not be started");
+        return Process.Start(start) ?? throw new InvalidOperationException($"{program} could not be started");
     }
 }
 
@@ -98,6 +109,8 @@ internal sealed class CliProcess : IAsyncDisposable
 
     public static CliProcess Start(params string[] arguments) => new(Cli.Start(arguments));
 
+    public static CliProcess StartWithDefaultSignals(params string[] arguments) => new(Cli.StartWithDefaultSignals(arguments));
+
     /// <summary>Waits for a line that holds <paramref name="part"/>; a process that ends without one has failed.</summary>
     public async Task<string> SaysAsync(string part)
     {
@@ -133,10 +146,14 @@ internal sealed class CliProcess : IAsyncDisposable
     }
 
     /// <summary>Asks it to end as a service manager does.</summary>
-    public async Task<int> TerminateAsync()
+    public Task<int> TerminateAsync() => EndAsync(signal: 15);
+
+    /// <summary>Sends SIGHUP, as a terminal does when it closes.</summary>
+    public Task<int> HangUpAsync() => EndAsync(signal: 1);
+
+    private async Task<int> EndAsync(int signal)
     {
-        const int Sigterm = 15;
-        Assert.Equal(0, SendSignal(Id, Sigterm));
+        Assert.Equal(0, SendSignal(Id, signal));
         await _process.WaitForExitAsync().WaitAsync(Cli.Patience);
         return _process.ExitCode;
     }

@@ -11,6 +11,10 @@ public sealed class ErrorTests
     [InlineData("frobnicate")]
     [InlineData("put", "key-without-value")]
     [InlineData("node")]
+    [InlineData("put", "k", "v", "--stdin")]
+    [InlineData("get", "k", "--timeout", "1e20")]
+    [InlineData("members", "1", "--wait", "NaN", "remove", "n2")]
+    [InlineData("bench", "write", "--clients", "many")]
     [InlineData("get", "k", "--level", "psychic")]
     [InlineData("get", "k", "--nodes", "nowhere")]
     [InlineData("cluster", "--nodes", "0")]
@@ -86,6 +90,20 @@ public sealed class ErrorTests
         Assert.True(result.ExitCode == 3, result.ToString());
         Assert.Contains("in use by another live process", result.FirstError, StringComparison.Ordinal);
         Assert.Equal(0, await cluster.StopAsync(1));
+    }
+
+    [Fact]
+    public async Task A_lock_file_that_cannot_be_opened_is_not_blamed_on_another_process()
+    {
+        // Opening a link to itself fails in the same call as a read-only disk does, and needs no mount.
+        await using var cluster = new NodeProcesses(count: 1);
+        string link = Path.Combine(Directory.CreateDirectory(cluster.DataOf(1)).FullName, "folder.lock");
+        File.CreateSymbolicLink(link, link);
+
+        CliResult result = await Cli.RunAsync("node", "--config", cluster.ConfigOf(1));
+
+        Assert.Equal(3, result.ExitCode);
+        Assert.Contains("cannot be locked", result.FirstError, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using ActorPhysics.Cli.Bench;
-using ActorPhysics.Client;
+using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -39,8 +39,7 @@ internal static class BenchCommand
     {
         var valueBytes = new Option<int>("--value-bytes") { Description = "The size of each value.", DefaultValueFactory = _ => 256 };
         var keys = new Option<int>("--keys") { Description = "How many different keys.", DefaultValueFactory = _ => 10_000 };
-        var level = new Option<string>("--level") { Description = "Of reads: strong, lease or follower.", DefaultValueFactory = _ => "strong" };
-        level.AcceptOnlyFromAmong("strong", "lease", "follower");
+        var level = new ReadLevelOption();
         command.Options.Add(valueBytes);
         command.Options.Add(keys);
         if (reads)
@@ -51,9 +50,14 @@ internal static class BenchCommand
         var load = new LoadCommandLine();
         load.AddTo(command, parsed =>
         {
+            if (parsed.GetValue(valueBytes) is < 0 or > KvLimits.MaxValueBytes)
+            {
+                throw new ArgumentException($"--value-bytes must be between 0 and {KvLimits.MaxValueBytes}");
+            }
+
             int count = Math.Max(parsed.GetValue(keys), 1);
             var place = new KvPlace(load.Access.GroupOf(parsed), parsed.GetValue(load.Access.Space));
-            return new KvWorkload(mix(parsed), place, chooser(count), count, parsed.GetValue(valueBytes), LevelOf(parsed.GetValue(level)));
+            return new KvWorkload(mix(parsed), place, chooser(count), count, parsed.GetValue(valueBytes), level.Of(parsed));
         });
     }
 
@@ -79,11 +83,4 @@ internal static class BenchCommand
         });
         return command;
     }
-
-    private static ReadLevel LevelOf(string? level) => level switch
-    {
-        "lease" => ReadLevel.Lease,
-        "follower" => ReadLevel.Follower,
-        _ => ReadLevel.Strong,
-    };
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using ActorPhysics.Checking;
 using ActorPhysics.Checking.Histories;
 using ActorPhysics.Checking.Isolation;
@@ -38,7 +37,7 @@ internal static class CheckCommand
         var failed = new Option<string>("--cas-fail")
         {
             Description = "What a failed compare-and-set says: compare (it compared, and differed) or noop (nothing).",
-            DefaultValueFactory = _ => "compare",
+            DefaultValueFactory = _ => "noop",
         };
         failed.AcceptOnlyFromAmong("compare", "noop");
         var assume = new Option<string[]>("--assume")
@@ -48,7 +47,7 @@ internal static class CheckCommand
         assume.AcceptOnlyFromAmong([.. Assumptions.Select(row => row.Name)]);
         var independent = new Option<bool>("--independent") { Description = "Every value is a pair [key value] of one of many independent objects, as Jepsen writes them: judge each by itself." };
         var json = new Option<bool>("--json") { Description = "Print the verdict and the witness as JSON." };
-        var memory = new Option<int>("--memory") { Description = "Memory for the search, in MiB.", DefaultValueFactory = _ => 2048 };
+        var memory = new Option<int?>("--memory") { Description = "Memory for the history and the search, in MiB. Default: what the container allows, with at most 2048 for the search." };
         var timeout = new Option<int>("--timeout") { Description = "Time for the search, in seconds; 0 is without bound.", DefaultValueFactory = _ => 0 };
         var command = new Command(
             Name,
@@ -64,32 +63,23 @@ internal static class CheckCommand
                 throw new ArgumentException($"the model {judge.Name} knows the levels {string.Join(", ", judge.Levels)}, but not '{asked}'");
             }
 
-            if (HistoryFile.Read(parsed.GetValue(file)!, out IReadOnlyList<Operation> operations) is { } fault)
-            {
-                return Refuse(fault);
-            }
-
-            long started = Stopwatch.GetTimestamp();
-            TimeSpan? patience = parsed.GetValue(timeout) is > 0 and var seconds ? TimeSpan.FromSeconds(seconds) : null;
             var options = new CheckOptions
             {
                 Level = parsed.GetValue(level),
                 FailedCompareAndSet = parsed.GetValue(failed) == "noop" ? FailedCompareAndSet.NoOperation : FailedCompareAndSet.Compared,
                 Assumptions = Assumptions.Where(row => parsed.GetValue(assume)?.Contains(row.Name) is true).Aggregate(RegisterAssumptions.None, (all, row) => all | row.Assumption),
-                Budget = CheckBudget.Default with { MemoryBytes = (long)parsed.GetValue(memory) << 20 },
-                IsCancelled = () => patience is { } bound && Stopwatch.GetElapsedTime(started) > bound,
                 Parts = (count, part) => Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, part),
                 PartsAtOnce = Environment.ProcessorCount,
             };
-            CheckReport report = parsed.GetValue(independent)
-                ? IndependentKeys.Check(() => CheckModels.Find(judge.Name)!, operations, options)
-                : judge.Check(operations, options);
+            var check = new HistoryCheck(judge, options, parsed.GetValue(independent));
+            TimeSpan limit = parsed.GetValue(timeout) is > 0 and var seconds ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue;
+            CheckReport report = check.Run(parsed.GetValue(file)!, new CheckMemory(parsed.GetValue(memory)), limit);
             if (report.Fault is { } unknown)
             {
                 return Refuse(unknown);
             }
 
-            Console.Out.Write(parsed.GetValue(json) ? CheckReportText.Json(judge.Name, operations.Count, report) : CheckReportText.Plain(operations.Count, report));
+            Console.Out.Write(parsed.GetValue(json) ? CheckReportText.Json(judge.Name, check.Operations, report) : CheckReportText.Plain(check.Operations, report));
             return report.Verdict switch
             {
                 Verdict.Holds => ExitCodes.Done,

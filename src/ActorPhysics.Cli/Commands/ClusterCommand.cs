@@ -41,6 +41,7 @@ internal static class ClusterCommand
         var stop = new CancellationTokenSource();
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        using PosixSignalRegistration hungUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
         Directory.CreateDirectory(data);
         string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces);
         NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart))];

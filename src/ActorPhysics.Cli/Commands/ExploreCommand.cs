@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Exploration;
@@ -38,12 +39,13 @@ internal static class ExploreCommand
         var maximumStates = new Option<long?>("--max-states") { Description = "End after so many distinct states." };
         Option<int?> workers = Count("--workers", "Threads (all cores). Results do not depend on it.");
         var mutant = new Option<string?>("--mutant") { Description = "Explore a test build with this bug of tests/mutants instead." };
+        Option<bool> json = JsonText.Option("Print JSON; progress goes to standard error.");
         var command = new Command(
             "explore",
             "Search all interleavings of the shipped line protocol within a scope. Exit code 0: exhausted and clean; 1: a violation, with a shortest trace; "
             + "2: a bound was reached. Example: actorphysics explore --replicas 3 --epochs 3 --commands 1")
         {
-            scope, replicas, epochs, commands, change, changes, crashes, heartbeats, inFlight, duplicates, drops, batch, refusals, lag, noSymmetry, memory, maximumStates, workers, mutant,
+            scope, replicas, epochs, commands, change, changes, crashes, heartbeats, inFlight, duplicates, drops, batch, refusals, lag, noSymmetry, memory, maximumStates, workers, mutant, json,
         };
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -78,9 +80,9 @@ internal static class ExploreCommand
                 Symmetry = !parsed.GetValue(noSymmetry),
             };
             var limits = new ExplorationLimits();
-            return Explore(chosen, limits with
+            return Explore(chosen, parsed.GetValue(json), limits with
             {
-                MemoryBytes = parsed.GetValue(memory) is { } gibibytes ? (long)gibibytes << 30 : limits.MemoryBytes,
+                MemoryBytes = parsed.GetValue(memory) is { } gibibytes ? (long)gibibytes << 30 : Math.Min(limits.MemoryBytes, CheckMemory.AvailableBytes),
                 MaximumStates = parsed.GetValue(maximumStates) ?? limits.MaximumStates,
                 Workers = parsed.GetValue(workers) ?? limits.Workers,
             });
@@ -95,10 +97,11 @@ internal static class ExploreCommand
         return parsed.Tokens.Where(token => !left.Contains(token)).Select(token => token.Value);
     }
 
-    private static int Explore(ExplorationScope scope, ExplorationLimits limits)
+    private static int Explore(ExplorationScope scope, bool json, ExplorationLimits limits)
     {
+        TextWriter text = json ? Console.Error : Console.Out;
         var explorer = new Explorer(scope, limits);
-        Console.WriteLine($"scope: {scope}");
+        text.WriteLine($"scope: {scope}");
         var clock = Stopwatch.StartNew();
         TimeSpan next = ReportInterval;
         ExplorationReport report = explorer.Run(progress =>
@@ -106,22 +109,34 @@ internal static class ExploreCommand
             if (clock.Elapsed >= next)
             {
                 next = clock.Elapsed + ReportInterval;
-                Console.WriteLine(Line(progress, clock.Elapsed));
+                text.WriteLine(Line(progress, clock.Elapsed));
             }
         });
-        Console.WriteLine(Line(report.Progress, clock.Elapsed));
+        text.WriteLine(Line(report.Progress, clock.Elapsed));
+        if (json)
+        {
+            JsonText.Print(new JsonObject
+            {
+                ["verdict"] = report.Verdict.ToString(),
+                ["states"] = report.Progress.Distinct,
+                ["depth"] = report.Progress.Depth,
+                ["bound"] = report.Bound,
+                ["violation"] = report.Violation?.Message,
+            });
+        }
+
         switch (report.Verdict)
         {
             case ExplorationVerdict.Exhausted:
-                Console.WriteLine(Text($"exhausted: {report.Progress.Distinct:N0} distinct states, all invariants hold"));
+                text.WriteLine(Text($"exhausted: {report.Progress.Distinct:N0} distinct states, all invariants hold"));
                 return ExitCodes.Done;
             case ExplorationVerdict.Violated:
-                Console.WriteLine($"violated: {report.Violation!.Message}");
-                Console.WriteLine($"a shortest trace, {report.Trace.Length} steps:");
-                Console.Write(SequenceDiagram.Draw(report.Trace, scope.Replicas + scope.Replaced));
+                text.WriteLine($"violated: {report.Violation!.Message}");
+                text.WriteLine($"a shortest trace, {report.Trace.Length} steps:");
+                text.Write(SequenceDiagram.Draw(report.Trace, scope.Replicas + scope.Replaced));
                 return ExitCodes.Failed;
             default:
-                Console.WriteLine(Text($"bound reached: {report.Bound}; clean through depth {report.Progress.Depth - 1}, {report.Progress.Distinct:N0} distinct states"));
+                text.WriteLine(Text($"bound reached: {report.Bound}; clean through depth {report.Progress.Depth - 1}, {report.Progress.Distinct:N0} distinct states"));
                 return BoundReached;
         }
     }

@@ -1,120 +1,123 @@
 using System.CommandLine;
 using System.Text;
+using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>The operations of the built-in <c>kv</c> machine.</summary>
-internal static class KeyCommands
+/// <summary>The single-key operations of the built-in <c>kv</c> machine.</summary>
+internal sealed class KeyCommands
 {
-    public static Command Put()
+    private readonly DataArgument _key = new("key") { Description = "The key: 1 to 1024 bytes of UTF-8." };
+    private readonly Option<bool> _json = JsonText.Option();
+    private readonly ClusterAccess _access = new();
+    private readonly Command _command;
+
+    private KeyCommands(string name, string description)
     {
-        var key = new Argument<string>("key");
-        var value = new Argument<string>("value");
-        var access = new ClusterAccess();
-        var command = new Command("put", "Store a value under a key. Example: actorphysics put greeting hello") { key, value };
-        access.AddTo(command);
-        command.SetAction((parsed, cancellation) => WriteAsync(access, parsed, parsed.GetValue(key)!, KvCommands.Put(parsed.GetValue(key)!, Bytes(parsed.GetValue(value)!)), cancellation));
-        return command;
+        _command = new Command(name, description) { _key, _json };
+        _access.AddTo(_command);
     }
 
-    public static Command Delete()
+    public static Command Put()
     {
-        var key = new Argument<string>("key");
-        var access = new ClusterAccess();
-        var command = new Command("delete", "Delete a key; exit code 1 if it is not there. Example: actorphysics delete greeting") { key };
-        access.AddTo(command);
-        command.SetAction((parsed, cancellation) => WriteAsync(access, parsed, parsed.GetValue(key)!, KvCommands.Delete(parsed.GetValue(key)!), cancellation));
-        return command;
+        var put = new KeyCommands("put", "Store a value under a key. Example: actorphysics put greeting hello");
+        var value = new ValueInput(put._command, "value");
+        return put.Writing((parsed, key) => KvCommands.Put(key, value.Read(parsed)));
     }
+
+    public static Command Delete() =>
+        new KeyCommands("delete", "Delete a key; exit code 1 if it does not exist. Example: actorphysics delete greeting").Writing((_, key) => KvCommands.Delete(key));
 
     public static Command CompareAndSet()
     {
-        var key = new Argument<string>("key");
-        var old = new Argument<string>("old") { Description = "The value that must be there." };
-        var value = new Argument<string>("new");
-        var access = new ClusterAccess();
-        var command = new Command("cas", "Replace a value if it is the expected one; exit code 1 if not. Example: actorphysics cas greeting hello bye") { key, old, value };
-        access.AddTo(command);
-        command.SetAction((parsed, cancellation) => WriteAsync(
-            access,
-            parsed,
-            parsed.GetValue(key)!,
-            KvCommands.CompareAndSet(parsed.GetValue(key)!, Bytes(parsed.GetValue(old)!), Bytes(parsed.GetValue(value)!)),
-            cancellation));
-        return command;
+        var cas = new KeyCommands("cas", "Replace a value if it is the expected one; exit code 1 if not. Example: actorphysics cas greeting hello bye");
+        var old = new DataArgument("old") { Description = "The expected value." };
+        cas._command.Add(old);
+        var value = new ValueInput(cas._command, "new");
+        return cas.Writing((parsed, key) => KvCommands.CompareAndSet(key, Encoding.UTF8.GetBytes(parsed.GetValue(old)!), value.Read(parsed)));
     }
 
-    public static Command Get()
+    public static Command Get() =>
+        new KeyCommands("get", "Print the value of a key; exit code 1 if it does not exist. Example: actorphysics get greeting --level follower").Reading();
+
+    private Command Reading()
     {
-        var key = new Argument<string>("key");
-        var level = new Option<string>("--level") { Description = "strong, lease or follower.", DefaultValueFactory = _ => "strong" };
-        level.AcceptOnlyFromAmong("strong", "lease", "follower");
-        var verbose = new Option<bool>("--verbose", "-v") { Description = "Also say what the answer rests on." };
-        var access = new ClusterAccess();
-        var command = new Command("get", "Print the value of a key; exit code 1 if it is not there. Example: actorphysics get greeting --level follower")
+        var level = new ReadLevelOption();
+        var raw = new Option<bool>("--raw") { Description = "Do not print a newline after the value.", Arity = ArgumentArity.Zero };
+        var verbose = new Option<bool>("--verbose", "-v") { Description = "Print the read's level, frontier, lag and certificate size to standard error." };
+        _command.Add(level);
+        _command.Add(raw);
+        _command.Add(verbose);
+        _command.SetAction(async (parsed, cancellation) =>
         {
-            key, level, verbose,
-        };
-        access.AddTo(command);
-        command.SetAction(async (parsed, cancellation) =>
-        {
-            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-            ReadLevel asked = parsed.GetValue(level) switch
-            {
-                "lease" => ReadLevel.Lease,
-                "follower" => ReadLevel.Follower,
-                _ => ReadLevel.Strong,
-            };
-            string name = parsed.GetValue(key)!;
-            Reply<ReadOnlyMemory<byte>> reply = await access.ReadAsync(client, parsed, name, KvQueries.Get(name), asked, cancellation).ConfigureAwait(false);
+            string key = parsed.GetValue(_key)!;
+            byte[] query = KvQueries.Get(key);
+            await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> reply = await _access.ReadAsync(client, parsed, key, query, level.Of(parsed), cancellation).ConfigureAwait(false);
             if (parsed.GetValue(verbose))
             {
                 Console.Error.WriteLine(
                     $"level {reply.Level}, frontier {reply.Frontier}, known lag {reply.KnownLagEntries} entries, certificate {reply.EncodedProof.Length} bytes");
             }
 
-            return Print(KvResult.Read(reply.Result.Span));
+            return Report(parsed, reply, [KvOutcome.Found], result =>
+            {
+                using Stream output = Console.OpenStandardOutput();
+                output.Write(result.Value.GetValueOrDefault().Span);
+                output.Write(parsed.GetValue(raw) ? [] : Encoding.UTF8.GetBytes(Environment.NewLine));
+            });
         });
-        return command;
+        return _command;
     }
 
-    private static async Task<int> WriteAsync(
-        ClusterAccess access, ParseResult parsed, string key, ReadOnlyMemory<byte> request, CancellationToken cancellation)
+    private Command Writing(Func<ParseResult, string, byte[]> encode)
     {
-        await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-        Reply<ReadOnlyMemory<byte>> reply = await access.WriteAsync(client, parsed, key, request, cancellation).ConfigureAwait(false);
+        _command.SetAction(async (parsed, cancellation) =>
+        {
+            string key = parsed.GetValue(_key)!;
+
+            // On another thread, so that Ctrl-C ends a wait for standard input.
+            byte[] request = await Task.Run(() => encode(parsed, key), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> reply = await _access.WriteAsync(client, parsed, key, request, cancellation).ConfigureAwait(false);
+            return Report(parsed, reply, [KvOutcome.Stored, KvOutcome.Deleted], result =>
+                Console.WriteLine($"{result.Outcome.ToString().ToLowerInvariant()} at {reply.Coordinate}, committed through {reply.Frontier.Index}"));
+        });
+        return _command;
+    }
+
+    private int Report(ParseResult parsed, Reply<ReadOnlyMemory<byte>> reply, KvOutcome[] successes, Action<KvResult> printSuccess)
+    {
         KvResult? result = KvResult.Read(reply.Result.Span);
-        switch (result?.Outcome)
+        bool succeeded = result is not null && successes.Contains(result.Outcome);
+        if (result is not null && parsed.GetValue(_json))
         {
-            case KvOutcome.Stored or KvOutcome.Deleted:
-                Console.WriteLine($"{result.Outcome.ToString().ToLowerInvariant()} at {reply.Coordinate}, committed through {reply.Frontier.Index}");
-                return ExitCodes.Done;
-            case KvOutcome.NotFound:
-                Console.Error.WriteLine("the key is not there");
-                return ExitCodes.Failed;
-            case KvOutcome.Mismatch:
-                Console.Error.WriteLine(result.Value is { } found ? $"another value is there: {Encoding.UTF8.GetString(found.Span)}" : "no value is there");
-                return ExitCodes.Failed;
-            default:
-                Console.Error.WriteLine($"the answer is {result?.Outcome.ToString() ?? "unreadable"}: is the group a kv group?");
-                return ExitCodes.Failed;
+            JsonObject json = KvJson.Of(parsed.GetValue(_key)!, result.Value, result.Version);
+            json["outcome"] = result.Outcome.ToString();
+            JsonText.Print(json);
         }
+        else if (succeeded)
+        {
+            printSuccess(result!);
+        }
+        else
+        {
+            Console.Error.WriteLine(FailureOf(result));
+        }
+
+        return succeeded ? ExitCodes.Done : ExitCodes.Failed;
     }
 
-    private static int Print(KvResult? result)
+    private static string FailureOf(KvResult? result) => result switch
     {
-        if (result is { Outcome: KvOutcome.Found, Value: { } value })
-        {
-            Console.WriteLine(Encoding.UTF8.GetString(value.Span));
-            return ExitCodes.Done;
-        }
-
-        Console.Error.WriteLine(result?.Outcome == KvOutcome.NotFound ? "the key is not there" : "the answer is unreadable: is the group a kv group?");
-        return ExitCodes.Failed;
-    }
-
-    private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+        { Outcome: KvOutcome.NotFound } => "the key is not there",
+        { Outcome: KvOutcome.Mismatch, Value: { } found } =>
+            $"another value is there: {(Utf8.IsValid(found.Span) ? Encoding.UTF8.GetString(found.Span) : $"{found.Length} bytes of binary data")}",
+        { Outcome: KvOutcome.Mismatch } => "no value is there",
+        _ => "unexpected reply: does the group run the kv machine?",
+    };
 }

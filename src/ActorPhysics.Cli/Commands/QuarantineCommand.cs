@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
@@ -18,9 +19,10 @@ internal static class QuarantineCommand
             Description = "Go on although the entry may have been applied and acknowledged before a restart, or by a former member.",
         };
         var access = new ClusterAccess();
+        Option<bool> json = JsonText.Option();
         var command = new Command("quarantine", "Skip the command at which every replica of a group has halted. Example: actorphysics quarantine 1 4711")
         {
-            group, entry, acceptLoss,
+            group, entry, acceptLoss, json,
         };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
@@ -28,7 +30,9 @@ internal static class QuarantineCommand
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
             EntryOrdinal ordinal = await new RecoveryClient(client, new GroupId(parsed.GetValue(group)))
                 .QuarantineAsync(new LogIndex(parsed.GetValue(entry)), parsed.GetValue(acceptLoss), cancellation: cancellation).ConfigureAwait(false);
-            Console.WriteLine($"command #{ordinal.Value} of entry {parsed.GetValue(entry)} is quarantined; the entry's other commands are kept");
+            Console.WriteLine(parsed.GetValue(json)
+                ? new JsonObject { ["group"] = parsed.GetValue(group), ["entry"] = parsed.GetValue(entry), ["command"] = ordinal.Value }.ToJsonString()
+                : $"command #{ordinal.Value} of entry {parsed.GetValue(entry)} is quarantined; the entry's other commands are kept");
             return ExitCodes.Done;
         });
         return command;

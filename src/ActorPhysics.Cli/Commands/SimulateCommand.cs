@@ -39,24 +39,30 @@ internal static class SimulateCommand
         {
             if (mutants.PlanOf(parsed, Math.Max(1, parsed.GetValue(threads))) is { } plan)
             {
-                return await MutantSession.RunAsync(plan, SimulateProcess.HuntAsync, Console.Out, cancellation).ConfigureAwait(false);
+                int code = await MutantSession.RunAsync(plan, SimulateProcess.HuntAsync, parsed.GetValue(json) ? Console.Error : Console.Out, cancellation).ConfigureAwait(false);
+                if (parsed.GetValue(json))
+                {
+                    Console.WriteLine(new JsonObject { ["passed"] = code == ExitCodes.Done }.ToJsonString());
+                }
+
+                return code;
             }
 
             Func<ulong, SimulationPlan> draw = parsed.GetValue(measured) ? Swarm.Measured : Swarm.Draw;
             if (parsed.GetValue(scenario) is { } file)
             {
-                return SingleRun.OfScenario(file, parsed.GetValue(trace), parsed.GetValue(shiviz));
+                return SingleRun.OfScenario(file, parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(json));
             }
 
             if (parsed.GetValue(spaces) && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
             {
-                return SingleRun.OfSpace(SpaceSwarm.Draw(SeedRange.Parse(one).Single), story);
+                return SingleRun.OfSpace(SpaceSwarm.Draw(SeedRange.Parse(one).Single), story, parsed.GetValue(json));
             }
 
             SeedRange range = RangeOf(parsed.GetValue(seed), parsed.GetValue(seeds), parsed.GetValue(minutes));
             if (parsed.GetValue(trace) is not null || parsed.GetValue(shrink) is not null)
             {
-                return SingleRun.OfSeed(draw(range.Single), parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(shrink));
+                return SingleRun.OfSeed(draw(range.Single), parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(shrink), parsed.GetValue(json));
             }
 
             if (parsed.GetValue(minutes) is <= 0)

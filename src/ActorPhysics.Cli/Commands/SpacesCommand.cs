@@ -105,7 +105,7 @@ internal static class SpacesCommand
                 Specification = parsed.GetValue(machine)!,
                 Sharding = isOrdered ? ShardingKind.Ordered : ShardingKind.Hash,
                 InitialShards = isOrdered ? starts.Length + 1 : parsed.GetValue(shards),
-                InitialSplits = [.. starts.Order(StringComparer.Ordinal).Select(SpaceKey.OfText)],
+                InitialSplits = [.. starts.Select(SpaceKey.OfText).Order()],
                 Replicas = parsed.GetValue(replicas),
                 Witnesses = parsed.GetValue(witnesses),
                 FailureModel = parsed.GetValue(crashStop) ? CrashStop.Instance : CrashRecovery.Instance,

@@ -92,7 +92,7 @@ internal static class StatusCommand
                     LagOf(group, replica).ToString(), Markup.Escape(replica.StoppedBecause.Length > 0 ? replica.StoppedBecause : replica.StateHash?.ToString() ?? ""));
             }
 
-            AnsiConsole.Write(table);
+            Tables.Print(table);
         }
 
         foreach (NodeReport report in reports.Where(report => report.Status is { } status && status.GroupsStarted < status.GroupsToStart))

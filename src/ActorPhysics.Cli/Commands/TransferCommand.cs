@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
@@ -13,9 +14,10 @@ internal static class TransferCommand
         var group = new Argument<ulong>("group") { Description = "The group's number." };
         var node = new Argument<ulong>("node") { Description = "The number of the node that shall lead." };
         var access = new ClusterAccess();
+        Option<bool> json = JsonText.Option();
         var command = new Command("transfer-leadership", "Hand the leadership of a group to another node. Example: actorphysics transfer-leadership 1 2")
         {
-            group, node,
+            group, node, json,
         };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
@@ -23,7 +25,9 @@ internal static class TransferCommand
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
             var target = new NodeId(parsed.GetValue(node));
             await client.TransferLeadershipAsync(new GroupId(parsed.GetValue(group)), target, cancellation: cancellation).ConfigureAwait(false);
-            Console.WriteLine($"leadership of group {parsed.GetValue(group)} was handed over; {target} was asked to lead");
+            Console.WriteLine(parsed.GetValue(json)
+                ? new JsonObject { ["group"] = parsed.GetValue(group), ["target"] = target.Value }.ToJsonString()
+                : $"leadership of group {parsed.GetValue(group)} was handed over; {target} was asked to lead");
             return ExitCodes.Done;
         });
         return command;

@@ -1,0 +1,46 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Text.Unicode;
+
+namespace ActorPhysics.Cli;
+
+/// <summary>Checks that apply to the arguments of every command.</summary>
+internal static class ArgumentChecks
+{
+    // Fits in a TimeSpan, as seconds or as minutes.
+    private const double MaxNumber = 1e10;
+
+    public static IReadOnlyList<string> ErrorsOf(ParseResult parsed) =>
+        parsed.Errors.Count > 0 ? [.. parsed.Errors.Select(error => error.Message)]
+        : HasInvalidText(parsed) ? ["an argument is not valid UTF-8; pass binary values with --stdin"]
+        : [.. NumberErrors(parsed)];
+
+    private static IEnumerable<string> NumberErrors(ParseResult parsed)
+    {
+        for (CommandResult? command = parsed.CommandResult; command is not null; command = command.Parent as CommandResult)
+        {
+            foreach (OptionResult given in command.Children.OfType<OptionResult>())
+            {
+                if (given is not { Option: Option<double> or Option<double?>, Tokens: [{ Value: var text }] } || !double.TryParse(text, provider: null, out double number))
+                {
+                    continue;
+                }
+
+                if (double.IsNaN(number) || Math.Abs(number) > MaxNumber)
+                {
+                    yield return $"{given.Option.Name}: '{text}' is out of range; the maximum is 1e10";
+                }
+                else if (given.Option.Name == "--timeout" && number <= 0)
+                {
+                    yield return "--timeout must be greater than 0";
+                }
+            }
+        }
+    }
+
+    /// <summary>The runtime turns invalid bytes into U+FFFD, so different keys would become one. Linux still has the original bytes.</summary>
+    private static bool HasInvalidText(ParseResult parsed) =>
+        OperatingSystem.IsLinux()
+        && parsed.Tokens.Any(token => token.Value.Contains('\uFFFD', StringComparison.Ordinal))
+        && !Utf8.IsValid(File.ReadAllBytes("/proc/self/cmdline"));
+}

@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Machines;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Lists the keys of a group or a space, holding one page in memory at a time.</summary>
+internal sealed class ListCommand
+{
+    private readonly DataArgument _prefix = new("prefix") { Description = "List only keys that start with this text.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Option<long?> _limit = new("--limit") { Description = "The maximum number of keys. Default: all." };
+    private readonly Option<bool> _json = JsonText.Option("Print a JSON array of keys with their values.");
+    private readonly ReadLevelOption _level = new();
+    private readonly ClusterAccess _access = new();
+
+    public static Command Create()
+    {
+        var list = new ListCommand();
+        var command = new Command("list", "List keys in order, one per line. Example: actorphysics list invoice- --space orders")
+        {
+            list._prefix, list._limit, list._level, list._json,
+        };
+        list._access.AddTo(command);
+        command.SetAction(list.RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellation)
+    {
+        long remaining = parsed.GetValue(_limit) ?? long.MaxValue;
+        if (remaining < 1)
+        {
+            throw new ArgumentException("--limit must be at least 1");
+        }
+
+        await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+        using var output = new BufferedStream(Console.OpenStandardOutput());
+        using Utf8JsonWriter? json = parsed.GetValue(_json) ? new Utf8JsonWriter(output, new JsonWriterOptions { Indented = true }) : null;
+        json?.WriteStartArray();
+        for (string? from = ""; from is not null && remaining > 0;)
+        {
+            int limit = (int)Math.Min(remaining, KvLimits.DefaultRangeItems);
+            (ImmutableArray<KvItem> items, from) = await ReadPageAsync(client, parsed, from, limit, cancellation).ConfigureAwait(false);
+            remaining -= items.Length;
+            foreach (KvItem item in items)
+            {
+                if (json is null)
+                {
+                    output.Write(Encoding.UTF8.GetBytes(item.Key + Environment.NewLine));
+                }
+                else
+                {
+                    KvJson.Of(item.Key, item.Value, item.Version).WriteTo(json);
+                }
+            }
+
+            json?.Flush();
+        }
+
+        if (json is not null)
+        {
+            json.WriteEndArray();
+            json.Flush();
+            output.WriteByte((byte)'\n');
+        }
+
+        return ExitCodes.Done;
+    }
+
+    private async Task<(ImmutableArray<KvItem> Items, string? Next)> ReadPageAsync(
+        ActorPhysicsClient client, ParseResult parsed, string from, int limit, CancellationToken cancellation)
+    {
+        string prefix = parsed.GetValue(_prefix) ?? "";
+        if (parsed.GetValue(_access.Space) is { } space)
+        {
+            KvSpacePage page = await new KvSpaceClient(client, space).RangeAsync(from, "", prefix, limit, _level.Of(parsed), cancellation: cancellation).ConfigureAwait(false);
+            return (page.Items, page.Continuation);
+        }
+
+        var group = new KvClient(client, _access.GroupOf(parsed));
+        KvResult range = (await group.RangeAsync(from, "", prefix, limit, _level.Of(parsed), cancellation: cancellation).ConfigureAwait(false)).Result;
+        return (range.Items, range.More ? range.Items[^1].Key + "\0" : null);
+    }
+}
