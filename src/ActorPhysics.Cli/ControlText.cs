@@ -119,7 +119,7 @@ internal static class ControlText
             return;
         }
 
-        Table table = TableOf("shard", "keys", "group", "leader", "members", "size", "entries", "under way");
+        Table table = TableOf("shard", "keys", "group", "leader", "members", "size", "entries", "in progress");
         table.Title = new TableTitle(Markup.Escape($"{view.Summary.Settings.Name}, {view.Map.Version}, {Lower(view.Summary.Stage)}"));
         foreach (ShardLine line in lines)
         {

@@ -18,7 +18,7 @@ internal static class MembersText
             return;
         }
 
-        string stage = $"{view.Configuration.Epoch}, {view.Stage.ToString().ToLowerInvariant()}{(view.IsCommitted ? "" : ", not on the trunk yet")}";
+        string stage = $"{view.Configuration.Epoch}, {view.Stage.ToString().ToLowerInvariant()}{(view.IsCommitted ? "" : ", not committed yet")}";
         var table = new Table { Title = new TableTitle(Markup.Escape($"group {view.Configuration.Group.Value}: {stage}, leader {NameOf(view, view.Leader)}")) };
         foreach (string column in (string[])["replica", "node", "member", "state", "E", "lag", "remarks"])
         {
@@ -90,7 +90,7 @@ internal static class MembersText
         }
         else if (replicas.Length == 0)
         {
-            Console.Error.WriteLine($"{node} keeps nothing of a retired replica");
+            Console.Error.WriteLine($"{node} has no data of a retired replica");
         }
         else
         {

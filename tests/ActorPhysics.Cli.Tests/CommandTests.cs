@@ -70,9 +70,9 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
         CliResult nonsense = await Cluster.RunAsync("outbox", "requeue", "everything");
 
         Assert.Equal((0, "0 to be delivered, 0 given up\n"), (outbox.ExitCode, outbox.Output));
-        Assert.Equal((1, "0 of 1 were given up, and are on their way again\n"), (unknown.ExitCode, unknown.Output));
+        Assert.Equal((1, "0 of 1 dead effects were requeued\n"), (unknown.ExitCode, unknown.Output));
         Assert.Equal(2, nonsense.ExitCode);
-        Assert.Contains("is no effect's name", nonsense.Errors, StringComparison.Ordinal);
+        Assert.Contains("is not an effect id", nonsense.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

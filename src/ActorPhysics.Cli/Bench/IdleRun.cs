@@ -109,7 +109,7 @@ internal sealed class IdleRun(IdlePlan plan, Action<string> tell)
     {
         // What the status took is given back first.
         await Task.Delay(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false);
-        tell($"nothing is asked for {plan.Duration.TotalSeconds:0} s");
+        tell($"idling for {plan.Duration.TotalSeconds:0} s");
         TimeSpan[] before = [.. processes.Select(CpuOf)];
         long began = Stopwatch.GetTimestamp();
         await Task.Delay(plan.Duration, cancellation).ConfigureAwait(false);

@@ -48,7 +48,7 @@ internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int ac
             sum += items.Sum(item => long.Parse(item.Value.Span, CultureInfo.InvariantCulture));
         }
 
-        return sum == 0 ? null : $"all accounts have {sum} together, not 0";
+        return sum == 0 ? null : $"the balances add up to {sum}, not 0";
     }
 
     private KvSpaceClient? SpaceOf(ActorPhysicsClient client) => place.Space is { } name ? new KvSpaceClient(client, name) : null;

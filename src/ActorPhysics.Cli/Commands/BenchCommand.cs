@@ -11,7 +11,7 @@ internal static class BenchCommand
 
     public static Command Create()
     {
-        var profile = new Option<string?>("--profile") { Description = "A mix of reads and writes whose keys are drawn as YCSB does, a few of them very often." };
+        var profile = new Option<string?>("--profile") { Description = "A YCSB mix of reads and writes, with Zipf-distributed keys." };
         profile.AcceptOnlyFromAmong([.. KvMix.Profiles.Select(mix => mix.Name)]);
         profile.Required = true;
         var command = new Command(
@@ -65,10 +65,10 @@ internal static class BenchCommand
     {
         var accounts = new Option<int>("--accounts") { Description = "How many accounts, at least 2.", DefaultValueFactory = _ => 100_000 };
         var parties = new Option<int>("--parties") { Description = "How many accounts take part in a transfer, from 2 to 100: one pays all others.", DefaultValueFactory = _ => 2 };
-        var theta = new Option<double>("--theta") { Description = "How much some accounts are preferred (Zipf): 0 all alike, 0.99 a few nearly always.", DefaultValueFactory = _ => 0 };
+        var theta = new Option<double>("--theta") { Description = "The Zipf skew of account choice: 0 is uniform, 0.99 is highly skewed.", DefaultValueFactory = _ => 0 };
         var command = new Command(
             "transfer",
-            "Move money between accounts by transactions: within a group, or, with --space, always between shards of it. In the end the accounts are added up. "
+            "Run transfer transactions within a group, or across shards with --space, then verify the total balance. "
             + "Example: actorphysics bench transfer --space bank --accounts 100000 --clients 64 --theta 0.5")
         {
             accounts, parties, theta,

@@ -12,14 +12,14 @@ internal static class BenchIdleCommand
     {
         var groups = new Option<int>("--groups") { Description = "How many groups.", DefaultValueFactory = _ => 10_000 };
         var nodes = new Option<int>("--nodes") { Description = "How many node processes; each holds a replica of every group.", DefaultValueFactory = _ => 3 };
-        var seconds = new Option<double>("--seconds") { Description = "How long to watch them do nothing.", DefaultValueFactory = _ => 30 };
-        var writes = new Option<int>("--writes") { Description = "How many silent groups to write to, one after another.", DefaultValueFactory = _ => 200 };
+        var seconds = new Option<double>("--seconds") { Description = "How long to measure, in seconds.", DefaultValueFactory = _ => 30 };
+        var writes = new Option<int>("--writes") { Description = "The number of idle groups to write to, one after another.", DefaultValueFactory = _ => 200 };
         var machine = new Option<string>("--machine") { Description = "The groups' state machine.", DefaultValueFactory = _ => "kv" };
         var basePort = new Option<int>("--base-port") { Description = "The first node's port; the others follow.", DefaultValueFactory = _ => 7401 };
         var data = new Option<string?>("--data") { Description = "An empty folder for the nodes; a temporary one if not given." };
         var verbose = new Option<bool>("--verbose") { Description = "Show the nodes' own log." };
         var json = new Option<bool>("--json") { Description = "Print one JSON line." };
-        var command = new Command("idle", "Start a cluster of many groups on this machine and measure what they cost while nobody asks them anything.")
+        var command = new Command("idle", "Start a local cluster with many groups and measure their CPU and memory use while idle.")
         {
             groups, nodes, seconds, writes, machine, basePort, data, verbose, json,
         };

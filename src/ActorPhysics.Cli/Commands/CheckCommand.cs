@@ -30,28 +30,28 @@ internal static class CheckCommand
 
     public static Command Create()
     {
-        var file = new Argument<string>("file") { Description = "The history: JSON Lines or EDN with Jepsen's fields, or sessions of r and w lines in a .txt; - is the standard input." };
-        var model = new Option<string>("--model") { Description = $"What the operations mean: {string.Join(", ", CheckModels.Names)}.", Required = true };
+        var file = new Argument<string>("file") { Description = "The history: JSON Lines or EDN with Jepsen's fields, or a .txt file of r and w lines; - reads standard input." };
+        var model = new Option<string>("--model") { Description = $"The data model: {string.Join(", ", CheckModels.Names)}.", Required = true };
         model.AcceptOnlyFromAmong([.. CheckModels.Names]);
-        var level = new Option<string?>("--level") { Description = "The level to hold the history against. Default: the strongest that holds is found." };
+        var level = new Option<string?>("--level") { Description = "The consistency or isolation level to check. Default: find the strongest that holds." };
         var failed = new Option<string>("--cas-fail")
         {
-            Description = "What a failed compare-and-set says: compare (it compared, and differed) or noop (nothing).",
+            Description = "What a failed compare-and-set means: noop (nothing happened) or compare (the value differed).",
             DefaultValueFactory = _ => "noop",
         };
         failed.AcceptOnlyFromAmong("compare", "noop");
         var assume = new Option<string[]>("--assume")
         {
-            Description = $"What may be assumed of registers in transactions: {string.Join(", ", Assumptions.Select(row => row.Name))}. Default: nothing, but that nil came first. May be given several times.",
+            Description = $"Assumptions about registers in transactions: {string.Join(", ", Assumptions.Select(row => row.Name))}. Default: only that registers start as nil. Repeatable.",
         };
         assume.AcceptOnlyFromAmong([.. Assumptions.Select(row => row.Name)]);
-        var independent = new Option<bool>("--independent") { Description = "Every value is a pair [key value] of one of many independent objects, as Jepsen writes them: judge each by itself." };
+        var independent = new Option<bool>("--independent") { Description = "Each value is a [key value] pair, as in Jepsen's independent tests; check each key separately." };
         var json = new Option<bool>("--json") { Description = "Print the verdict and the witness as JSON." };
         var memory = new Option<int?>("--memory") { Description = "Memory for the history and the search, in MiB. Default: what the container allows, with at most 2048 for the search." };
-        var timeout = new Option<int>("--timeout") { Description = "Time for the search, in seconds; 0 is without bound.", DefaultValueFactory = _ => 0 };
+        var timeout = new Option<int>("--timeout") { Description = "Timeout of the search, in seconds; 0 means none.", DefaultValueFactory = _ => 0 };
         var command = new Command(
             Name,
-            "Judge a recorded history. Example: actorphysics check --model register history.jsonl. Exit codes: 0 holds, 1 violated, 2 undecided, 3 unreadable, 64 wrong command line")
+            "Check a recorded history for consistency. Example: actorphysics check --model register history.jsonl. Exit codes: 0 holds, 1 violated, 2 undecided, 3 unreadable, 64 wrong command line")
         {
             file, model, level, failed, assume, independent, json, memory, timeout,
         };

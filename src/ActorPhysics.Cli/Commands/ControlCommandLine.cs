@@ -13,10 +13,10 @@ namespace ActorPhysics.Cli.Commands;
 internal sealed class ControlCommandLine
 {
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON; progress goes to standard error." };
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show what would be asked for, and change nothing." };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show the planned change without making it." };
     private readonly Option<double> _wait = new("--wait")
     {
-        Description = "How long to wait for the end of a change, in seconds; it goes on without anybody who waits.",
+        Description = "How long to wait for the change, in seconds. The change continues after that.",
         DefaultValueFactory = _ => 60,
     };
 
@@ -93,7 +93,7 @@ internal sealed class ControlCommandLine
     public static ulong NumberOf(string text, string letters, string what) =>
         ulong.TryParse(text.StartsWith(letters, StringComparison.Ordinal) ? text.AsSpan(letters.Length) : text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
             ? number
-            : throw new ArgumentException($"'{text}' is no {what}");
+            : throw new ArgumentException($"'{text}' is not a {what} number");
 
     /// <summary>Said at once, in order; the framework's own class says it some time later, on another thread.</summary>
     private sealed class ErrorOutput : IProgress<string>

@@ -13,7 +13,7 @@ internal static class HistoryCommand
     {
         var folders = new Argument<string[]>("data-dir") { Description = "Data folders of stopped nodes.", Arity = ArgumentArity.OneOrMore };
         Option<bool> json = JsonText.Option();
-        var command = new Command("history", "Draw trunk, wet cement and pruned branches from the journals of stopped nodes. Example: actorphysics history data/n1 data/n2 data/n3")
+        var command = new Command("history", "Draw committed (trunk), uncommitted (wet cement) and discarded log entries from the journals of stopped nodes. Example: actorphysics history data/n1 data/n2 data/n3")
         {
             folders, json,
         };

@@ -10,13 +10,13 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>The options that every benchmark of a running cluster has, and what becomes of its report.</summary>
 internal sealed class LoadCommandLine
 {
-    private readonly Option<int> _clients = new("--clients") { Description = "Requests under way at once; with --rate at most so many.", DefaultValueFactory = _ => 64 };
-    private readonly Option<int> _connections = new("--connections") { Description = "Connections (each with a session of its own) that share them.", DefaultValueFactory = _ => 1 };
+    private readonly Option<int> _clients = new("--clients") { Description = "The number of concurrent requests; with --rate, the maximum.", DefaultValueFactory = _ => 64 };
+    private readonly Option<int> _connections = new("--connections") { Description = "The number of connections, each with its own session.", DefaultValueFactory = _ => 1 };
     private readonly Option<double> _seconds = new("--seconds") { Description = "How long to measure, after the warm-up.", DefaultValueFactory = _ => 5 };
     private readonly Option<double> _warmUp = new("--warmup", "--warm-up-seconds") { Description = "How long to run before measuring, in seconds.", DefaultValueFactory = _ => 1 };
     private readonly Option<double?> _rate = new("--rate")
     {
-        Description = "Requests per second that are due whether or not earlier ones were answered (an open loop); latencies then count from when a request was due. Refusals are not retried.",
+        Description = "Send this many requests per second (open loop). Latency counts from the scheduled time. Refused requests are not retried.",
     };
 
     private readonly Option<bool> _percentiles = new("--percentiles") { Description = "Print the whole distribution of latencies." };
@@ -32,8 +32,8 @@ internal sealed class LoadCommandLine
             command.Options.Add(option);
         }
 
-        _clients.Validators.Add(result => Require(result.GetValueOrDefault<int>() > 0, result.AddError, "--clients: at least 1"));
-        _rate.Validators.Add(result => Require(result.GetValueOrDefault<double?>() is null or > 0, result.AddError, "--rate: more than 0"));
+        _clients.Validators.Add(result => Require(result.GetValueOrDefault<int>() > 0, result.AddError, "--clients must be at least 1"));
+        _rate.Validators.Add(result => Require(result.GetValueOrDefault<double?>() is null or > 0, result.AddError, "--rate must be greater than 0"));
         Access.AddTo(command);
         command.SetAction((parsed, cancellation) => RunAsync(parsed, workload(parsed), cancellation));
     }
@@ -93,7 +93,7 @@ internal sealed class LoadCommandLine
             Console.WriteLine($"latency ms ({latency.Operation}): mean {latency.MeanMs:N3}, p50 {latency.P50Ms:N3}, p90 {latency.P90Ms:N3}, p99 {latency.P99Ms:N3}, p99.9 {latency.P999Ms:N3}, p99.99 {latency.P9999Ms:N3}, max {latency.MaxMs:N3}");
         }
 
-        Console.WriteLine($"{report.Operations:N0} operations in {report.Seconds:N2} s, {report.Refused} refused, {report.Unsent} never sent, {report.Errors} errors; longest pause {report.LongestPauseMs:N1} ms; this process took {report.LoaderCpuSeconds:N2} s of processor time");
+        Console.WriteLine($"{report.Operations:N0} operations in {report.Seconds:N2} s, {report.Refused} refused, {report.Unsent} never sent, {report.Errors} errors; longest pause {report.LongestPauseMs:N1} ms; this process took {report.LoaderCpuSeconds:N2} s of CPU time");
         if (report.FirstError is not null)
         {
             Console.WriteLine($"first error: {report.FirstError}");

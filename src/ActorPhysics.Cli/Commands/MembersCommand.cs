@@ -17,10 +17,10 @@ internal sealed class MembersCommand
 {
     private readonly Argument<ulong> _group = new("group") { Description = "The group's number." };
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON; progress goes to standard error.", Recursive = true };
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show the members now and at the end, and change nothing.", Recursive = true };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show the current and resulting members without changing them.", Recursive = true };
     private readonly Option<double> _wait = new("--wait")
     {
-        Description = "How long to wait for the end of a change, in seconds; it goes on without anybody who waits.",
+        Description = "How long to wait for the change, in seconds. The change continues after that.",
         DefaultValueFactory = _ => 60,
         Recursive = true,
     };
@@ -37,17 +37,17 @@ internal sealed class MembersCommand
 
     private Command Build()
     {
-        var command = new Command("members", "Show and change who belongs to a running group. Example: actorphysics members 1 replace n2 --with n4") { _group };
+        var command = new Command("members", "Show or change the members of a running group. Example: actorphysics members 1 replace n2 --with n4") { _group };
         command.Options.Add(_json);
         command.Options.Add(_dryRun);
         command.Options.Add(_wait);
         _access.AddTo(command, withGroup: false);
-        var list = new Command("list", "Show the members, how far each is behind, and what is kept of former ones. Example: actorphysics members 1 list");
+        var list = new Command("list", "Show the members, their lag, and retired replicas. Example: actorphysics members 1 list");
         list.SetAction(ListAsync);
         command.SetAction(ListAsync);
         command.Subcommands.Add(list);
         command.Subcommands.Add(Add());
-        command.Subcommands.Add(Change("remove", "Take a node out, be it alive or dead; its data stays. Example: actorphysics members 1 remove n2", MembershipPlanner.Remove,
+        command.Subcommands.Add(Change("remove", "Remove a live or dead node from the group; its data is kept. Example: actorphysics members 1 remove n2", MembershipPlanner.Remove,
             (group, node) => new RemoveReplica(group, node, PlacementReason.SurplusReplica)));
         command.Subcommands.Add(Replace());
         command.Subcommands.Add(Change("promote", "Make a learner a voter. Example: actorphysics members 1 promote n4", MembershipPlanner.Promote, move: null));
@@ -60,14 +60,14 @@ internal sealed class MembersCommand
     private Command Add()
     {
         Argument<string> node = NodeArgument();
-        var learner = new Option<bool>("--learner") { Description = "It stores and serves, and never votes." };
-        var witness = new Option<bool>("--witness") { Description = "It stores the log and votes, and keeps no state." };
-        var command = new Command("add", "Make a node a member, with a new replica. Example: actorphysics members 1 add n4") { node, learner, witness };
+        var learner = new Option<bool>("--learner") { Description = "Add a learner, which holds the state but does not vote." };
+        var witness = new Option<bool>("--witness") { Description = "Add a witness, which stores the log and votes but holds no state." };
+        var command = new Command("add", "Add a node to the group, with a new replica. Example: actorphysics members 1 add n4") { node, learner, witness };
         command.Validators.Add(result =>
         {
             if (result.GetValue(learner) && result.GetValue(witness))
             {
-                result.AddError("a member is either a learner or a witness");
+                result.AddError("--learner and --witness cannot be combined");
             }
         });
         command.SetAction((parsed, cancellation) =>
@@ -86,7 +86,7 @@ internal sealed class MembersCommand
     {
         Argument<string> node = NodeArgument();
         var successor = new Option<string>("--with") { Description = "The node that takes its place.", Required = true };
-        var command = new Command("replace", "Put another node in a member's place, in one change. Example: actorphysics members 1 replace n2 --with n4") { node, successor };
+        var command = new Command("replace", "Replace a member with another node in one change. Example: actorphysics members 1 replace n2 --with n4") { node, successor };
         command.SetAction((parsed, cancellation) => RunAsync(
             parsed,
             view => MembershipPlanner.Replace(NodeOf(view, parsed.GetValue(node)!), NodeOf(view, parsed.GetValue(successor)!)),
@@ -110,7 +110,7 @@ internal sealed class MembersCommand
     private Command Discard()
     {
         Argument<string> node = NodeArgument();
-        var command = new Command("discard", "Delete what a node keeps of replicas that are retired there. Example: actorphysics members 1 discard n2") { node };
+        var command = new Command("discard", "Delete the data of the group's retired replicas on a node. Example: actorphysics members 1 discard n2") { node };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);

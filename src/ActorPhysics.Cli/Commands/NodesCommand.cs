@@ -13,7 +13,7 @@ internal static class NodesCommand
     {
         var line = new ControlCommandLine();
         Command command = line.ThatAsks(new Command(
-            "nodes", "Show the nodes: address, zone, weight, condition, how many replicas each holds and leads, and whether it is heard. Example: actorphysics nodes"));
+            "nodes", "Show each node's address, zone, weight, condition, replica and leader counts, and last contact. Example: actorphysics nodes"));
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await line.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
@@ -28,9 +28,9 @@ internal static class NodesCommand
     public static Command CreateDrain()
     {
         var node = new Argument<string>("node") { Description = "A node's number or name." };
-        var undo = new Option<bool>("--undo") { Description = "Allow the node to be given replicas again." };
+        var undo = new Option<bool>("--undo") { Description = "Let the node receive replicas again." };
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("drain", "Empty a node: its replicas move to others, and none comes to it. Example: actorphysics drain n2") { node, undo });
+        Command command = line.ThatChanges(new Command("drain", "Move all replicas off a node and place no new ones on it. Example: actorphysics drain n2") { node, undo });
         command.SetAction((parsed, cancellation) =>
         {
             bool drain = !parsed.GetValue(undo);
@@ -41,7 +41,7 @@ internal static class NodesCommand
                     NodeRecord record = await FindAsync(control).ConfigureAwait(false);
                     int replicas = (await control.NodesAsync(cancellation).ConfigureAwait(false)).First(answer => answer.Node.Node == record.Node).Replicas;
                     return drain
-                        ? $"{replicas} replicas would leave {record.Name}, which {(record.Draining ? "is being drained already" : "would be given no others")}"
+                        ? $"{replicas} replicas would leave {record.Name}, which {(record.Draining ? "is being drained already" : "would receive no new ones")}"
                         : $"{record.Name} {(record.Draining ? "would be given replicas again" : "is not being drained")}";
                 },
                 async (control, progress) => await control.DrainAsync(

@@ -19,11 +19,11 @@ internal static class OutboxCommand
         var access = new ClusterAccess();
         access.Nodes.Recursive = true;
         access.TimeoutSeconds.Recursive = true;
-        var group = new Option<ulong?>("--group", "-g") { Description = "Only this group's; without it those of all groups.", Recursive = true };
-        var dead = new Option<bool>("--dead") { Description = "Show what was given up, with the reasons, instead of what is to be delivered." };
-        var most = new Option<int>("--most") { Description = "Show at most so many effects of a group.", DefaultValueFactory = _ => 100 };
+        var group = new Option<ulong?>("--group", "-g") { Description = "Only this group. Default: all groups.", Recursive = true };
+        var dead = new Option<bool>("--dead") { Description = "Show dead effects, whose delivery was given up, instead of pending ones." };
+        var most = new Option<int>("--most") { Description = "The maximum number of effects to show per group.", DefaultValueFactory = _ => 100 };
         var json = new Option<bool>("--json") { Description = "Print JSON.", Recursive = true };
-        var command = new Command("outbox", "Show the external effects that are to be delivered. Example: actorphysics outbox --dead") { group, dead, most, json };
+        var command = new Command("outbox", "Show pending external effects. Example: actorphysics outbox --dead") { group, dead, most, json };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -34,9 +34,9 @@ internal static class OutboxCommand
             Print(all, parsed.GetValue(dead), parsed.GetValue(json));
             return ExitCodes.Done;
         });
-        command.Subcommands.Add(Decide(access, group, json, "requeue", "Deliver effects that were given up again. Example: actorphysics outbox requeue 1-00000000000000ab-1-5-1234-0-0",
+        command.Subcommands.Add(Decide(access, group, json, "requeue", "Retry the delivery of dead effects. Example: actorphysics outbox requeue 1-00000000000000ab-1-5-1234-0-0",
             (outbox, effects, cancellation) => outbox.RequeueAsync([.. effects], cancellation)));
-        command.Subcommands.Add(Decide(access, group, json, "drop", "Forget effects that were given up; they may have taken place. Example: actorphysics outbox drop 1-00000000000000ab-1-5-1234-0-0",
+        command.Subcommands.Add(Decide(access, group, json, "drop", "Delete dead effects. They may already have reached the receiver. Example: actorphysics outbox drop 1-00000000000000ab-1-5-1234-0-0",
             (outbox, effects, cancellation) => outbox.DropAsync([.. effects], cancellation)));
         return command;
     }
@@ -44,12 +44,12 @@ internal static class OutboxCommand
     private static Command Decide(
         ClusterAccess access, Option<ulong?> group, Option<bool> json, string name, string description, Func<OutboxClient, IEnumerable<EffectId>, CancellationToken, Task<int>> decide)
     {
-        var ids = new Argument<string[]>("effects") { Description = "Their names, as outbox --dead shows them.", Arity = ArgumentArity.OneOrMore };
+        var ids = new Argument<string[]>("effects") { Description = "The effect ids, as outbox --dead shows them.", Arity = ArgumentArity.OneOrMore };
         ids.Validators.Add(result =>
         {
             foreach (string text in result.Tokens.Select(token => token.Value).Where(text => !EffectId.TryParse(text, out _)))
             {
-                result.AddError($"'{text}' is no effect's name");
+                result.AddError($"'{text}' is not an effect id");
             }
         });
         var command = new Command(name, description) { ids };
@@ -63,7 +63,7 @@ internal static class OutboxCommand
                 changed += page.DeadCount == 0 ? 0 : await decide(new OutboxClient(client, owner), effects, cancellation).ConfigureAwait(false);
             }
 
-            Console.WriteLine(parsed.GetValue(json) ? new JsonObject { ["changed"] = changed }.ToJsonString() : $"{changed} of {effects.Length} were given up, and are {(name == "drop" ? "forgotten" : "on their way again")}");
+            Console.WriteLine(parsed.GetValue(json) ? new JsonObject { ["changed"] = changed }.ToJsonString() : $"{changed} of {effects.Length} dead effects were {(name == "drop" ? "dropped" : "requeued")}");
             return changed == effects.Length ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
@@ -91,7 +91,7 @@ internal static class OutboxCommand
 
         foreach (OwedEffect owed in isDead ? [] : page.Pending)
         {
-            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{(owed.Effect.OrderingKey is { Length: > 0 } key ? $" in the order of {key}" : "")}, since {Show(owed.Effect.EmittedAt)}");
+            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{(owed.Effect.OrderingKey is { Length: > 0 } key ? $" with ordering key {key}" : "")}, since {Show(owed.Effect.EmittedAt)}");
         }
     }
 

@@ -16,7 +16,7 @@ internal static class QuarantineCommand
         var entry = new Argument<ulong>("entry") { Description = "The log entry that the halt message names." };
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "Go on although the entry may have been applied and acknowledged before a restart, or by a former member.",
+            Description = "Continue even if the entry may have been applied and acknowledged before a restart, or by a former member.",
         };
         var access = new ClusterAccess();
         Option<bool> json = JsonText.Option();

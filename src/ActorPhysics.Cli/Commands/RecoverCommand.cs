@@ -18,13 +18,13 @@ internal static class RecoverCommand
         var group = new Argument<ulong>("group") { Description = "The group's number." };
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description = "What members that are gone committed beyond the survivor's log is lost for good, and members that are only cut off never take part again.",
+            Description = "Accept that commits missing from the survivor's log are lost permanently, and that unreachable members can never rejoin.",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Show who is left and which coordinates are at risk, and change nothing." };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Show the surviving replicas and the entries at risk without changing anything." };
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var access = new ClusterAccess();
         var command = new Command(
-            "recover", "Begin a group that lost its quorum anew, from its best survivor. Example: actorphysics recover 1 --dry-run, then --accept-loss") { group, acceptLoss, dryRun, json };
+            "recover", "Recover a group that lost its quorum from its most up-to-date replica. Example: actorphysics recover 1 --dry-run, then --accept-loss") { group, acceptLoss, dryRun, json };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -70,7 +70,7 @@ internal static class RecoverCommand
                 return ExitCodes.Done;
             }
 
-            Console.Error.WriteLine("nothing was changed: say --accept-loss if no quorum of the group will ever come back");
+            Console.Error.WriteLine("nothing was changed: pass --accept-loss if the group's quorum is permanently lost");
             return ExitCodes.Failed;
         });
         return command;
@@ -79,7 +79,7 @@ internal static class RecoverCommand
     private static string? ObjectionTo(RecoverySurvey survey) =>
         survey.Leader is { } leader ? $"group {survey.Group.Value} has a leader, {leader.Replica.Replica} on {leader.NodeName}: it has its quorum, there is nothing to recover"
         : survey.Survivors.IsEmpty ? $"no node that answers holds a replica of group {survey.Group.Value}"
-        : survey.Best is null ? $"none of the replicas of group {survey.Group.Value} that answer can be begun from: they are retired, damaged, stopped, or have no state"
+        : survey.Best is null ? $"none of the replicas of group {survey.Group.Value} that answer can be recovered from: they are retired, damaged, stopped, or have no state"
         : null;
 
     private static void PrintSurvey(RecoverySurvey survey)
@@ -101,14 +101,14 @@ internal static class RecoverCommand
     private static void PrintRisk(RecoverySurvey survey, Survivor best, RecoveryPlan plan)
     {
         Console.WriteLine($"the group would go on from {best.Replica.Replica} on {best.NodeName}, whose log ends at {Show(plan.At)}");
-        Console.WriteLine($"AT RISK of being kept though nobody was told that they are committed: {ShowRuns(plan.AtRisk)}");
-        Console.WriteLine($"AT RISK of being lost though somebody was told that they are committed: every coordinate above {Show(plan.At)} that only the silent members have");
+        Console.WriteLine($"AT RISK of being kept although never acknowledged: {ShowRuns(plan.AtRisk)}");
+        Console.WriteLine($"AT RISK of being lost although acknowledged: every coordinate above {Show(plan.At)} that only unreachable members have");
         if (survey.HighestCommitted > plan.At.Index)
         {
             Console.WriteLine($"LOST FOR CERTAIN: a member that answers knows of commits through {survey.HighestCommitted.Value}");
         }
 
-        Console.WriteLine("members that are only cut off retire when they hear of it: nothing that they commit meanwhile will be part of the group");
+        Console.WriteLine("unreachable members retire when they learn of the recovery; anything they commit until then is lost");
     }
 
     private static void PrintDone(Survivor best, RecoveryPlan plan)

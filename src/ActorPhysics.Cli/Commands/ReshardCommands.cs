@@ -14,11 +14,11 @@ internal static class ReshardCommands
     public static Command CreateSplit()
     {
         var space = SpaceArgument();
-        var shard = ShardArgument("The shard that is divided.");
-        var at = new Option<string?>("--at") { Description = "Where the new shard begins: a key, of a hash space a point as 16 hexadecimal digits. Without it a hash space is divided in the middle." };
+        var shard = ShardArgument("The number of the shard to split.");
+        var at = new Option<string?>("--at") { Description = "The start of the new shard: a key, or 16 hexadecimal digits in a hash space. Default in a hash space: the middle." };
         Option<int?> into = IntoOption();
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("split", "Make one shard two, or as many as are asked for, while they serve. Example: actorphysics split orders --into 64")
+        Command command = line.ThatChanges(new Command("split", "Split one shard in two, or a space into a given number of shards, online. Example: actorphysics split orders --into 64")
         {
             space, shard, at, into,
         });
@@ -44,10 +44,10 @@ internal static class ReshardCommands
     public static Command CreateMerge()
     {
         var space = SpaceArgument();
-        var shard = ShardArgument("The shard that gets the keys of its right neighbour.");
+        var shard = ShardArgument("The number of the shard that takes over its right neighbour's keys.");
         Option<int?> into = IntoOption();
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("merge", "Join a shard with its right neighbour, or neighbours until so many are left, while they serve. Example: actorphysics merge orders 3")
+        Command command = line.ThatChanges(new Command("merge", "Merge a shard with its right neighbour, or a space into a given number of shards, online. Example: actorphysics merge orders 3")
         {
             space, shard, into,
         });
@@ -65,10 +65,10 @@ internal static class ReshardCommands
     public static Command CreateMove()
     {
         var group = new Argument<string>("group") { Description = "The group's number." };
-        var from = new Option<string>("--from") { Description = "The node that gives its replica up.", Required = true };
+        var from = new Option<string>("--from") { Description = "The node that holds the replica now.", Required = true };
         var to = new Option<string>("--to") { Description = "The node that takes its place.", Required = true };
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("move", "Move a replica of a space's group from one node to another, while it serves. Example: actorphysics move 4294967297 --from n1 --to n4")
+        Command command = line.ThatChanges(new Command("move", "Move a replica of a space's group to another node, online. Example: actorphysics move 4294967297 --from n1 --to n4")
         {
             group, from, to,
         });
@@ -77,7 +77,7 @@ internal static class ReshardCommands
             var id = new GroupId(ControlCommandLine.NumberOf(parsed.GetValue(group)!, "g", "group"));
             if (id.CompareTo(GroupCharter.FirstMadeGroup) < 0)
             {
-                throw new ArgumentException($"{id} is a group of the settings, not of a space: use 'members {id.Value} replace'");
+                throw new ArgumentException($"{id} is defined in the configuration and belongs to no space: use 'members {id.Value} replace'");
             }
 
             return line.ChangeAsync(
@@ -100,15 +100,15 @@ internal static class ReshardCommands
 
     private static Argument<string> SpaceArgument() => new("space") { Description = "The space's name." };
 
-    private static Argument<string?> ShardArgument(string description) => new("shard") { Description = $"{description} Its number.", Arity = ArgumentArity.ZeroOrOne };
+    private static Argument<string?> ShardArgument(string description) => new("shard") { Description = description, Arity = ArgumentArity.ZeroOrOne };
 
-    private static Option<int?> IntoOption() => new("--into") { Description = "How many shards there shall be, instead of naming one." };
+    private static Option<int?> IntoOption() => new("--into") { Description = "The target number of shards, instead of naming a shard." };
 
     private static void RequireOne(Command command, Argument<string?> shard, Option<int?> into) => command.Validators.Add(result =>
     {
         if (result.GetValue(shard) is null == (result.GetValue(into) is null))
         {
-            result.AddError("either a shard is named or --into");
+            result.AddError("give either a shard or --into");
         }
     });
 
@@ -116,7 +116,7 @@ internal static class ReshardCommands
 
     private static KeyPoint PointOf(ShardingKind kind, string text) => kind == ShardingKind.Ordered ? KeyPoint.At(SpaceKey.OfText(text))
         : ulong.TryParse(text.TrimStart('#'), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong point) ? KeyPoint.At(new HashPoint(point))
-        : throw new ArgumentException($"'{text}' is no point of a space sharded by hash: 16 hexadecimal digits");
+        : throw new ArgumentException($"'{text}' is not a hash point: expected 16 hexadecimal digits");
 
     private static async Task<ShardMap> MapAsync(ControlClient control, string space, CancellationToken cancellation) =>
         (await control.DescribeAsync(space, cancellation).ConfigureAwait(false))?.Map ?? throw new ArgumentException($"there is no space '{space}'");

@@ -19,15 +19,15 @@ internal static class SimulateCommand
     public static Command Create()
     {
         var seed = new Option<string?>("--seed") { Description = "Run this one seed." };
-        var seeds = new Option<string?>("--seeds") { Description = "Run these seeds, A..B, until one is not clean." };
-        var minutes = new Option<double?>("--minutes") { Description = "Run fresh seeds for so long, on all cores." };
-        var scenario = new Option<string?>("--scenario") { Description = "Run the plan in this .scenario file instead, and hold it to what the file expects." };
-        var threads = new Option<int>("--threads") { Description = "How many seeds, or mutants, at once.", DefaultValueFactory = _ => Environment.ProcessorCount };
+        var seeds = new Option<string?>("--seeds") { Description = "Run the seeds A..B, stopping at the first failure." };
+        var minutes = new Option<double?>("--minutes") { Description = "Run random seeds for this many minutes." };
+        var scenario = new Option<string?>("--scenario") { Description = "Run this .scenario file and check its expected result." };
+        var threads = new Option<int>("--threads") { Description = "The number of seeds or mutants to run in parallel.", DefaultValueFactory = _ => Environment.ProcessorCount };
         var measured = new Option<bool>("--measured") { Description = "Run each seed at one fixed size: five nodes, 60 simulated seconds, every kind of fault." };
         var spaces = new Option<bool>("--spaces") { Description = "Simulate sharded spaces of many groups: shards are split, merged and moved, clients route by key." };
-        var trace = new Option<string?>("--trace") { Description = "With --seed or --scenario: write what happens to this file, for people." };
+        var trace = new Option<string?>("--trace") { Description = "With --seed or --scenario: write a readable trace to this file." };
         var shiviz = new Option<bool>("--shiviz") { Description = "Write the trace in the log format of ShiViz, with vector clocks." };
-        var shrink = new Option<string?>("--shrink") { Description = "With --seed: make the failing run as small as can be and write it to this .scenario file." };
+        var shrink = new Option<string?>("--shrink") { Description = "With --seed: minimize the failing run and write it to this .scenario file." };
         var json = new Option<bool>("--json") { Description = "Print one JSON line." };
         var mutants = new MutantOptions();
         var command = new Command("simulate", "Simulate whole groups under faults. Example: actorphysics simulate --minutes 5")
@@ -67,7 +67,7 @@ internal static class SimulateCommand
 
             if (parsed.GetValue(minutes) is <= 0)
             {
-                throw new ArgumentException("--minutes must be more than nothing");
+                throw new ArgumentException("--minutes must be greater than 0");
             }
 
             TimeSpan? limit = parsed.GetValue(minutes) is { } given ? TimeSpan.FromMinutes(given) : null;
@@ -85,7 +85,7 @@ internal static class SimulateCommand
         ({ } one, null, null) => SeedRange.Of(SeedRange.Parse(one).Single),
         (null, { } many, _) => SeedRange.Parse(many),
         (null, null, not null) => SeedRange.From((ulong)Random.Shared.NextInt64(1L << 40)),
-        _ => throw new ArgumentException("say what to run: --seed 7, --seeds 1..1000, --minutes 5 or --scenario FILE"),
+        _ => throw new ArgumentException("specify what to run: --seed 7, --seeds 1..1000, --minutes 5 or --scenario FILE"),
     };
 
     /// <param name="kind">The option without which a seed is another run.</param>

@@ -13,7 +13,7 @@ internal static class SpacesCommand
 {
     public static Command Create()
     {
-        var command = new Command("spaces", "Show, make and delete spaces: keyspaces that are spread over many groups. Example: actorphysics spaces create orders --shards 8");
+        var command = new Command("spaces", "List, create and delete spaces: keyspaces that are sharded over many groups. Example: actorphysics spaces create orders --shards 8");
         Command list = List("list", "Show all spaces. Example: actorphysics spaces list");
         var line = new ControlCommandLine();
         line.ThatAsks(command);
@@ -26,7 +26,7 @@ internal static class SpacesCommand
     }
 
     /// <summary>The map of one space.</summary>
-    public static Command CreateShards() => Describe("shards", "Show a space's shards: their keys, groups, leaders and members, and what is under way. Example: actorphysics shards orders");
+    public static Command CreateShards() => Describe("shards", "Show a space's shards: key ranges, groups, leaders, members and changes in progress. Example: actorphysics shards orders");
 
     private static Command List(string name, string description)
     {
@@ -74,17 +74,17 @@ internal static class SpacesCommand
     {
         var space = new Argument<string>("space") { Description = "Its name: lower-case letters, digits, '-', '_' and '.'." };
         var machine = new Option<string>("--machine") { Description = "The state machine that its groups run.", DefaultValueFactory = _ => "kv" };
-        var shards = new Option<int>("--shards") { Description = "With how many shards it begins.", DefaultValueFactory = _ => 1 };
-        var replicas = new Option<int>("--replicas") { Description = "How many voters of each group hold its state.", DefaultValueFactory = _ => 3 };
-        var witnesses = new Option<int>("--witnesses") { Description = "How many further voters of each group hold its log alone." };
-        var splits = new Option<string[]>("--split-at") { Description = "Lay keys out by themselves instead of by their hash, and begin a shard at each of these keys.", AllowMultipleArgumentsPerToken = true };
-        var ordered = new Option<bool>("--ordered") { Description = "Lay keys out by themselves instead of by their hash." };
-        var quorum = new Option<SpaceQuorumKind>("--quorum") { Description = "What quorums are like: a majority of members, numbers of members, or of zones." };
+        var shards = new Option<int>("--shards") { Description = "The initial number of shards.", DefaultValueFactory = _ => 1 };
+        var replicas = new Option<int>("--replicas") { Description = "The number of voters per group that hold the state.", DefaultValueFactory = _ => 3 };
+        var witnesses = new Option<int>("--witnesses") { Description = "The number of additional voters per group that hold only the log." };
+        var splits = new Option<string[]>("--split-at") { Description = "Shard by key range, starting a shard at each of these keys.", AllowMultipleArgumentsPerToken = true };
+        var ordered = new Option<bool>("--ordered") { Description = "Shard by key range instead of by hash." };
+        var quorum = new Option<SpaceQuorumKind>("--quorum") { Description = "The quorum type: a majority, a number of members (flexible), or a number of zones (domains)." };
         var election = new Option<int?>("--election") { Description = "How many members, or zones, an election needs." };
         var commit = new Option<int?>("--commit") { Description = "How many members, or zones, a commit needs." };
-        var crashStop = new Option<bool>("--crash-stop") { Description = "Acknowledge what is not on a disk yet; a replica whose process ended never comes back." };
+        var crashStop = new Option<bool>("--crash-stop") { Description = "Acknowledge writes before they are on disk. A replica whose process ends cannot rejoin." };
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("create", "Make a space, and wait until it serves. Example: actorphysics spaces create orders --shards 8")
+        Command command = line.ThatChanges(new Command("create", "Create a space and wait until it is ready. Example: actorphysics spaces create orders --shards 8")
         {
             space, machine, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
         });
@@ -124,20 +124,20 @@ internal static class SpacesCommand
     private static Command CreateDelete()
     {
         var space = new Argument<string>("space") { Description = "The space's name." };
-        var yes = new Option<bool>("--yes") { Description = "Really: everything in it will be gone." };
+        var yes = new Option<bool>("--yes") { Description = "Confirm that all data in the space is to be deleted." };
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("delete", "Delete a space with everything that is in it. Example: actorphysics spaces delete orders --yes") { space, yes });
+        Command command = line.ThatChanges(new Command("delete", "Delete a space and all its data. Example: actorphysics spaces delete orders --yes") { space, yes });
         command.Validators.Add(result =>
         {
             if (!result.GetValue(yes) && !line.IsDry(result))
             {
-                result.AddError("deleting a space destroys its data: say --yes, or look with --dry-run");
+                result.AddError("deleting a space destroys its data: confirm with --yes, or preview with --dry-run");
             }
         });
         command.SetAction((parsed, cancellation) => line.ChangeAsync(
             parsed,
             async control => await control.DescribeAsync(parsed.GetValue(space)!, cancellation).ConfigureAwait(false) is { } view
-                ? $"'{view.Summary.Settings.Name}' with {view.Map.Shards.Length} shards would be gone with everything in it"
+                ? $"'{view.Summary.Settings.Name}' with {view.Map.Shards.Length} shards would be deleted with all its data"
                 : throw new ArgumentException($"there is no space '{parsed.GetValue(space)}'"),
             (control, progress) => control.DeleteSpaceAsync(parsed.GetValue(space)!, progress, line.WaitOf(parsed), cancellation),
             cancellation));

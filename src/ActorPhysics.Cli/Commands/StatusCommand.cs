@@ -14,9 +14,9 @@ internal static class StatusCommand
     public static Command Create()
     {
         var json = new Option<bool>("--json") { Description = "Print JSON." };
-        var hash = new Option<bool>("--state-hash") { Description = "Hash each applied state; takes time in proportion to it." };
+        var hash = new Option<bool>("--state-hash") { Description = "Hash each replica's state. The time grows with the state's size." };
         var access = new ClusterAccess();
-        var command = new Command("status", "Show groups and replicas: role, epochs, and the frontiers E D A C T. Example: actorphysics status --json") { json, hash };
+        var command = new Command("status", "Show each replica's role, epoch and log indexes: E appended, D durable, A applied, C committed, T trimmed, S stable for reads. Example: actorphysics status --json") { json, hash };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -97,7 +97,7 @@ internal static class StatusCommand
 
         foreach (NodeReport report in reports.Where(report => report.Status is { } status && status.GroupsStarted < status.GroupsToStart))
         {
-            Console.WriteLine($"{report.Status!.Node} is starting: {report.Status.GroupsStarted} of {report.Status.GroupsToStart} groups have begun");
+            Console.WriteLine($"{report.Status!.Node} is starting: {report.Status.GroupsStarted} of {report.Status.GroupsToStart} groups have started");
         }
 
         foreach (NodeReport report in reports.Where(report => report.Status is null))

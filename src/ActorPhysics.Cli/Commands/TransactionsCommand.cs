@@ -14,11 +14,11 @@ internal static class TransactionsCommand
     private static readonly TimeSpan InDoubt = TimeSpan.FromSeconds(2);
     public static Command Create()
     {
-        var inDoubt = new Option<bool>("--in-doubt") { Description = "Only those that began more than two seconds ago: their clients have given them up, and nodes have not settled them yet." };
+        var inDoubt = new Option<bool>("--in-doubt") { Description = "Show only transactions that started more than two seconds ago and are still unresolved." };
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var access = new ClusterAccess();
         var command = new Command(
-            "transactions", "Show transactions that are not over: what holds keys, and commits of which some part may not have heard. Example: actorphysics transactions --in-doubt")
+            "transactions", "Show open transactions: prepared parts that hold locks, and commits that may not have reached every part. Example: actorphysics transactions --in-doubt")
         {
             inDoubt, json,
         };

@@ -12,7 +12,7 @@ internal static class TransferCommand
     public static Command Create()
     {
         var group = new Argument<ulong>("group") { Description = "The group's number." };
-        var node = new Argument<ulong>("node") { Description = "The number of the node that shall lead." };
+        var node = new Argument<ulong>("node") { Description = "The number of the new leader's node." };
         var access = new ClusterAccess();
         Option<bool> json = JsonText.Option();
         var command = new Command("transfer-leadership", "Hand the leadership of a group to another node. Example: actorphysics transfer-leadership 1 2")

@@ -5,20 +5,20 @@ namespace ActorPhysics.Cli.Mutants;
 /// <summary>The part of the <c>simulate</c> command line that is about mutants.</summary>
 internal sealed class MutantOptions
 {
-    private readonly Option<bool> _all = new("--mutants") { Description = "Hunt every bug of tests/mutants in a test build of its own, and write docs/MUTANTS.md." };
-    private readonly Option<string?> _one = new("--mutant") { Description = "Hunt the mutants whose name holds this text, and tell what was found." };
+    private readonly Option<bool> _all = new("--mutants") { Description = "Build each mutant in tests/mutants, check that its bug is detected, and write docs/MUTANTS.md." };
+    private readonly Option<string?> _one = new("--mutant") { Description = "Test only the mutants whose name contains this text." };
 
     private readonly Option<int> _baseSeeds = new("--base-seeds")
     {
-        Description = "From how many places in the seeds each mutant is hunted.",
+        Description = "The number of starting seeds per mutant.",
         DefaultValueFactory = _ => 10,
     };
 
-    private readonly Option<int?> _budget = new("--budget") { Description = "Try at most so many seeds from each place, also where the mutant's own budget is larger." };
+    private readonly Option<int?> _budget = new("--budget") { Description = "The maximum number of seeds to try from each starting seed." };
 
     private readonly Option<string?> _notes = new("--notes")
     {
-        Description = "Keep what is found in this file. The same command goes on where a run ended that was interrupted, as long as the program is the same.",
+        Description = "Save results in this file, so that an interrupted run of the same build can resume.",
     };
 
     public void AddTo(Command command)

@@ -15,12 +15,12 @@ internal static class MutantSession
 {
     private const string Page = "docs/MUTANTS.md";
 
-    /// <returns>Done when every mutant was killed within its budget each time and named rightly.</returns>
+    /// <returns>Done when every mutant was killed within its budget each time and diagnosed correctly.</returns>
     public static async Task<int> RunAsync(MutantPlan plan, HuntSeeds hunt, TextWriter output, CancellationToken cancellation)
     {
         if (Checkout.Around(AppContext.BaseDirectory) is not { } checkout)
         {
-            throw new ArgumentException("mutants are compiled from the sources: run the command out of its repository");
+            throw new ArgumentException("mutants are compiled from source: run this command from a checkout of the repository");
         }
 
         IReadOnlyList<Mutant> mutants = [.. checkout.Mutants().Where(mutant => plan.Name is null || mutant.Name.Contains(plan.Name, StringComparison.Ordinal))];
@@ -33,7 +33,7 @@ internal static class MutantSession
         Dictionary<string, MutantReport> known = notes?.Read(mutants) ?? [];
         if (known.Count > 0)
         {
-            await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{known.Count} of {mutants.Count} stand in {plan.Notes} already"));
+            await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{known.Count} of {mutants.Count} are already in {plan.Notes}"));
         }
 
         void Done(MutantReport report)
@@ -55,7 +55,7 @@ internal static class MutantSession
         }
 
         int passed = reports.Count(report => report.Passes);
-        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{passed} of {reports.Count} mutants killed each time and named rightly"));
+        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{passed} of {reports.Count} mutants killed each time and diagnosed correctly"));
         return passed == reports.Count ? ExitCodes.Done : ExitCodes.Failed;
     }
 

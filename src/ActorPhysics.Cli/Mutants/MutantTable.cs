@@ -19,7 +19,7 @@ internal static class MutantTable
             alone. `actorphysics simulate --mutants` writes this page; figures are medians over {baseSeeds} base seeds.
             Origins refer to [Concepts](concepts.md) and [Pitfalls](pitfalls.md) by number.
 
-            {reports.Count(report => report.Passes)} of {reports.Count} were killed each time and named rightly{(mostSeeds is { } most ? $", with at most {most} seeds tried from each base, also where the budget is larger" : "")}.
+            {reports.Count(report => report.Passes)} of {reports.Count} were killed each time and diagnosed correctly{(mostSeeds is { } most ? $", with at most {most} seeds tried from each base, also where the budget is larger" : "")}.
 
             | mutant | origin | class | class named | killed | budget | seeds to kill |
             |---|---|---|---|---|---|---|

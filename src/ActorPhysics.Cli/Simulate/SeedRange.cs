@@ -12,7 +12,7 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
 
     /// <summary>The one seed of the range.</summary>
     /// <exception cref="FormatException">There are more.</exception>
-    public ulong Single => First == Last ? First : throw new FormatException("that takes one --seed");
+    public ulong Single => First == Last ? First : throw new FormatException("this option needs a single --seed");
 
     /// <exception cref="FormatException">The text is neither a number nor of the form A..B.</exception>
     public static SeedRange Parse(string text)
@@ -26,7 +26,7 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
             return new SeedRange(first, last);
         }
 
-        throw new FormatException($"'{text}' is no range of seeds: write 7 or 1..1000");
+        throw new FormatException($"'{text}' is not a range of seeds: write 7 or 1..1000");
     }
 
     public override string ToString() => First == Last ? $"{First}" : $"{First}..{Last}";
