@@ -15,6 +15,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
 using Akka;
 using Akka.Actor;
@@ -162,7 +163,7 @@ public sealed class PhysicsNode : IExtension
         (await _actor.Ask<ReplicaPictures>(new AskNode(node == default ? Settings.Node : node, new AskReplicas()), Nearby).ConfigureAwait(false)).Replicas;
 
     /// <summary>What a group of the settings was founded as: with it anybody can prove the certificates that replies carry, until its members change.</summary>
-    public GroupConfiguration FoundingOf(string group) => ReplicaPlan.FoundingOf(Settings, SettingOf(group));
+    public GroupConfiguration FoundingOf(string group) => GroupPlan.FoundingOf(Settings.Options, Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
 
     private Task<NodeRoster> RosterAsync() => _actor.Ask<NodeRoster>(AskRoster.Instance, Nearby);
 

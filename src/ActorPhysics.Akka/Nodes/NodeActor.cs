@@ -1,6 +1,6 @@
-using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
@@ -8,6 +8,9 @@ using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Akka.Spaces;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
@@ -20,8 +23,8 @@ using Akka.Remote;
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>
-/// The actor of a node: it holds the replicas that live in this system, brings messages and requests to them, and hears of connections. Everything that
-/// another system says to this one comes through here, and counts as said by the node whose system sent it.
+/// Runs the <see cref="NodeCore"/> in an actor system, and is the parent of the replicas' actors. Every message from another system comes through here, and
+/// counts as coming from the node at its sender's address.
 /// </summary>
 internal sealed class NodeActor : UntypedActor, IWithTimers
 {
@@ -37,51 +40,44 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly HashSet<IActorRef> _listeners = [];
     private readonly ActorLoop _loop;
     private readonly NodeRoster _roster;
-    private readonly ReplicaHomes _homes;
-    private readonly NodeRequests _requests;
-    private readonly LeaderDuties _duties;
-    private readonly NodeDesk? _desk;
-    private readonly ReplicaReplacer _replacer;
+    private readonly PhysicsSetup _setup;
+    private readonly ClientAddresses _clientAddresses;
+    private readonly CancellationTokenSource _stopping = new();
     private readonly ManifestStore _manifest;
     private readonly BackgroundWorker _worker;
+
+    // Null until the registry has been read.
+    private JournalRegistry? _registry;
+    private NodeCore? _core;
+    private ActorRequesters? _requesters;
+    private ClientGateway? _gateway;
 
     /// <summary>Who was ignored last: said once, and not for each message.</summary>
     private (NodeId Claimed, Address From) _stranger;
 
-    /// <summary>The incarnation in which this system had its book open last; 0 before it was opened.</summary>
-    private ulong _bookIncarnation;
+    /// <summary>The incarnation in which this system last had the registry open; 0 before it was opened.</summary>
+    private ulong _registryIncarnation;
     private int _failedOpenings;
 
     /// <param name="started">Completed when the groups of the settings are recovered, or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
     public NodeActor(PhysicsSettings settings, PhysicsSetup setup, TaskCompletionSource started, TaskCompletionSource ended)
     {
-        (_settings, _started, _ended) = (settings, started, ended);
+        (_settings, _setup, _started, _ended) = (settings, setup, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
         _worker = new BackgroundWorker($"{settings.Node}/snapshots");
-        _requests = new NodeRequests(_roster, _loop);
-        var random = new ActorChance();
-        _homes = new ReplicaHomes(settings, setup.Machines, Context, _log);
         _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
-        _homes.Services = new NodeServices(settings, setup.Machines, _roster, _worker, random, _homes, _manifest);
-        _homes.Duties = _duties = new LeaderDuties(settings, setup.Effects, _roster, _requests, _loop, random, _homes.All, Context);
-        _homes.Hosting = new HostingDesk(_homes, _worker, _loop);
-        _replacer = new ReplicaReplacer(_loop, _requests, _homes, _homes.Hosting);
-        if (settings.ConfigGroup != default && settings.TakesReplicas)
-        {
-            _homes.Desk = _desk = new NodeDesk(settings, _roster, _requests, _loop, _homes.Hosting, _homes.All, _log);
-        }
+        _clientAddresses = new ClientAddresses(_loop, _roster);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Again: the replica has an actor of its own for each life, and is told from its journal whether it may have another.</summary>
-    private sealed record Return(GroupId Group) : INoSerializationVerificationNeeded;
+    private IEnumerable<PersistentGroup> Groups => _core?.Replicas.All.Cast<PersistentGroup>() ?? [];
 
-    private sealed class OpenBook : INoSerializationVerificationNeeded
+    private sealed class OpenRegistry : INoSerializationVerificationNeeded
     {
-        public static OpenBook Instance { get; } = new();
+        public static OpenRegistry Instance { get; } = new();
     }
 
     protected override void PreStart()
@@ -99,8 +95,13 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         _started.TrySetException(new InvalidOperationException("the node's actor ended before it had begun"));
+        _requesters?.RunOnLoop();
         _loop.Stop();
+        _stopping.Cancel();
+        _registry?.Close("the node has stopped");
+        _gateway?.Dispose();
         _worker.Dispose();
+        _core?.Dispose();
         _ended.TrySetResult();
     }
 
@@ -123,8 +124,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         switch (message)
         {
             case LineParcel parcel when IsFrom(parcel.From):
-                Note(parcel.From, isUp: true);
-                _homes.All.GetValueOrDefault(parcel.Group)?.Actor?.Forward(parcel);
+                Accept(parcel);
                 break;
             case LineParcel parcel:
                 Ignore(parcel.From);
@@ -143,17 +143,17 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
                 break;
             case NodeResponse response:
-                _requests.Hear(response, _roster.Find(Sender.Path.Address));
+                Accept(response);
                 break;
             case ResponseBatch batch:
                 foreach (NodeResponse response in batch.Responses)
                 {
-                    _requests.Hear(response, _roster.Find(Sender.Path.Address));
+                    Accept(response);
                 }
 
                 break;
             case LeaveOffice:
-                HandOverAll();
+                _ = (_core is null ? Task.CompletedTask : LeadershipHandover.RunAsync(_core)).PipeTo(Sender, success: static () => Done.Instance);
                 break;
             case AssociationEvent or ClusterEvent.IClusterDomainEvent or SignOfLife:
                 Hear(message);
@@ -194,10 +194,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 Sender.Tell(_roster);
                 break;
             case AskReplica ask:
-                Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, _homes.All.GetValueOrDefault(ask.Group)));
+                Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, Find(ask.Group)));
                 break;
             case AskReplicas:
-                Sender.Tell(new ReplicaPictures([.. _homes.All.Select(replica => ReplicaPicture.Of(_settings.Node, replica.Key, replica.Value))]));
+                Sender.Tell(new ReplicaPictures([.. Groups.Select(group => ReplicaPicture.Of(_settings.Node, group.Id, group))]));
                 break;
             default:
                 Manage(message);
@@ -210,38 +210,33 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case ReplicaEnded ended:
-                OnEnded(ended);
+            case ReplicaEnded ended when Find(ended.Group) is { } group && Sender.Equals(group.Child):
+                group.OnChildEnded(ended);
                 break;
-            case Return { Group: var group } when _homes.All.TryGetValue(group, out HostedReplica? hosted) && hosted.Actor is null:
-                _homes.Start(hosted);
+            case ClientAddress announced when _roster.Find(Sender.Path.Address) is var from && from != default:
+                _clientAddresses.OnAnnouncement(from, announced);
                 break;
             case JournalProbe.Fit:
-                _ = _manifest.CheckAsync().PipeTo(Self, success: static () => OpenBook.Instance);
+                _ = _manifest.CheckAsync().PipeTo(Self, success: static () => OpenRegistry.Instance);
                 break;
-            case OpenBook:
-                (string id, string journal, string snapshots) = ($"actorphysics/{_settings.Cluster}/{_settings.Node}/book", _settings.Journal, _settings.SnapshotStore);
-                (ulong former, string system) = (_bookIncarnation, _roster.SystemName);
-                _homes.Book = Context.ActorOf(Props.Create(() => new HostingBook(id, journal, snapshots, former, system)));
+            case OpenRegistry:
+                (PhysicsSettings settings, ulong former, string system) = (_settings, _registryIncarnation, _roster.SystemName);
+                Context.ActorOf(Props.Create(() => new RegistryActor(settings, former, system)));
                 break;
             case NodeTaken:
-                _desk?.Resign();
-                TellReplicas(message);
+                // If both systems reported, the cluster would look for the node at each address in turn.
+                _core?.Reporter?.Stop();
+                foreach (PersistentGroup group in Groups)
+                {
+                    group.Child?.Tell(message);
+                }
+
                 break;
-            case BookOver over:
-                _log.Error("{0}: {1}; this system takes no orders about replicas any more", _settings.Node, over.Reason);
-                _desk?.Resign();
+            case RegistryOpened opened:
+                OnRegistryOpened(opened);
                 break;
-            case BookOpened opened:
-                _bookIncarnation = opened.Incarnation;
-                Begin(opened);
-                break;
-            case BookClosed closed when !_homes.IsOpen && ++_failedOpenings >= MaxFailedOpenings:
-                Fail(new JournalUnfitException($"The list of this node's replicas cannot be opened: {closed.Reason}"));
-                break;
-            case BookClosed closed:
-                _log.Warning("{0}: the list of its replicas is opened again: {1}", _settings.Node, closed.Reason);
-                Timers.StartSingleTimer(OpenBook.Instance, OpenBook.Instance, _settings.RestartPause);
+            case RegistryClosed closed:
+                OnRegistryClosed(closed);
                 break;
             case Status.Failure failure:
                 Fail(failure.Cause);
@@ -277,35 +272,34 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         bool wasWorthAsking = _roster.IsWorthAsking(node);
         bool isNews = _roster.Note(node, isUp);
-        var news = new LinkNews(node, isUp);
-        if (isNews)
+        if (!isNews && (isUp || !wasWorthAsking || node == default))
         {
-            TellReplicas(news);
+            return;
         }
 
-        if (isNews || (!isUp && wasWorthAsking))
+        if (isUp)
         {
-            // What was sent there is gone, also when it was sent to find out whether the node is back.
-            if (!isUp)
+            _core?.OnPeerConnected(node);
+        }
+        else
+        {
+            // Requests that probed a node known to be down are lost too, but its replicas need not hear of it again.
+            const string Reason = "Akka.Remote cannot reach it";
+            _core?.Requests.OnLinkLost(node, Reason);
+            _core?.Control?.Doubt(node);
+            if (isNews)
             {
-                _requests.Lost(node);
-                _desk?.Control.Doubt(node);
+                _core?.OnPeerDisconnected(node, Reason);
             }
+        }
 
-            foreach (IActorRef group in _listeners)
-            {
-                group.Tell(news);
-            }
+        foreach (IActorRef listener in _listeners)
+        {
+            listener.Tell(new LinkNews(node, isUp));
         }
     }
 
-    private void TellReplicas(object message)
-    {
-        foreach (IActorRef replica in _homes.All.Values.Select(replica => replica.Actor).OfType<IActorRef>())
-        {
-            replica.Tell(message);
-        }
-    }
+    private PersistentGroup? Find(GroupId group) => (PersistentGroup?)_core?.Replicas.Find(group);
 
     /// <summary>Whether the sender's system is that of the node that the message names: remoting proves who the system is, as far as it is configured to.</summary>
     private bool IsFrom(NodeId node) => _roster.Find(Sender.Path.Address) == node;
@@ -323,6 +317,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
         _log.Info("{0}: {1} is at {2} now", _settings.Node, report.Node, report.Address);
         _roster.Learn(report.Node, report.Name, report.Address);
+        _core?.Directory.Learn(report.Node, report.Name, report.Address);
         return true;
     }
 
@@ -345,56 +340,105 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (!_homes.IsOpen)
+        if (_requesters is null)
         {
             _roster.Refuse(Sender, request.RequestId, ResponseOutcome.Unavailable, $"{_settings.Node} has not started");
         }
-        else if (request.Kind == RequestKind.ReplaceLostReplica)
+        else
         {
-            _replacer.Accept(new OrderAsker(_roster, Sender, message.From, request.RequestId), request);
+            _requesters.Accept(Sender, message.From, request);
         }
-        else if (OrderDesk.AreOfKind(request.Kind) && _desk is not null)
+    }
+
+    private void Accept(NodeResponse message)
+    {
+        if (ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
         {
-            _desk.Accept(message, request, Sender);
+            _core?.Requests.OnResponse(_roster.Find(Sender.Path.Address), response, message.Proof);
         }
-        else if (_homes.All.TryGetValue(message.Group, out HostedReplica? hosted) && hosted.Actor is { } replica)
+    }
+
+    private void Accept(LineParcel parcel)
+    {
+        Note(parcel.From, isUp: true);
+        if (_core?.Inbox.FrameArrived(parcel.From, parcel.Body.Span) is { } objection)
         {
-            replica.Forward(message);
+            _log.Warning("{0}: {1} sent a malformed message: {2}", _settings.Node, parcel.From, objection);
         }
-        else if (hosted is null)
+    }
+
+    private void OnRegistryOpened(RegistryOpened opened)
+    {
+        bool isFirst = _registryIncarnation == 0;
+        _registryIncarnation = opened.Incarnation;
+        try
         {
-            _roster.Refuse(Sender, request.RequestId, ResponseOutcome.NoSuchGroup, $"{_settings.Node} holds no replica of {message.Group}");
+            _registry ??= new JournalRegistry(_settings.Options, opened.Events);
+            _registry.Open(Sender);
+            if (isFirst)
+            {
+                StartCore(_registry);
+            }
+        }
+        catch (Exception fault)
+        {
+            Fail(fault is NodeStartException or TransportConfigurationException ? new PhysicsConfigurationException(fault.Message) : fault);
+        }
+    }
+
+    private void OnRegistryClosed(RegistryClosed closed)
+    {
+        _registry?.Close(closed.Reason);
+        if (!closed.MayReopen)
+        {
+            _log.Error("{0}: {1}; this system takes no orders about replicas any more", _settings.Node, closed.Reason);
+            _core?.Reporter?.Stop();
+        }
+        else if (_registry is null && ++_failedOpenings >= MaxFailedOpenings)
+        {
+            Fail(new JournalUnfitException($"The list of this node's replicas cannot be opened: {closed.Reason}"));
         }
         else
         {
-            _roster.Refuse(Sender, request.RequestId, ResponseOutcome.Unavailable, hosted.EndedBecause ?? "the replica is being recovered");
+            _log.Warning("{0}: the list of its replicas is opened again: {1}", _settings.Node, closed.Reason);
+            Timers.StartSingleTimer(OpenRegistry.Instance, OpenRegistry.Instance, _settings.RestartPause);
         }
     }
 
-    private void Begin(BookOpened opened)
+    private void StartCore(ReplicaRegistry registry)
     {
-        try
+        NodeOptions options = _settings.Options;
+        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token);
+        var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log));
+        _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
+        foreach ((GroupOrigin group, ReplicaId replica) in _core.Replicas.Residents.Where(resident => resident.Group.Charter is null || _core.Control is not null))
         {
-            bool isFirst = !_homes.IsOpen;
-            IReadOnlyList<HostedReplica> configured = _homes.Open(opened.Pages);
-            _desk?.Start();
-            if (isFirst)
+            try
             {
-                _duties.Start();
-                _replacer.Start();
-                _ = CompleteStartAsync(_manifest.HasSnapshotStoreChanged ? [.. _homes.All.Values] : configured).PipeTo(Self);
+                _core.Replicas.Add(_core.Replicas.Create(group, replica));
+            }
+            catch (NodeStartException misfit) when (group.Charter is not null)
+            {
+                // A shard whose machine is missing does not keep the application from starting.
+                _log.Error("{0}: {1}", _settings.Node, misfit.Message);
             }
         }
-        catch (PhysicsConfigurationException wrong)
+
+        if (options.Node.ClientAddress is { } address)
         {
-            Fail(wrong);
+            _gateway = new ClientGateway(_core, _clientAddresses);
+            _gateway.Listen(address);
         }
+
+        _requesters = new ActorRequesters(_loop, _core.Router, _roster);
+        _core.Start(since: null);
+        _ = CompleteStartAsync([.. Groups.Where(group => group.Origin.Charter is null || _manifest.HasSnapshotStoreChanged)]).PipeTo(Self);
     }
 
-    private async Task CompleteStartAsync(IReadOnlyList<HostedReplica> replicas)
+    private async Task CompleteStartAsync(IReadOnlyList<PersistentGroup> replicas)
     {
         bool isChecked = true;
-        foreach (HostedReplica replica in replicas)
+        foreach (PersistentGroup replica in replicas)
         {
             try
             {
@@ -424,28 +468,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _started.TrySetException(cause);
     }
 
-    private void OnEnded(ReplicaEnded ended)
-    {
-        if (!_homes.All.TryGetValue(ended.Group, out HostedReplica? hosted) || hosted.Actor is null || !hosted.Actor.Equals(Sender))
-        {
-            return;
-        }
-
-        hosted.Leave();
-        if (ended.MayReturn)
-        {
-            _log.Warning("{0}: the replica of {1} ended and returns: {2}", _settings.Node, hosted.Plan.Name, ended.Reason);
-            Timers.StartSingleTimer(ended.Group, new Return(ended.Group), _settings.RestartPause);
-        }
-        else
-        {
-            hosted.EndedBecause = ended.Reason;
-            _log.Error("{0}: the replica of {1} ended: {2}", _settings.Node, hosted.Plan.Name, ended.Reason);
-        }
-
-        Context.System.EventStream.Publish(ended);
-    }
-
     private IActorRef GroupOf(GroupId group)
     {
         if (!_groups.TryGetValue(group, out IActorRef? actor))
@@ -461,31 +483,5 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         string name = $"space-{view.Space}";
         return Context.Child(name) is { } present && !present.IsNobody() ? present : Context.ActorOf(SpaceActor.PropsOf(view, _settings.ConfigGroup, Self), name);
-    }
-
-    private void HandOverAll()
-    {
-        Task[] asked = [.. _homes.All.Values.Where(replica => replica is { Leads: true, Actor: not null }).Select(replica => HandOverAsync(replica.Plan.Name, replica.Actor!))];
-        _ = Task.WhenAll(asked).PipeTo(Sender, success: static () => Done.Instance);
-    }
-
-    /// <summary>Nobody waits longer for a leadership that cannot be handed over: the others elect when they miss this node.</summary>
-    private async Task HandOverAsync(string group, IActorRef replica)
-    {
-        string? trouble;
-        try
-        {
-            NodeResponse answer = await replica.Ask<NodeResponse>(HandOver.Instance, _settings.ShutdownTimeout).ConfigureAwait(false);
-            trouble = ClientResponse.TryRead(answer.Response.Span, out ClientResponse response) && response.Outcome == ResponseOutcome.Ok ? null : $"{response.Outcome}";
-        }
-        catch (AskTimeoutException silence)
-        {
-            trouble = silence.Message;
-        }
-
-        if (trouble is not null)
-        {
-            _log.Warning("{0}: leadership of {1} was not handed over: {2}", _settings.Node, group, trouble);
-        }
     }
 }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
@@ -32,15 +34,15 @@ public sealed record ReplicaPicture(
     /// <summary>Why it no longer takes part in its group, for example because its database went back; null while it does.</summary>
     public string? RetiredBecause { get; init; }
 
-    internal static ReplicaPicture Of(NodeId node, GroupId group, HostedReplica? hosted) => hosted switch
+    internal static ReplicaPicture Of(NodeId node, GroupId group, PersistentGroup? hosted) => hosted switch
     {
-        { Replica: { } replica, EndedBecause: null } => new ReplicaPicture(
+        { Actor: { IsStopped: false } replica } => new ReplicaPicture(
             node, group, replica.Replica, hosted.Incarnation, replica.Role, replica.Epoch, replica.LeaderNode, replica.Progress.Applied, replica.Progress.Digest, replica.HaltReason)
         {
             Configuration = replica.Configurations.Newest,
             RetiredBecause = hosted.RetiredBecause,
         },
         _ => new ReplicaPicture(
-            node, group, hosted?.Plan.Replica ?? default, hosted?.Incarnation ?? 0, LineRole.Starting, default, default, default, default, hosted is null ? "no replica of it lives here" : hosted.EndedBecause),
+            node, group, hosted?.Replica ?? default, hosted?.Incarnation ?? 0, LineRole.Starting, default, default, default, default, hosted is null ? "no replica of it lives here" : hosted.StoppedBecause),
     };
 }

@@ -2,14 +2,9 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Loops;
-using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
-using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Line.Messages;
-using ActorPhysics.Wire.Line;
-using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
@@ -23,54 +18,42 @@ public sealed class ReplicaFailedException(ActorFailure failure) : Exception(fai
 /// <summary>A connection with a node came or went, as far as can be seen.</summary>
 internal sealed record LinkNews(NodeId Node, bool IsUp) : INoSerializationVerificationNeeded;
 
-/// <summary>The node stops: hand leadership over.</summary>
-internal sealed class HandOver : INoSerializationVerificationNeeded
-{
-    public static HandOver Instance { get; } = new();
-}
-
 /// <summary>
 /// One replica as a persistent actor. Its journal is the history log; on it runs the same replica as in a node, with this actor's mailbox as its loop and
 /// <c>PersistAsync</c> as its journal. Before it says or writes anything else it persists that a new incarnation begins, which ends every former one.
 /// </summary>
-internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, ISupervisionListener
+internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister
 {
     // Some seconds together: a database that is started again is no reason to read everything back.
     private const int MostFailedLooks = 5;
     private static readonly TimeSpan LookBeat = TimeSpan.FromSeconds(2);
 
-    private readonly HostedReplica _hosted;
-    private readonly NodeServices _node;
+    private readonly PersistentGroup _hosted;
+    private readonly PersistentReplicas _node;
     private readonly ActorLoop _loop;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly JournalFence _fence;
-    private readonly ReplicaDoor _door;
-    private readonly ReplicaTransport _transport;
     private readonly StreamHistory _history;
-    private readonly List<Unverified<LineMessage>> _decoded = [];
     private readonly IScheduler _scheduler = Context.System.Scheduler;
     private readonly IActorRef _self = Context.Self;
     private readonly IActorRef _parent = Context.Parent;
     private IActorRef _reader = ActorRefs.Nobody;
     private ICancelable? _nextLook;
     private int _failedLooks;
-    private ActorFailure? _failure;
+    private LoopReplica? _replica;
 
     /// <summary>Its own; 0 until it is certain that no other system has begun the same one.</summary>
     private ulong _incarnation;
     private bool _isOver;
 
-    public ReplicaActor(HostedReplica hosted, NodeServices node)
+    public ReplicaActor(PersistentGroup hosted, PersistentReplicas node)
     {
         (_hosted, _node) = (hosted, node);
         (JournalPluginId, SnapshotPluginId) = (node.Settings.Journal, node.Settings.SnapshotStore);
-        var stream = new JournalStreamId(hosted.Group, hosted.Plan.Replica);
-        PersistenceId = IdOf(node.Settings.Cluster, stream);
+        PersistenceId = IdOf(node.Settings.Cluster, hosted.Stream);
         _loop = new ActorLoop(_self, Context.System.Scheduler, _log);
         _fence = new JournalFence(() => _reader.Tell(new JournalReader.Look(LastSequenceNr, _incarnation)), node.Settings.DeletesTrimmed);
-        _door = new ReplicaDoor(node.Roster, _fence, new ResponseBatcher(_loop, node.Roster), node.Settings.MaxCommandBytes);
-        _transport = new ReplicaTransport(node.Roster, _fence);
-        _history = new StreamHistory(stream);
+        _history = new StreamHistory(hosted.Stream);
     }
 
     public override string PersistenceId { get; }
@@ -96,8 +79,6 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
             DeleteMessages(throughNumber);
         }
     }
-
-    public void ActorFailed(ActorFailure failure) => _failure = failure;
 
     protected override void PreStart()
     {
@@ -141,7 +122,10 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
     protected override void PostStop()
     {
         End("its actor ended", mayReturn: false);
-        _loop.Iterate(static replica => replica?.Stop(), _hosted.Replica);
+        _loop.Iterate(static replica => replica?.Stop(), _replica);
+
+        // Stopping may have served more reads.
+        _fence.Close();
         _loop.Stop();
         base.PostStop();
     }
@@ -178,10 +162,10 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
     private void Begun(ulong incarnation)
     {
         _hosted.Incarnation = _incarnation = incarnation;
-        _log.Info("{0} of {1} begins its incarnation {2}", _hosted.Plan.Replica, _hosted.Plan.Name, incarnation);
+        _log.Info("{0} of {1} begins its incarnation {2}", _hosted.Replica, _hosted.Name, incarnation);
         var journal = new PersistentStream(_history, incarnation, this, _fence);
         var snapshots = new PluginSnapshotStore(SnapshotStore, PersistenceId, incarnation, _node.Settings.SnapshotPartBytes);
-        _node.Worker.Start(new RecoveryJob(this, journal, snapshots), _loop);
+        _hosted.Node.Ports.Worker.Start(new RecoveryJob(this, journal, snapshots), _loop);
     }
 
     private void Handle(object message)
@@ -204,32 +188,15 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
             case StreamUnreadable unreadable:
                 OnUnreadable(unreadable.Reason);
                 break;
-            case NodeRequest request when _hosted.Replica is null:
-                ClientRequest.TryRead(request.Request.Span, out ClientRequest unanswered);
-                _node.Roster.Refuse(Sender, unanswered.RequestId, ResponseOutcome.Unavailable, "the replica is being recovered");
-                break;
-            case NodeRequest request:
-                _door.Accept(request, Sender);
-                break;
-            case LineParcel parcel when _hosted.Replica is { } replica:
-                Accept(replica, parcel);
-                break;
-            case LinkNews news:
-                _hosted.Replica?.Signal(new PeerLinkMail(news.Node, news.IsUp));
-                break;
             case NodeTaken when _incarnation > 0:
                 // The other system will begin this one as well, if it has not yet.
                 _fence.Ask(LookAgainLater, LookAgainLater);
-                break;
-            case HandOver when _hosted.Replica is not null:
-                _door.HandOver(Sender);
                 break;
             case DeleteMessagesFailure failure:
                 // They cost room and nothing else; the next trim names them again.
                 _log.Warning("{0}: messages through {1} could not be deleted: {2}", PersistenceId, failure.ToSequenceNr, failure.Cause.Message);
                 break;
             default:
-                // Of peers nothing is lost that they would not send again.
                 break;
         }
     }
@@ -241,29 +208,6 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
             // Every replica that is fenced has the others look: one look to come is enough.
             _nextLook?.Cancel();
             _nextLook = _scheduler.ScheduleTellOnceCancelable(LookBeat, _self, NodeTaken.Instance, _self);
-        }
-    }
-
-    private void Accept(LoopReplica replica, LineParcel parcel)
-    {
-        try
-        {
-            if (!LineMessageCodec.TryRead(parcel.Body.Span, _ => replica.Configurations, _decoded, out string? objection))
-            {
-                _log.Warning("{0}: {1} sent something malformed: {2}", PersistenceId, parcel.From, objection);
-            }
-
-            foreach (Unverified<LineMessage> claim in _decoded)
-            {
-                if (claim.TryTrust((replica, parcel.From), static (message, context) => context.replica.ObjectionTo(message, context.From), out LineMessage? message, out _))
-                {
-                    replica.TryTell(new PeerMail(message, parcel.From), MailClass.Peer);
-                }
-            }
-        }
-        finally
-        {
-            _decoded.Clear();
         }
     }
 
@@ -319,7 +263,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
         {
             _isOver = true;
             _fence.Close();
-            _parent.Tell(new ReplicaEnded(_node.Settings.Node, _hosted.Group, reason, mayReturn));
+            _parent.Tell(new ReplicaEnded(_node.Settings.Node, _hosted.Id, reason, mayReturn));
         }
     }
 
@@ -334,32 +278,11 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
 
     private void ThrowIfFailed()
     {
-        if (_failure is { } failure)
+        if (!_isOver && _hosted.Failure is { } failure)
         {
-            _failure = null;
             End(failure.ToString(), mayReturn: false);
             throw new ReplicaFailedException(failure);
         }
-    }
-
-    /// <summary>The replica was read back: from here on it lives.</summary>
-    private void Live(RecoveredState recovered, IJournal journal, ISnapshotStore snapshots)
-    {
-        foreach (string notice in recovered.Notices)
-        {
-            _log.Warning("{0}", notice);
-        }
-
-        ActorSettings settings = ActorSettings.WithDefaults(new ActorName($"{_node.Settings.Node}/{_hosted.Plan.Name}"), _loop, new Supervisor(this)) with
-        {
-            Mailbox = new MailboxBounds(Requests: 4096, PeerReserve: 4096, SignalReserve: 1024),
-        };
-        var host = new ReplicaHost(journal, snapshots, _node.Worker, _transport, _door, new ReplicaWatch(_hosted, _node, Context.System.EventStream, _log), ActorClock.Instance);
-        var replica = new LoopReplica(settings, _hosted.Plan.Settings, recovered, host, _node.Random.NextBits());
-        _door.Replica = replica;
-        _hosted.Replica = replica;
-        _node.Follower.Settled(_hosted);
-        replica.Start();
     }
 
     /// <summary>Folds the log and restores the newest snapshot, which blocks.</summary>
@@ -369,7 +292,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
         private Exception? _fault;
 
         public void Run() =>
-            _recovered = ReplicaRecovery.Recover(actor._hosted.Plan.Settings, actor._hosted.Plan.Founding, journal, snapshots, ranBefore: false);
+            _recovered = ReplicaRecovery.Recover(actor._hosted.Settings, actor._hosted.Origin.Founding, journal, snapshots, ranBefore: false);
 
         public void Failed(Exception fault) => _fault = fault;
 
@@ -388,8 +311,8 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
             }
             else if (_recovered is { } recovered)
             {
-                actor._hosted.SettingsConflict.TrySetResult(null);
                 Live(recovered);
+                actor._hosted.SettingsConflict.TrySetResult(null);
             }
             else
             {
@@ -403,7 +326,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
             // One replica can be repaired from its peers, but a wrong store on all nodes would discard every copy of the log.
             if (_recovered is { DiscardsLog: true } && actor._node.Manifest.HasSnapshotStoreChanged)
             {
-                return $"The settings of the snapshot store have changed, and it lacks the snapshot of group '{actor._hosted.Plan.Name}'. "
+                return $"The settings of the snapshot store have changed, and it lacks the snapshot of group '{actor._hosted.Name}'. "
                     + "Put the settings back, or copy the old store's contents first.";
             }
 
@@ -415,7 +338,8 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister, I
         {
             try
             {
-                actor.Live(recovered, journal, snapshots);
+                var replies = new FencedReplies(actor._hosted.Node.Router, actor._fence);
+                actor._replica = actor._hosted.Attach(recovered, actor._loop, journal, snapshots, new ReplicaTransport(actor._node.Roster, actor._fence), replies);
             }
             catch (Exception fault)
             {

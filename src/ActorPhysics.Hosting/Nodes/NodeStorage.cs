@@ -20,7 +20,7 @@ internal sealed class NodeStorage : IDisposable
 
     private readonly DataFolder _folder;
 
-    private NodeStorage(DataFolder folder, HostingBook hosting, IJournal journal, ISnapshotStore snapshots)
+    private NodeStorage(DataFolder folder, FileRegistry hosting, IJournal journal, ISnapshotStore snapshots)
     {
         _folder = folder;
         Hosting = hosting;
@@ -29,7 +29,7 @@ internal sealed class NodeStorage : IDisposable
     }
 
     /// <summary>Which replicas were ordered here, what their groups are, and which are retired.</summary>
-    public HostingBook Hosting { get; }
+    public FileRegistry Hosting { get; }
 
     /// <summary>When the folder was this process's.</summary>
     public MonotonicTime TakenAt => _folder.TakenAt;
@@ -45,7 +45,7 @@ internal sealed class NodeStorage : IDisposable
         try
         {
             RequireJournalKind(folder.Subfolder(JournalFolder), options.Journal.Kind);
-            HostingBook hosting = HostingBook.Open(disk, folder.Subfolder(HostingFolder), GroupPlan.ClusterOf(options.Cluster).Value);
+            FileRegistry hosting = FileRegistry.Open(disk, folder.Subfolder(HostingFolder), GroupPlan.ClusterOf(options.Cluster).Value);
             hosting.MakeDurable();
             if (options.Journal.Kind == JournalKind.Memory)
             {
@@ -95,7 +95,7 @@ internal sealed class NodeStorage : IDisposable
             return [];
         }
 
-        using HostingBook book = HostingBook.Inspect(PhysicalDisk.Instance, hosting);
+        using FileRegistry book = FileRegistry.Inspect(PhysicalDisk.Instance, hosting);
         return [.. book.Pages.Values.Select(page => page.Recovery).OfType<GroupRecovery>()];
     }
 
@@ -122,21 +122,6 @@ internal sealed class NodeStorage : IDisposable
 
         // A mark that exists already may never have been synced.
         _folder.Disk.SyncFolder(_folder.Subfolder(BirthFolder));
-    }
-
-    /// <summary>Deletes what is kept of a replica that will never run again; that it promised something stays known. It blocks.</summary>
-    public void Discard(JournalStreamId replica)
-    {
-        JournalReplay replay = Journal.Replay(replica);
-        if (replay.Next > JournalSequence.First)
-        {
-            Journal.DeleteThrough(replica, new JournalSequence(replay.Next.Value - 1));
-        }
-
-        foreach (SnapshotName name in Snapshots.List(replica.Group, replica.Replica).Concat(Snapshots.ListUnfinished(replica.Group, replica.Replica)).ToArray())
-        {
-            Snapshots.Delete(name);
-        }
     }
 
     private string MarkOf(JournalStreamId replica) => Path.Combine(_folder.Subfolder(BirthFolder), $"{replica.Group}-{replica.Replica}");

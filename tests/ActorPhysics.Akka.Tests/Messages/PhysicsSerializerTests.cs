@@ -52,6 +52,8 @@ public sealed class PhysicsSerializerTests : IDisposable
             new SnapshotPart(Bytes),
             new StoredManifest(new byte[] { 1, 2 }),
             new SnapshotCatalogue([new SnapshotEntry(new LogPosition(new LeaderEpoch(1), new LogIndex(2)), 3, IsComplete: true, Bytes, 4, 5, default)]),
+            new RegistryChanged(new byte[] { 1, 2 }, ReplacesAll: true),
+            new ClientAddress("127.0.0.1:7101", WantsReply: true),
             new PageWritten(new GroupId(2), new HostingPage(null, new ReplicaId(3), new ReplicaId(4), new GroupIncarnation(5))),
         ];
 

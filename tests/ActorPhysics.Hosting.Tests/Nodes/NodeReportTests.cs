@@ -159,9 +159,9 @@ public sealed class NodeReportTests
         foreach (int number in cluster.Running)
         {
             Node node = cluster[number];
-            var sink = new Sink(() => node.Groups[Config].Actor.Role == LineRole.Leader, nodes);
+            var sink = new Sink(() => node.Core.Replicas.ActorOf(Config)!.Role == LineRole.Leader, nodes);
             sinks.Add(number, sink);
-            await node.OnLoopAsync(() => node.Control.Reports = sink);
+            await node.OnLoopAsync(() => node.Core.Control!.Reports = sink);
         }
 
         return sinks;

@@ -75,7 +75,7 @@ public sealed class NodeRequestTests
         Task<PeerAnswer> open = await cluster[leader].OnLoopAsync(() =>
         {
             var answered = new TaskCompletionSource<PeerAnswer>();
-            cluster[leader].Requests.Ask(Node(asked), default, RequestKind.Status, Status, Deadline.Long, answered.SetResult);
+            cluster[leader].Core.Requests.Ask(Node(asked), default, RequestKind.Status, Status, Deadline.Long, answered.SetResult);
 
             // The request leaves when this turn of the loop ends: by then there is nobody to answer it.
             KillNow(cluster, asked);
@@ -102,7 +102,7 @@ public sealed class NodeRequestTests
             for (int i = 0; i <= OpenRequests.MostPerNode; i++)
             {
                 var answered = new TaskCompletionSource<PeerAnswer>();
-                cluster[1].Requests.Ask(Second, default, RequestKind.Status, Status, TimeSpan.FromMicroseconds(1), answered.SetResult);
+                cluster[1].Core.Requests.Ask(Second, default, RequestKind.Status, Status, TimeSpan.FromMicroseconds(1), answered.SetResult);
                 all.Add(answered.Task);
             }
 

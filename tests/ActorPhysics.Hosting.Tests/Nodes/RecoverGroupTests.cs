@@ -213,7 +213,7 @@ public sealed class RecoverGroupTests
         RecoverySurvey survey = await LeaderlessAsync(cluster, recovery);
 
         // Another order keeps the node from listening just then, and its connection stays as it is.
-        ReplicaHosting deaf = cluster[4].Orders.Recoveries.Hosting;
+        ReplicaManager deaf = cluster[4].Core.Replicas;
         Assert.True(await cluster[4].OnLoopAsync(() => deaf.TryReserve(TestCluster.FirstGroup)));
         await recovery.RecoverAcceptingLossAsync(survey, survey.Best!);
         await cluster.Log.SeesAsync("ConfigurationConflict another order for");

@@ -1,0 +1,98 @@
+using System.Text;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Requests;
+using Akka.Actor;
+
+namespace ActorPhysics.Akka.Nodes;
+
+/// <summary>
+/// Passes the requests of actors to the router, and sends the responses back. Responses that are ready in the same turn of the loop share a message, because a
+/// message costs more than its content.
+/// </summary>
+internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, NodeRoster roster) : ILoopWork
+{
+    // Well below Akka.Remote's default frame of 128,000 bytes.
+    private const int MaxBatchBytes = 30 * 1024;
+
+    // An actor is listed while it is owed a response.
+    private readonly Dictionary<(IActorRef Actor, NodeId Node), ActorRequester> _waiting = [];
+    private readonly HashSet<ActorRequester> _answered = [];
+
+    /// <param name="from">The sender's node if it asks as that node; <c>default</c> for a client.</param>
+    public void Accept(IActorRef sender, NodeId from, in ClientRequest request)
+    {
+        if (!_waiting.TryGetValue((sender, from), out ActorRequester? requester))
+        {
+            _waiting.Add((sender, from), requester = new ActorRequester(this, roster, sender, from));
+            router.Admit(requester);
+        }
+
+        router.Accept(requester, request);
+    }
+
+    public void RunOnLoop()
+    {
+        foreach (ActorRequester requester in _answered)
+        {
+            requester.Flush();
+            if (requester.Pending == 0)
+            {
+                _waiting.Remove((requester.Actor, requester.Node));
+                router.Forget(requester);
+            }
+        }
+
+        _answered.Clear();
+    }
+
+    private void FlushSoon(ActorRequester requester)
+    {
+        if (_answered.Add(requester) && _answered.Count == 1)
+        {
+            loop.Post(this);
+        }
+    }
+
+    private sealed class ActorRequester(ActorRequesters owner, NodeRoster roster, IActorRef actor, NodeId from) : Requester
+    {
+        private readonly List<NodeResponse> _batch = [];
+        private int _bytes;
+
+        public IActorRef Actor => actor;
+
+        public override NodeId Node => from;
+
+        public override bool ReadsOutboxFromLeader => true;
+
+        public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
+        {
+            var message = NodeResponse.Of(response, proof);
+            if (!roster.Fits(actor, message.Bytes))
+            {
+                message = NodeResponse.Of(WithoutResult(response) with { Detail = Encoding.UTF8.GetBytes(roster.SizeRefusal(message.Bytes)) });
+            }
+
+            if (_bytes + message.Bytes > MaxBatchBytes)
+            {
+                Flush();
+            }
+
+            _batch.Add(message);
+            _bytes += message.Bytes;
+            owner.FlushSoon(this);
+        }
+
+        public void Flush()
+        {
+            if (_batch.Count > 0)
+            {
+                actor.Tell(_batch is [var only] ? only : new ResponseBatch([.. _batch]), roster.Door);
+                _batch.Clear();
+                _bytes = 0;
+            }
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Net;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Akka.Nodes;
+
+/// <summary>
+/// Serves the client protocol on <c>node.client-address</c>. The sockets have a thread of their own, which calls this sink; it carries the requests to the
+/// node's loop and the responses back.
+/// </summary>
+internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : IRequestSink, IDisposable
+{
+    // Bounds what waits in the node's mailbox, counting an overhead for each request.
+    private const int MaxQueuedBytes = 32 * 1024 * 1024;
+    private const int OverheadBytes = 512;
+
+    private readonly TcpEndpoint _endpoint = new(core.Options, core.Local, core.Ports.Time, core.Logger);
+    private readonly Dictionary<Requester, Proxy> _proxies = [];
+    private long _queuedBytes;
+
+    /// <summary>Call it on the node's loop.</summary>
+    /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
+    public void Listen(HostPort address)
+    {
+        _endpoint.Loop.Start();
+        IPEndPoint bound = _endpoint.Loop.InvokeAsync(() => _endpoint.Listen(address, this)).GetAwaiter().GetResult();
+        bool isWildcard = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any);
+        addresses.Announce(new HostPort(isWildcard ? core.Options.OwnNode.Address.Host : address.Host, bound.Port).ToString());
+    }
+
+    public void Admit(Requester requester)
+    {
+        var proxy = new Proxy(requester, _endpoint.Loop, addresses);
+        _proxies.Add(requester, proxy);
+        core.Loop.Post(new Call(() => core.Router.Admit(proxy)));
+    }
+
+    public void Accept(Requester requester, in ClientRequest request)
+    {
+        if (Volatile.Read(ref _queuedBytes) > MaxQueuedBytes)
+        {
+            requester.Respond(request.RequestId, ResponseOutcome.Overloaded, "too many requests wait for this node");
+            return;
+        }
+
+        Proxy proxy = _proxies[requester];
+        byte[] encoded = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(request);
+        Interlocked.Add(ref _queuedBytes, encoded.Length + OverheadBytes);
+        core.Loop.Post(new Call(() =>
+        {
+            Interlocked.Add(ref _queuedBytes, -encoded.Length - OverheadBytes);
+            _ = ClientRequest.TryRead(encoded, out ClientRequest copy);
+            core.Router.Accept(proxy, copy);
+        }));
+    }
+
+    public void Forget(Requester requester)
+    {
+        if (_proxies.Remove(requester, out Proxy? proxy))
+        {
+            core.Loop.Post(new Call(() => core.Router.Forget(proxy)));
+        }
+    }
+
+    /// <summary>The port is free when this returns.</summary>
+    public void Dispose()
+    {
+        _endpoint.Loop.Stop();
+        Task.WaitAny(_endpoint.Loop.Completion);
+    }
+
+    /// <summary>Stands for a connection on the node's loop.</summary>
+    private sealed class Proxy(Requester connection, IEventLoop sockets, ClientAddresses addresses) : Requester
+    {
+        public override string AddressOf(NodeId node) => addresses.Of(node);
+
+        public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
+        {
+            var encoded = NodeResponse.Of(response, proof);
+            sockets.Post(new Call(() =>
+            {
+                _ = ClientResponse.TryRead(encoded.Response.Span, out ClientResponse copy);
+                connection.Respond(copy, encoded.Proof);
+            }));
+        }
+    }
+
+    private sealed class Call(Action action) : ILoopWork
+    {
+        public void RunOnLoop() => action();
+    }
+}

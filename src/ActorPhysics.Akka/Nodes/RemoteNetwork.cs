@@ -1,0 +1,41 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Akka.Nodes;
+
+/// <summary>Sends the node's requests over Akka.Remote.</summary>
+internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : INodeNetwork
+{
+    public bool IsConnected(NodeId node) => roster.ActorOf(node) is not null && roster.IsUp(node);
+
+    public void AddPeer(ClusterNodeStatus node) => roster.Learn(node.Node, node.Name, node.Address);
+
+    public SendResult TrySend(NodeId node, in ClientRequest request)
+    {
+        if (roster.ActorOf(node) is not { } peer || !roster.IsWorthAsking(node))
+        {
+            return SendResult.Closed;
+        }
+
+        byte[] encoded = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(request);
+        if (!roster.Fits(peer, encoded.Length))
+        {
+            return SendResult.TooLong;
+        }
+
+        peer.Tell(new NodeRequest(roster.Self, request.Group, encoded), roster.Door);
+        return SendResult.Accepted;
+    }
+
+    public bool TryIntroduce(NodeId node, string address, byte[] report, TimeSpan timeout, Action<PeerAnswer> answer)
+    {
+        roster.Learn(node, $"{node}", address);
+        core().Requests.Ask(node, core().Options.Config.Group, RequestKind.NodeReport, report, timeout, answer);
+        return true;
+    }
+}

@@ -1,0 +1,109 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Loops;
+using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Line.Effects;
+using Akka;
+using Akka.Actor;
+
+namespace ActorPhysics.Akka.Replicas;
+
+/// <summary>Runs each replica in a <see cref="ReplicaActor"/>, as a child of the node's actor.</summary>
+internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings Settings, NodeRoster Roster, ManifestStore Manifest, CancellationToken Stopping) : IReplicaFactory
+{
+    private int _children;
+
+    public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new PersistentGroup(this, node, origin, settings);
+
+    public ReplicaStorage Open(JournalStreamId replica) => OfflineStream.Open((ExtendedActorSystem)Context.System, Settings, replica, Stopping);
+
+    public IActorRef Spawn(PersistentGroup group) =>
+        Context.ActorOf(Props.Create(() => new ReplicaActor(group, this)).WithDispatcher(PhysicsDispatcher.Id), $"{group.Id}-{++_children}");
+}
+
+/// <summary>A replica across the lives of its persistent actor: after a journal failure a new actor recovers it.</summary>
+internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings) : HostedGroup(node, origin, settings), ITimerTarget
+{
+    private bool _isRemoved;
+
+    /// <summary>The persistent actor; null between two of them.</summary>
+    public IActorRef? Child { get; private set; }
+
+    /// <summary>The last incarnation of this process. A later one in the journal means that another system has taken over.</summary>
+    public ulong Incarnation { get; set; }
+
+    /// <summary>The last event that this process persisted. A shorter journal has lost promises.</summary>
+    public long LastMessage { get; set; }
+
+    /// <summary>Set when the replica broke an invariant; its actor then fails.</summary>
+    public ActorFailure? Failure { get; private set; }
+
+    /// <summary>Why the settings contradict the journal, or null. Canceled if the first recovery fails for another reason.</summary>
+    public TaskCompletionSource<string?> SettingsConflict { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public override void Open()
+    {
+        (Actor, StoppedBecause, Failure) = (null, null, null);
+        Child = host.Spawn(this);
+    }
+
+    /// <summary>The actor stops the replica itself: only it may write to the journal.</summary>
+    public override void Stop()
+    {
+        _isRemoved = true;
+        SettingsConflict.TrySetCanceled(CancellationToken.None);
+        if (Child is not null)
+        {
+            host.Context.Stop(Child);
+        }
+    }
+
+    public void OnChildEnded(ReplicaEnded ended)
+    {
+        SettingsConflict.TrySetCanceled(CancellationToken.None);
+        Outbox?.Stop();
+        (Child, Outbox) = (null, null);
+        if (ended.MayReturn)
+        {
+            NodeLog.ReplicaRestarts(Node.Logger, Name, ended.Reason);
+            Node.Loop.SetTimer(Node.Loop.Now + host.Settings.RestartPause, this, tag: 0);
+            host.Context.System.EventStream.Publish(ended);
+        }
+        else
+        {
+            OnStopped(ended.Reason);
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        if (!_isRemoved)
+        {
+            Open();
+        }
+    }
+
+    public override void ActorFailed(ActorFailure failure)
+    {
+        // The failure may come about while another actor runs, so the child is woken to notice it.
+        Failure = failure;
+        Child?.Tell(Done.Instance, ActorRefs.NoSender);
+    }
+
+    public override void OnStopped(string reason)
+    {
+        base.OnStopped(reason);
+        host.Context.System.EventStream.Publish(new ReplicaEnded(Node.Id, Id, reason, MayReturn: false));
+    }
+
+    public override void OnRoleChanged(GroupConfiguration configuration, RoleChanged change) =>
+        host.Context.System.EventStream.Publish(new ReplicaRoleChanged(Node.Id, Id, change.Role, change.Epoch, configuration.Find(change.Leader)?.Node ?? default, change.Reason));
+
+    public override string QuarantineCommand(LogIndex entry) => $"ActorPhysics.Get(system).QuarantineAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
+}

@@ -1,0 +1,134 @@
+using System.Diagnostics;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Messages;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>Runs replicas on the node's event loop, with their data in its folder.</summary>
+/// <param name="journalFailed">Called on the loop when the shared journal can make nothing durable any more.</param>
+internal sealed class DiskReplicas(NodeStorage storage, ITransport<LineMessage> transport, Action<JournalFaultException> journalFailed) : IReplicaFactory
+{
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(1);
+
+    private readonly NodeStorage _storage = storage;
+    private readonly ITransport<LineMessage> _transport = transport;
+    private readonly Action<JournalFaultException> _journalFailed = journalFailed;
+
+    // Replicas whose first run is not yet marked on disk.
+    private readonly List<JournalStreamId> _unmarked = [];
+
+    public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new DiskGroup(this, node, origin, settings);
+
+    public ReplicaStorage Open(JournalStreamId replica) => new(_storage.Journal, _storage.Snapshots, _storage.HasRun(replica));
+
+    /// <summary>Recovers the node's replicas. Blocks; call it before the loop runs.</summary>
+    /// <exception cref="NodeStartException">A group cannot run as configured.</exception>
+    /// <exception cref="StorageException">The journal holds replicas that the registry lacks.</exception>
+    public void RecoverAll(NodeCore node)
+    {
+        RequireRegistered(node);
+        (GroupOrigin Group, ReplicaId Replica)[] residents = [.. node.Replicas.Residents];
+        long loggedAt = Stopwatch.GetTimestamp();
+        foreach (HostedGroup group in residents.Select(resident => node.Replicas.Create(resident.Group, resident.Replica)))
+        {
+            group.Load();
+            node.Replicas.Add(group);
+            if (Stopwatch.GetElapsedTime(loggedAt) >= LogInterval)
+            {
+                loggedAt = Stopwatch.GetTimestamp();
+                NodeLog.Recovering(node.Logger, node.Options.OwnNode.Name, node.Replicas.All.Count, residents.Length);
+            }
+        }
+    }
+
+    private void RequireRegistered(NodeCore node)
+    {
+        foreach (JournalStreamId stream in _storage.Journal.Streams)
+        {
+            GroupPage page = node.Registry.Of(stream.Group);
+            bool wasOrdered = node.Origins.IsConfigured(stream.Group) ? stream.Replica != GroupFounding.ReplicaOn(node.Id) : stream.Group.CompareTo(GroupCharter.FirstMadeGroup) >= 0;
+            if (wasOrdered && page.End is null && page.Find(stream.Replica) is null)
+            {
+                throw new StorageException(
+                    StorageFaultKind.Missing, $"The journal holds {stream}, of which the node's list of replicas knows nothing: the list is older than the journal.");
+            }
+        }
+    }
+
+    private sealed class DiskGroup(DiskReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings) : HostedGroup(node, origin, settings), IRunnable
+    {
+        private RecoveredState? _recovered;
+        private bool _isMarked;
+
+        public override void Load()
+        {
+            bool ranBefore = host._storage.HasRun(Stream);
+            if (Origin.IsCrashStop)
+            {
+                // Its memory dies with the process, so the mark must precede its first message.
+                host._storage.NoteRuns(Stream);
+            }
+
+            _recovered = ReplicaRecovery.Recover(Settings, Origin.Founding, host._storage.Journal, host._storage.Snapshots, ranBefore);
+            if (_recovered.Replica.Damage is { } damage && Node.Options.Cluster.Nodes.Length == 1)
+            {
+                throw new UnrecoverableReplicaException(
+                    $"{Stream}: {damage.Reason}; the group has no other voter from whom to repair it. Restore the data folder from a copy, or give the group up.");
+            }
+        }
+
+        public override void Open()
+        {
+            Attach(_recovered!, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Node.Router);
+            _recovered = null;
+        }
+
+        public override void Stop() => Actor?.Stop();
+
+        public override void ActorFailed(ActorFailure failure)
+        {
+            base.ActorFailed(failure);
+            if (failure.Fault is JournalFaultException fault)
+            {
+                host._journalFailed(fault);
+            }
+        }
+
+        public override void OnRoleChanged(GroupConfiguration configuration, RoleChanged change)
+        {
+            // The first role follows the run's first durable record.
+            if (!_isMarked)
+            {
+                _isMarked = true;
+                host._unmarked.Add(Stream);
+                if (host._unmarked.Count == 1)
+                {
+                    Node.Loop.Schedule(this);
+                }
+            }
+        }
+
+        public override string QuarantineCommand(LogIndex entry) => $"actorphysics quarantine {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
+
+        /// <summary>Marks all replicas that began in this turn of the loop, with one sync.</summary>
+        void IRunnable.Run()
+        {
+            JournalStreamId[] replicas = [.. host._unmarked];
+            host._unmarked.Clear();
+            Node.RunBlocking(() => host._storage.NoteRuns(replicas), fault =>
+            {
+                if (fault is not null)
+                {
+                    NodeLog.RunsNotNoted(Node.Logger, replicas.Length, fault.Message);
+                }
+            });
+        }
+    }
+}

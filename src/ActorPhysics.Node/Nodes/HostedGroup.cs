@@ -1,0 +1,109 @@
+using ActorPhysics.Actors.Outbox;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Messages;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>This node's replica of a group. Each host derives from it to say where the replica is stored and how it is scheduled.</summary>
+internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSettings settings) : ISupervisionListener
+{
+    private bool _isStarted;
+
+    public NodeCore Node { get; } = node;
+
+    public GroupOrigin Origin { get; } = origin;
+
+    public ReplicaSettings Settings { get; } = settings;
+
+    public GroupId Id => Origin.Id;
+
+    public string Name => Origin.Name;
+
+    public ReplicaId Replica => Settings.Self;
+
+    public JournalStreamId Stream => new(Id, Replica);
+
+    /// <summary>Null while the replica is being recovered, and when that failed.</summary>
+    public ReplicaActor? Actor { get; protected set; }
+
+    /// <summary>Commands applied since the node started.</summary>
+    public long Commands { get; set; }
+
+    /// <summary>Why the replica failed or halted; null while it runs.</summary>
+    public string? StoppedBecause { get; set; }
+
+    /// <summary>Why the replica left its group; null while it is a member.</summary>
+    public string? RetiredBecause { get; set; }
+
+    /// <summary>Null until the replica has effects to deliver.</summary>
+    public OutboxActor? Outbox { get; set; }
+
+    /// <summary>Where the replica's replies go.</summary>
+    public IRequestReplies Replies { get; private set; } = node.Router;
+
+    /// <summary>The blocking part of recovery, off the loop.</summary>
+    public virtual void Load()
+    {
+    }
+
+    /// <summary>Follows <see cref="Load"/>, on the loop. Leads to <see cref="Attach"/>, at once or later.</summary>
+    public abstract void Open();
+
+    /// <summary>Lets the replica take part in its group, as soon as it is recovered.</summary>
+    public void Start(MonotonicTime? since = null)
+    {
+        _isStarted = true;
+        Actor?.Start(since);
+    }
+
+    public abstract void Stop();
+
+    /// <summary>Creates the actor of the recovered replica.</summary>
+    public ReplicaActor Attach(RecoveredState recovered, IEventLoop loop, IJournal journal, ISnapshotStore snapshots, ITransport<LineMessage> transport, IRequestReplies replies)
+    {
+        foreach (string notice in recovered.Notices)
+        {
+            NodeLog.Recovery(Node.Logger, notice);
+        }
+
+        var name = new ActorName($"{Node.Options.OwnNode.Name}/{Name}{(Origin.Charter is null ? "" : $"/{Id}")}");
+        ActorSettings actor = ActorSettings.WithDefaults(name, loop, new Supervisor(this)) with
+        {
+            Mailbox = new MailboxBounds(Node.Options.Limits.MailboxCapacity, PeerReserve: 4096, SignalReserve: 1024),
+        };
+        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, new ReplicaObserver(Node, this), Node.Clock);
+        Replies = replies;
+        Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
+        Node.Control?.Settled(Actor);
+        if (_isStarted)
+        {
+            Actor.Start();
+        }
+
+        return Actor;
+    }
+
+    public virtual void ActorFailed(ActorFailure failure)
+    {
+        Node.ActorFailed(failure);
+        OnStopped(failure.ToString());
+    }
+
+    /// <summary>The replica failed or halted, and needs an operator.</summary>
+    public virtual void OnStopped(string reason)
+    {
+        StoppedBecause = reason;
+        NodeLog.GroupStopped(Node.Logger, Name, reason);
+    }
+
+    public abstract void OnRoleChanged(GroupConfiguration configuration, RoleChanged change);
+
+    /// <summary>What an operator runs to quarantine an entry.</summary>
+    public abstract string QuarantineCommand(LogIndex entry);
+}

@@ -1,0 +1,193 @@
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Outbox;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Transactions;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Handshake;
+using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>
+/// What a node does, in either host: it hosts replicas, serves requests and admin calls, reports to the config group, delivers effects and finishes
+/// abandoned transactions. Used on the loop, once that runs.
+/// </summary>
+internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
+{
+    private readonly LinkNotifier _links;
+    private readonly TransactionWarden _warden;
+    private readonly ReplicaReplacer _replacer;
+    private readonly ForcedRecovery _recovery;
+
+    /// <param name="registered">The application's deliverers. They take precedence over <paramref name="configured"/>.</param>
+    /// <param name="configured">The deliverers that the settings name.</param>
+    /// <exception cref="NodeStartException">A group cannot be founded as configured.</exception>
+    public NodeCore(NodeOptions options, LocalNode local, StateMachineRegistry machines, EffectDeliverers registered, EffectDeliverers configured, NodePorts ports)
+    {
+        (Options, Local, Machines, Ports) = (options, local, machines, ports);
+        Clock = new NodeClock(ports.Time);
+        Origins = new GroupOrigins(options, ports.Registry);
+        Directory = new NodeDirectory(this);
+        Replicas = new ReplicaManager(this);
+        Startup = new StagedStart(this);
+        Status = new StatusReporter(this);
+        Metrics = new NodeMetrics(options.Metrics, () => Loop.IsCurrent ? Status.Read() : null);
+        Router = new RequestRouter(this);
+        Requests = new NodeRequests(this);
+        Inbox = new PeerInbox(Replicas, Metrics);
+        _links = new LinkNotifier(Loop, Replicas);
+        _recovery = new ForcedRecovery(this);
+        _replacer = new ReplicaReplacer(Loop, Requests, Replicas, Replicas);
+        _warden = new TransactionWarden(
+            Loop,
+            Requests,
+            options.Config.Group,
+            options.Transactions.InDoubtAfter,
+            () => Replicas.WithTransactions.Select(Replicas.ActorOf).OfType<ReplicaActor>(),
+            () => Directory.Nodes.Select(node => node.Node).OrderBy(node => node != Id));
+
+        var supervisor = new Supervisor(this);
+        var carrier = new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
+        Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, carrier), Random);
+        Admin = new AdminRequests(this, _recovery, _replacer);
+        if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
+        {
+            Reporter = NewReporter(config);
+            Control = new ControlDesk(
+                config.Id,
+                options.Config.ToPolicy(options.Spaces),
+                ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
+                Reporter,
+                new ConfigHost(Id, Requests, Directory, Clock));
+        }
+    }
+
+    public NodeOptions Options { get; }
+
+    public LocalNode Local { get; }
+
+    public StateMachineRegistry Machines { get; }
+
+    public NodePorts Ports { get; }
+
+    public NodeId Id => Local.Node;
+
+    public IEventLoop Loop => Ports.Loop;
+
+    public ILogger Logger => Ports.Logger;
+
+    public ReplicaRegistry Registry => Ports.Registry;
+
+    public IRandomSource Random { get; } = new SystemRandomSource();
+
+    public IReplicaClock Clock { get; }
+
+    public GroupOrigins Origins { get; }
+
+    public NodeDirectory Directory { get; }
+
+    public ReplicaManager Replicas { get; }
+
+    public StagedStart Startup { get; }
+
+    public StatusReporter Status { get; }
+
+    public NodeMetrics Metrics { get; }
+
+    public RequestRouter Router { get; }
+
+    public AdminRequests Admin { get; }
+
+    public NodeRequests Requests { get; }
+
+    public PeerInbox Inbox { get; }
+
+    public OutboxDesk Outboxes { get; }
+
+    /// <summary>Null without a config group, and on a node that takes no replicas from it.</summary>
+    public NodeReporter? Reporter { get; }
+
+    /// <inheritdoc cref="Reporter"/>
+    public ControlDesk? Control { get; }
+
+    /// <summary>Who this process is in handshakes and in its status.</summary>
+    public static LocalNode NewRun(NodeOptions options) => new(
+        GroupPlan.ClusterOf(options.Cluster),
+        options.Node.Id,
+        new ProcessRun(new SystemRandomSource().NextBits() | 1),
+        $"actorphysics {typeof(NodeCore).Assembly.GetName().Version}",
+        VersionRange.Supported);
+
+    /// <summary>Starts the replicas that the host has added, and connects to the other nodes.</summary>
+    /// <param name="since">Since when no earlier process of this node can have run; null if that is unknown.</param>
+    /// <exception cref="TransportConfigurationException">An address in the settings cannot be used.</exception>
+    public void Start(MonotonicTime? since)
+    {
+        Directory.Open();
+        Startup.Begin(since);
+        Reporter?.Start();
+        _warden.Start();
+        _replacer.Start();
+    }
+
+    public void OnPeerConnected(NodeId node)
+    {
+        _links.Notify(node, connected: true);
+        _recovery.OnPeerConnected(node);
+    }
+
+    public void OnPeerDisconnected(NodeId node, string reason)
+    {
+        _links.Notify(node, connected: false);
+        Requests.OnLinkLost(node, reason);
+    }
+
+    /// <summary>Runs <paramref name="work"/> on the worker, then <paramref name="then"/> on the loop, with the exception if there was one.</summary>
+    public void RunBlocking(Action work, Action<Exception?> then) => Ports.Worker.Start(new BlockingJob(work, then), Loop);
+
+    public void ActorFailed(ActorFailure failure)
+    {
+        new LoggingSupervisionListener(Logger).ActorFailed(failure);
+        Control?.ActorFailed(failure.Actor);
+    }
+
+    public void Dispose() => Metrics.Dispose();
+
+    bool IReportRoad.TrySend(NodeId node, string address, byte[] report, TimeSpan patience, Action<PeerAnswer> answer)
+    {
+        if (node != Id && !Ports.Network.IsConnected(node))
+        {
+            return Ports.Network.TryIntroduce(node, address, report, patience, answer);
+        }
+
+        Requests.Ask(node, Options.Config.Group, RequestKind.NodeReport, report, patience, answer);
+        return true;
+    }
+
+    void IReportRoad.Trouble(string detail)
+    {
+        if (detail.Length > 0)
+        {
+            NodeLog.ReportNotTaken(Logger, detail);
+        }
+    }
+
+    private NodeReporter NewReporter(GroupOrigin config) => new(
+        Loop,
+        new ReportingNode(Id, Options.OwnNode.Name, Options.OwnNode.Address.ToString(), new ZoneName(Options.Node.Zone), Options.Node.Weight),
+        Options.Config.ReportInterval,
+        Directory,
+        this,
+        [.. config.Founding.Members.Select(member => member.Node)],
+        () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)));
+}

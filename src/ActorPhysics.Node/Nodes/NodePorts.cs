@@ -1,0 +1,57 @@
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>What a host supplies to the <see cref="NodeCore"/>: scheduling, transport and storage.</summary>
+/// <param name="Loop">The core lives on it. Other loops of the node share its thread.</param>
+/// <param name="ConfigLoop">The config actor's loop.</param>
+/// <param name="Worker">Runs blocking work.</param>
+internal sealed record NodePorts(
+    IEventLoop Loop,
+    IEventLoop ConfigLoop,
+    IBackgroundWorker Worker,
+    INodeNetwork Network,
+    IReplicaFactory Replicas,
+    ReplicaRegistry Registry,
+    TimeProvider Time,
+    ILogger Logger);
+
+/// <summary>The links to other nodes. Used on the loop.</summary>
+internal interface INodeNetwork
+{
+    bool IsConnected(NodeId node);
+
+    /// <summary>Adds a peer, or changes its address.</summary>
+    /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
+    void AddPeer(ClusterNodeStatus node);
+
+    /// <summary>The host passes the response to <see cref="NodeRequests.OnResponse"/>.</summary>
+    SendResult TrySend(NodeId node, in ClientRequest request);
+
+    /// <summary>Sends a report to a node that is not connected, and may not know this one yet. See <see cref="IReportRoad.TrySend"/>.</summary>
+    bool TryIntroduce(NodeId node, string address, byte[] report, TimeSpan timeout, Action<PeerAnswer> answer);
+}
+
+/// <summary>Creates replicas on the host's storage.</summary>
+internal interface IReplicaFactory
+{
+    /// <summary>Reads and starts nothing yet. Callable from any thread.</summary>
+    HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings);
+
+    /// <summary>Opens a replica's data for blocking use off the loop. Write only while the replica does not run.</summary>
+    ReplicaStorage Open(JournalStreamId replica);
+}
+
+/// <summary>One replica's journal and snapshots. The journal can be replayed once.</summary>
+/// <param name="HasRun">Whether the replica is known to have run on this node, whatever the journal holds.</param>
+/// <param name="IsForeign">Whether another node wrote last, which can happen in a shared database.</param>
+internal sealed record ReplicaStorage(IJournal Journal, ISnapshotStore Snapshots, bool HasRun, bool IsForeign = false, Action? Close = null) : IDisposable
+{
+    public void Dispose() => Close?.Invoke();
+}

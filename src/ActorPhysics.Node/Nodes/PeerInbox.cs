@@ -1,0 +1,44 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Wire.Line;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>Decodes the consensus messages of peers and delivers them. A message is delivered only if its sender's replica lives on the node that sent it.</summary>
+internal sealed class PeerInbox(ReplicaManager replicas, NodeMetrics metrics) : IPeerFrameHandler
+{
+    private readonly List<Unverified<LineMessage>> _decoded = [];
+    private readonly Func<GroupId, ConfigurationTrail?> _configurationsOf = group => replicas.ActorOf(group)?.Configurations;
+
+    public string? FrameArrived(NodeId from, ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            if (!LineMessageCodec.TryRead(body, _configurationsOf, _decoded, out string? objection))
+            {
+                return objection;
+            }
+
+            foreach (Unverified<LineMessage> claim in _decoded)
+            {
+                // A full mailbox drops the message as a network would. The protocol resends what matters.
+                if (!claim.TryTrust((from, replicas), static (sent, on) => on.replicas.ActorOf(sent.Envelope.Group)!.ObjectionTo(sent, on.from), out LineMessage? message, out _)
+                    || !replicas.ActorOf(message.Envelope.Group)!.TryTell(new PeerMail(message, from), MailClass.Peer))
+                {
+                    metrics.MessageDropped();
+                }
+            }
+
+            return null;
+        }
+        finally
+        {
+            _decoded.Clear();
+        }
+    }
+}

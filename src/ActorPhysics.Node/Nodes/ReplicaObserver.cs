@@ -1,0 +1,92 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Effects;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>Passes what a replica does on to the log, the metrics, the config group and the outbox.</summary>
+internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IReplicaObserver, IHaltObserver
+{
+    // With more groups than this, role changes are logged at debug level.
+    private const int MaxGroupsLogged = 100;
+
+    private ReplicaActor Actor => group.Actor!;
+
+    public void RoleChanged(GroupConfiguration configuration, RoleChanged change)
+    {
+        group.OnRoleChanged(configuration, change);
+        node.Metrics.RoleEntered(group.Name, change.Role);
+        node.Control?.RoleChanged(Actor);
+        UpdateLeaderTasks();
+        if (node.Replicas.All.Count <= MaxGroupsLogged)
+        {
+            NodeLog.Role(node.Logger, group.Name, change.Role.ToString(), change.Epoch.Value, change.Leader.ToString(), change.Reason);
+        }
+        else if (node.Logger.IsEnabled(LogLevel.Debug))
+        {
+            NodeLog.RoleOfMany(node.Logger, group.Name, change.Role.ToString(), change.Epoch.Value, change.Leader.ToString(), change.Reason);
+        }
+
+        if (change.Role == LineRole.Retired)
+        {
+            OnRetired(change.Reason);
+        }
+    }
+
+    public void ConfigurationChanged(GroupConfiguration configuration)
+    {
+        NodeLog.Configuration(node.Logger, group.Name, configuration.ToString());
+        node.Control?.ConfigurationChanged(Actor);
+    }
+
+    public void Applied(int entries, int commands)
+    {
+        group.Commands += commands;
+        node.Metrics.Applied(group.Name, entries, commands);
+        node.Control?.Applied(Actor);
+        UpdateLeaderTasks();
+    }
+
+    void IReplicaObserver.PeerRejected(NodeId peer, string reason) => NodeLog.PeerRejected(node.Logger, group.Name, peer.ToString(), reason);
+
+    public string QuarantineCommand(LogIndex entry) => group.QuarantineCommand(entry);
+
+    public void Halted(string reason) => group.OnStopped(reason);
+
+    public void Resumed()
+    {
+        group.StoppedBecause = null;
+        NodeLog.GroupResumed(node.Logger, group.Name);
+    }
+
+    public void SnapshotFailed(Exception fault) => NodeLog.SnapshotFailed(node.Logger, fault, group.Name);
+
+    private void UpdateLeaderTasks()
+    {
+        group.Outbox = node.Outboxes.Moved(Actor, group.Outbox);
+        if (Actor.Transactions is not null)
+        {
+            node.Replicas.WithTransactions.Add(group.Id);
+        }
+    }
+
+    private void OnRetired(string reason)
+    {
+        group.RetiredBecause = reason;
+        if (Actor.IsLost)
+        {
+            NodeLog.ReplicaLost(node.Logger, group.Name, group.Replica.ToString(), reason);
+        }
+
+        // A replica that lost its storage stays in the registry: the right disk may come back before it is replaced.
+        if (Actor.Configurations.Newest.HasRemoved(group.Replica) || (Actor.Status.Damage is null && !group.Origin.IsCrashStop))
+        {
+            node.Replicas.RecordRetirement(group.Stream, reason);
+        }
+    }
+}

@@ -1,0 +1,142 @@
+using System.Text;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Requests;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>Routes the requests of clients and nodes to the replicas or to the node itself, and their replies back. Used on the loop.</summary>
+internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestReplies
+{
+    private const uint OverloadedRetryMs = 25;
+    private const uint NoLeaderRetryMs = 50;
+
+    private readonly Dictionary<ulong, Requester> _requesters = [];
+    private readonly ReplicaRequests _requests = new(node.Options.Limits.MaxCommandBytes, node.Directory.Knows);
+    private readonly int _maxPending = node.Options.Limits.MaxPendingRequestsPerConnection;
+    private ulong _lastId;
+
+    public void Admit(Requester requester) => _requesters.Add(requester.Id = ++_lastId, requester);
+
+    public void Forget(Requester requester) => _requesters.Remove(requester.Id);
+
+    public void Accept(Requester requester, in ClientRequest request)
+    {
+        var token = new RequestToken(requester.Id, request.RequestId.Value);
+        if (++requester.Pending > _maxPending)
+        {
+            Refuse(token, new RequestRefusal(ResponseOutcome.Overloaded, "too many requests of this connection are under way"));
+        }
+        else if (AdminRequests.Handles(request.Kind))
+        {
+            node.Admin.Accept(requester, request, token);
+        }
+        else if (Offer(requester, request, token) is { } refusal)
+        {
+            Refuse(token, refusal);
+        }
+    }
+
+    /// <summary>Ends a request. Returns who waits for the response, or null if it has left.</summary>
+    public Requester? Complete(RequestToken request)
+    {
+        if (_requesters.TryGetValue(request.Source, out Requester? requester))
+        {
+            requester.Pending--;
+        }
+
+        return requester;
+    }
+
+    public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof) =>
+        Complete(request)?.Respond(ResponseOutcomes.Answer(new RequestId(request.Request), outcome, frontier), proof);
+
+    public void Served(
+        RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof) =>
+        Complete(request)?.Respond(ResponseOutcomes.Answer(new RequestId(request.Request), outcome, answer, level, frontier, knownLagEntries), proof);
+
+    public void Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail)
+    {
+        node.Metrics.RequestRefused(refusal);
+        (uint retryAfterMs, string reason) = refusal switch
+        {
+            Refusal.NotLeader => (leader.Node == default ? NoLeaderRetryMs : 0, "this replica does not lead"),
+            Refusal.Overloaded => (OverloadedRetryMs, "too much is uncommitted"),
+            Refusal.OutcomeUnknown => (NoLeaderRetryMs, "the leader was deposed before the command was committed; it may commit still"),
+            Refusal.NoLease => (NoLeaderRetryMs, "the leader holds no lease"),
+            Refusal.TransferFailed => (0u, "leadership was not handed over: the target is no voter, or it did not take over in time"),
+            Refusal.ConfigurationConflict => (0u, detail ?? "the group's configuration is another one"),
+            Refusal.BadMembership => (0u, detail ?? "the group cannot be configured like that"),
+            _ => (NoLeaderRetryMs, detail ?? "leadership could not be confirmed, or the replica is not in service"),
+        };
+        Respond(request, ResponseOutcomes.Of(refusal), reason, leader, retryAfterMs);
+    }
+
+    public void MembershipChanged(RequestToken request, Coordinate coordinate, GroupConfiguration configuration) =>
+        Complete(request)?.Respond(new ClientResponse { RequestId = new RequestId(request.Request), Coordinate = coordinate, Frontier = coordinate });
+
+    public void TransferCompleted(RequestToken request, LeaderHint leader) => Respond(request, ResponseOutcome.Ok, "", leader);
+
+    /// <summary>Ends a request with a response that has no coordinate.</summary>
+    public void Respond(RequestToken request, ResponseOutcome outcome, string detail, LeaderHint leader = default, uint retryAfterMs = 0, ReadOnlySpan<byte> result = default)
+    {
+        Requester? requester = Complete(request);
+        requester?.Respond(new ClientResponse
+        {
+            RequestId = new RequestId(request.Request),
+            Outcome = outcome,
+            Result = result,
+            RetryAfterMs = retryAfterMs,
+            LeaderNode = leader.Node,
+            LeaderAddress = Encoding.UTF8.GetBytes(node.Directory.TextOf(leader.Node, requester)),
+            LeaderEpoch = leader.Epoch,
+            Detail = Encoding.UTF8.GetBytes(detail),
+        });
+    }
+
+    /// <returns>Null if the replica took the request.</returns>
+    private RequestRefusal? Offer(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        if (node.Replicas.Find(request.Group) is not { } group)
+        {
+            return new RequestRefusal(ResponseOutcome.NoSuchGroup, "no replica of that group lives here");
+        }
+
+        if (group.Actor is not { IsStopped: false } replica)
+        {
+            return new RequestRefusal(ResponseOutcome.Unavailable, group.StoppedBecause ?? "the replica is being recovered");
+        }
+
+        if (request.Kind != RequestKind.ReadOutbox || !OutboxCodec.TryDecodeQuery(request.Operation, out int limit))
+        {
+            return _requests.Offer(replica, request, token, isNode: requester.Node != default);
+        }
+
+        if (requester.ReadsOutboxFromLeader && replica.Role != LineRole.Leader)
+        {
+            return ReplicaRequests.LeaderKnownTo(replica);
+        }
+
+        group.Replies.Served(token, QueryOutcome.Answered, OutboxPage.Of(replica.Outbox, limit).Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
+        return null;
+    }
+
+    private void Refuse(RequestToken request, RequestRefusal refusal)
+    {
+        uint retryAfterMs = refusal.Outcome == ResponseOutcome.Unavailable ? NoLeaderRetryMs : 0;
+        if (refusal.Outcome == ResponseOutcome.Overloaded)
+        {
+            node.Metrics.RequestRefused(Refusal.Overloaded);
+            retryAfterMs = OverloadedRetryMs;
+        }
+
+        Respond(request, refusal.Outcome, refusal.Detail, refusal.Leader, retryAfterMs, refusal.Result.Span);
+    }
+}
