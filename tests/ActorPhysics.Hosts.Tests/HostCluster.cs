@@ -1,0 +1,142 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Testing;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client;
+using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
+using Microsoft.Extensions.Logging.Abstractions;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests;
+
+public enum Host
+{
+    Standalone,
+    Akka,
+}
+
+/// <summary>Runs a theory once for each <see cref="Host"/>.</summary>
+public sealed class BothHostsAttribute : Xunit.Sdk.DataAttribute
+{
+    public override IEnumerable<object[]> GetData(System.Reflection.MethodInfo testMethod) => [[Host.Standalone], [Host.Akka]];
+}
+
+/// <summary>
+/// Nodes of either host in this process, reached over the client protocol. Nodes count from 1. The first three found the key-value group 1 and the config
+/// group 2.
+/// </summary>
+/// <param name="settings">HOCON inside the section <c>actorphysics</c>.</param>
+internal sealed class HostCluster(Host host, int nodes = 3, string settings = "") : IAsyncDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-hosts-");
+    private readonly int[] _ports = LoopbackPorts.Find(nodes);
+    private readonly Dictionary<int, Node> _standalone = [];
+    private readonly List<ActorPhysicsClient> _clients = [];
+    private TestCluster? _akka;
+
+    public Action<int, StateMachineRegistry>? Machines { get; init; }
+
+    public Action<int, EffectDeliverers>? Effects { get; init; }
+
+    /// <summary>Deleted with the cluster.</summary>
+    public string Folder => _folder.FullName;
+
+    private IEnumerable<int> All => Enumerable.Range(1, nodes);
+
+    public static async Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
+    {
+        using var deadline = new CancellationTokenSource(CommandLine.Patience);
+        while (!await condition())
+        {
+            Assert.False(deadline.IsCancellationRequested, $"This never came true: {text}");
+            await Task.Delay(TimeSpan.FromMilliseconds(20), CancellationToken.None);
+        }
+    }
+
+    public NodeAddress AddressOf(int node) => new("127.0.0.1", _ports[node - 1]);
+
+    public async Task<HostCluster> StartAsync()
+    {
+        if (host == Host.Akka)
+        {
+            _akka = await TestCluster.StartAsync(new TestClusterOptions
+            {
+                Nodes = nodes,
+                Machines = Machines,
+                Effects = Effects,
+                NodeConfig = node => SettingsWith($"node.client-address = \"{AddressOf(node)}\""),
+            });
+        }
+        else
+        {
+            await Task.WhenAll(All.Select(StartAsync));
+        }
+
+        return this;
+    }
+
+    public Task StartAsync(int node)
+    {
+        if (_akka is not null)
+        {
+            return _akka.StartNodeAsync(node);
+        }
+
+        (StateMachineRegistry machines, EffectDeliverers effects) = (StateMachineRegistry.WithBuiltIns(), new EffectDeliverers());
+        Machines?.Invoke(node, machines);
+        Effects?.Invoke(node, effects);
+        string text = SettingsWith($$"""
+            cluster { id = specs, nodes = [ {{string.Join(", ", All.Select(each => $"{{ id = {each}, name = node-{each}, address = \"{AddressOf(each)}\" }}"))}} ] }
+            node { id = {{node}}, data-dir = {{JsonSerializer.Serialize(Path.Combine(Folder, $"n{node}"))}} }
+            journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
+            """);
+        _standalone.Add(node, new Node(NodeOptions.FromText(text, $"n{node}"), machines, NullLoggerFactory.Instance, effects: effects));
+        return _standalone[node].StartAsync();
+    }
+
+    public Task KillAsync(int node) => _standalone.Remove(node, out Node? running) ? running.KillAsync() : _akka!.KillAsync(node);
+
+    /// <param name="seeds">The nodes that the client is told of; all when none is named.</param>
+    public async Task<ActorPhysicsClient> ConnectAsync(params int[] seeds)
+    {
+        _clients.Add(await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [.. (seeds is [] ? All : seeds).Select(AddressOf)], RequestTimeout = CommandLine.Patience }));
+        return _clients[^1];
+    }
+
+    /// <summary>Runs <c>actorphysics</c> against the cluster.</summary>
+    public Task<CliResult> RunAsync(params string[] command) =>
+        CommandLine.RunAsync(TimeSpan.FromMinutes(5), [.. command, "--timeout", "60", "--nodes", string.Join(',', All.Select(AddressOf))]);
+
+    /// <summary>Runs a command that must succeed, and returns its output.</summary>
+    public async Task<string> SucceedsAsync(params string[] command)
+    {
+        CliResult result = await RunAsync(command);
+        Assert.True(result.ExitCode == 0, $"{string.Join(' ', command)}: {result}");
+        return result.Output;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
+        await Task.WhenAll(_standalone.Values.Select(node => node.KillAsync()));
+        await (_akka?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _folder.Delete(recursive: true);
+    }
+
+    private string SettingsWith(string own)
+    {
+        string founders = string.Join(", ", All.Take(3));
+        return $$"""
+            actorphysics {
+              groups = [ { id = 1, name = main, members = [{{founders}}] }, { id = 2, name = config, machine = config, members = [{{founders}}] } ]
+              config { group = 2, report-interval = 200 ms }
+              {{own}}
+              {{settings}}
+            }
+            """;
+    }
+}
