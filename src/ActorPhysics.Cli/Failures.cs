@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Hosting.Transport;
 
 namespace ActorPhysics.Cli;
 
@@ -41,7 +42,7 @@ internal static class Failures
         NodeStartException or StorageException => ExitCodes.CannotStart,
         OutcomeUnknownException or RequestTimedOutException or ClusterUnreachableException or OverloadedException => ExitCodes.Unavailable,
         RequestException => ExitCodes.Failed,
-        IOException or UnauthorizedAccessException => ExitCodes.CannotStart,
+        IOException or UnauthorizedAccessException or TransportConfigurationException => ExitCodes.CannotStart,
         OperationCanceledException or TimeoutException => ExitCodes.Unavailable,
         _ => null,
     };

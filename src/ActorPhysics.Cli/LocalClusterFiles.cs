@@ -9,7 +9,7 @@ internal static class LocalClusterFiles
     private const string CommonName = "cluster.conf";
 
     /// <returns>The file of each node.</returns>
-    public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces)
+    public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces, int? httpPort = null)
     {
         string common = Path.Combine(folder, CommonName);
         if (!File.Exists(common))
@@ -22,7 +22,8 @@ internal static class LocalClusterFiles
         for (int node = 1; node <= nodes; node++)
         {
             files[node - 1] = Path.Combine(folder, $"n{node}.conf");
-            File.WriteAllText(files[node - 1], OneNode(folder, node));
+            string http = httpPort is null ? "" : string.Create(CultureInfo.InvariantCulture, $"actorphysics.http.address = \"127.0.0.1:{httpPort + node - 1}\"\n");
+            File.WriteAllText(files[node - 1], OneNode(folder, node) + http);
         }
 
         return files;

@@ -8,7 +8,7 @@ namespace ActorPhysics.Cli;
 /// A node in a process of its own. It stops when this process ends its input, and so also when this process dies; when it dies itself it is
 /// started again.
 /// </summary>
-internal sealed class NodeProcess(string name, string configFile, bool restart, LogLevel logLevel = LogLevel.Warning)
+internal sealed class NodeProcess(string name, string configFile, bool restart, LogLevel logLevel = LogLevel.Warning, LogFormat format = LogFormat.Text)
 {
     // One that ends itself right after its start will not live longer the next time either.
     private static readonly TimeSpan ShortestLife = TimeSpan.FromSeconds(1);
@@ -82,7 +82,7 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
             start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, $"{typeof(NodeProcess).Assembly.GetName().Name}.dll"));
         }
 
-        foreach (string argument in (string[])["node", "--config", configFile, "--until-input-ends", "--log-level", logLevel.ToString()])
+        foreach (string argument in (string[])["node", "--config", configFile, "--until-input-ends", "--log-level", logLevel.ToString(), "--log-format", format.ToString()])
         {
             start.ArgumentList.Add(argument);
         }

@@ -7,6 +7,7 @@ using ActorPhysics.Hosting.Nodes;
 // before the first socket exists.
 Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
+using IDisposable? traces = TraceExport.StartIfConfigured();
 var root = new RootCommand(
     """
     ActorPhysics: replicated state machines with proofs.

@@ -15,12 +15,13 @@ public sealed class ProjectArrowTests
         ["Effects"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Node"] = ["Core", "Protocol", "Wire", "Actors", "Effects"],
+        ["Http"] = ["Node"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking"],
         ["Client"] = ["Core", "Wire"],
-        ["Cli"] = ["Hosting", "Client", "Simulation", "Checking"],
+        ["Cli"] = ["Hosting", "Http", "Client", "Simulation", "Checking"],
     };
 
     private static readonly string[] Pure = ["Core", "Protocol", "Checking"];

@@ -20,22 +20,30 @@ internal static class ClusterCommand
         var config = new Option<string?>("--config") { Description = "A HOCON file that the nodes' configurations include, to change settings." };
         var restart = new Option<bool>("--restart") { Description = "Start a node again when its process dies.", DefaultValueFactory = _ => true };
         var spaces = new Option<bool>("--spaces") { Description = "Have a config group, so that there can be spaces.", DefaultValueFactory = _ => true };
+        var httpPort = new Option<int?>("--http-port") { Description = "Serve /healthz, /readyz and /metrics: the first node's port; the others follow." };
+        Option<LogFormat> format = NodeLogging.FormatOption();
         var command = new Command(
             "cluster",
             "Start node processes on loopback, print a line when they are ready, stop them on Ctrl-C. Example: actorphysics cluster --nodes 3 --data ./data --base-port 7101")
         {
-            nodes, data, basePort, config, restart, spaces,
+            nodes, data, basePort, config, restart, spaces, httpPort, format,
         };
         command.SetAction((parsed, _) => RunAsync(
-            parsed.GetValue(nodes), parsed.GetValue(data)!, parsed.GetValue(basePort), parsed.GetValue(config), parsed.GetValue(restart), parsed.GetValue(spaces)));
+            parsed.GetValue(nodes), parsed.GetValue(data)!, parsed.GetValue(basePort), parsed.GetValue(config), parsed.GetValue(restart), parsed.GetValue(spaces),
+            parsed.GetValue(httpPort), parsed.GetValue(format)));
         return command;
     }
 
-    private static async Task<int> RunAsync(int count, string data, int basePort, string? config, bool restart, bool withSpaces)
+    private static async Task<int> RunAsync(int count, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format)
     {
         if (count is < 1 or > 15 || basePort < 1 || basePort + count - 1 > ushort.MaxValue)
         {
             throw new ArgumentException("a local cluster has 1 to 15 nodes, on ports up to 65535");
+        }
+
+        if (httpPort is { } first && (first < 1 || first > ushort.MaxValue - count + 1 || Math.Abs(first - basePort) < count))
+        {
+            throw new ArgumentException($"--http-port needs {count} ports between 1 and 65535, apart from those of --base-port");
         }
 
         var stop = new CancellationTokenSource();
@@ -43,8 +51,8 @@ internal static class ClusterCommand
         using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using PosixSignalRegistration hungUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
         Directory.CreateDirectory(data);
-        string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces);
-        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart))];
+        string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort);
+        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart, format: format))];
         Task<int>[] running = [.. processes.Select(process => process.RunAsync(stop.Token))];
         ImmutableArray<NodeAddress> addresses = [.. Enumerable.Range(0, count).Select(index => new NodeAddress("127.0.0.1", basePort + index))];
         Task ready = AnnounceAsync(addresses, stop.Token);

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Http;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Cli.Commands;
@@ -17,22 +18,17 @@ internal static class NodeCommand
         var config = new Option<string>("--config", "-c") { Description = "The node's HOCON file.", Required = true };
         var untilInputEnds = new Option<bool>("--until-input-ends") { Description = "Stop when standard input ends: for a parent process." };
         var verbosity = new Option<LogLevel>("--log-level") { Description = "The least level that is logged.", DefaultValueFactory = _ => LogLevel.Information };
-        var command = new Command(Name, "Run one node. Example: actorphysics node --config hocon/local-1.conf") { config, untilInputEnds, verbosity };
-        command.SetAction((parsed, _) => RunAsync(parsed.GetValue(config)!, parsed.GetValue(untilInputEnds), parsed.GetValue(verbosity)));
+        Option<LogFormat> format = NodeLogging.FormatOption();
+        var command = new Command(Name, "Run one node. Example: actorphysics node --config hocon/local-1.conf") { config, untilInputEnds, verbosity, format };
+        command.SetAction((parsed, _) => RunAsync(parsed.GetValue(config)!, parsed.GetValue(untilInputEnds), parsed.GetValue(verbosity), parsed.GetValue(format)));
         return command;
     }
 
-    private static async Task<int> RunAsync(string path, bool untilInputEnds, LogLevel verbosity)
+    private static async Task<int> RunAsync(string path, bool untilInputEnds, LogLevel verbosity, LogFormat format)
     {
         StartingMemory.Reserve();
         NodeOptions options = NodeOptions.Load(path);
-        using ILoggerFactory loggers = LoggerFactory.Create(logging => logging
-            .SetMinimumLevel(verbosity)
-            .AddSimpleConsole(console =>
-            {
-                console.SingleLine = true;
-                console.TimestampFormat = "HH:mm:ss.fff ";
-            }));
+        using ILoggerFactory loggers = LoggerFactory.Create(logging => NodeLogging.AddConsole(logging.SetMinimumLevel(verbosity), format));
         var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
@@ -42,9 +38,11 @@ internal static class NodeCommand
             _ = WatchInputAsync(stop);
         }
 
+        await using MonitoringEndpoint? http = await MonitoringEndpoint.StartAsync(options, loggers).ConfigureAwait(false);
         await using var node = new Node(options, StateMachineRegistry.WithBuiltIns(), loggers);
         await node.StartAsync().ConfigureAwait(false);
-        Console.WriteLine($"node {options.OwnNode.Name} serves at {node.Address}");
+        http?.Watch(node.GetStatusAsync);
+        NodeLogging.Announce($"node {options.OwnNode.Name} serves at {node.Address}", format);
         _ = StartingMemory.ReleaseAsync();
         await Task.WhenAny(stop.Task, node.Completion).ConfigureAwait(false);
         if (node.Completion.IsFaulted)

@@ -5,4 +5,9 @@ public sealed record HttpSettings
 {
     /// <summary>Null turns the endpoint off. Off loopback it serves HTTPS with the certificate of <see cref="TransportSettings.Tls"/>.</summary>
     public HostPort? Address { get; init; }
+
+    /// <summary>Whether to serve HTTPS on loopback, too.</summary>
+    public bool AlwaysTls { get; init; }
+
+    internal bool UsesTls => Address is { } address && (AlwaysTls || !address.IsLoopback);
 }

@@ -31,7 +31,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckEffects();
         CheckTiming();
         CheckAccess();
-        if (!findings.IsAkka || options.Node.ClientAddress is not null || options.Http.Address is { IsLoopback: false })
+        if (!findings.IsAkka || options.Node.ClientAddress is not null || options.Http.UsesTls)
         {
             CheckTransportTiming();
             CheckSizes();
@@ -429,7 +429,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
     {
         const string Grants = $"{Root}.access.grants";
         bool hasTls = options.Transport.Tls.Enabled;
-        Require(hasTls || options.Http.Address is not { IsLoopback: false }, "an address off loopback needs transport.tls.enabled", $"{Root}.http.address");
+        Require(hasTls || !options.Http.UsesTls, "an address off loopback, or always-tls, needs transport.tls.enabled", $"{Root}.http.address");
         Require(hasTls || options.Access.Grants.IsEmpty, "grants need transport.tls.enabled: clients are identified by their certificates", Grants);
         foreach ((int i, AccessGrant grant) in options.Access.Grants.Index())
         {

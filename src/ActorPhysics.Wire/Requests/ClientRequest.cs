@@ -20,6 +20,9 @@ public readonly ref struct ClientRequest
     /// <summary>The encoded operation.</summary>
     public ReadOnlySpan<byte> Operation { get; init; }
 
+    /// <summary>The client's span as a W3C <c>traceparent</c> in ASCII; empty if the request is not traced.</summary>
+    public ReadOnlySpan<byte> TraceParent { get; init; }
+
     /// <summary>Reads a request; false when the bytes are not one. An operation of a newer version reads as <see cref="RequestKind.Unknown"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ClientRequest request)
     {
@@ -27,7 +30,7 @@ public readonly ref struct ClientRequest
         GroupId group = default;
         uint patienceMs = 0;
         var kind = RequestKind.Unknown;
-        ReadOnlySpan<byte> operation = default;
+        ReadOnlySpan<byte> operation = default, traceParent = default;
         var reader = new ProtoReader(bytes);
         while (reader.Next(out int field))
         {
@@ -38,6 +41,9 @@ public readonly ref struct ClientRequest
                     break;
                 case Fields.Group:
                     group = new GroupId(reader.UInt64());
+                    break;
+                case Fields.TraceParent:
+                    traceParent = reader.Bytes();
                     break;
                 case Fields.PatienceMs:
                     patienceMs = reader.UInt32();
@@ -53,7 +59,7 @@ public readonly ref struct ClientRequest
             }
         }
 
-        request = new ClientRequest { RequestId = id, Group = group, PatienceMs = patienceMs, Kind = kind, Operation = operation };
+        request = new ClientRequest { RequestId = id, Group = group, PatienceMs = patienceMs, Kind = kind, Operation = operation, TraceParent = traceParent };
         return !reader.Failed;
     }
 
@@ -62,6 +68,7 @@ public readonly ref struct ClientRequest
         public const int RequestId = 1;
         public const int Group = 2;
         public const int PatienceMs = 3;
+        public const int TraceParent = 100;
     }
 
     /// <summary>The request as fields of client.proto's <c>ClientRequest</c>.</summary>
@@ -88,6 +95,7 @@ public readonly ref struct ClientRequest
             sink.UInt64(Fields.RequestId, message.RequestId.Value);
             sink.UInt64(Fields.Group, message.Group.Value);
             sink.UInt64(Fields.PatienceMs, message.PatienceMs);
+            sink.Bytes(Fields.TraceParent, message.TraceParent);
         }
     }
 }

@@ -1,0 +1,187 @@
+using System.Diagnostics.Metrics;
+using System.Net;
+using System.Net.Sockets;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Dialing;
+using ActorPhysics.Wire.Requests;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using OpenTelemetry;
+using OpenTelemetry.Metrics;
+
+namespace ActorPhysics.Http;
+
+/// <summary>Serves <c>/healthz</c>, <c>/readyz</c> and <c>/metrics</c> for a node of either host, at <see cref="HttpSettings.Address"/>.</summary>
+public sealed class MonitoringEndpoint : IAsyncDisposable
+{
+    // Few, because they share the limit of open files with the journal.
+    private const int MaxConnections = 32;
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly NodeOptions _options;
+    private readonly ILogger _logger;
+    private readonly MeterProvider _meters;
+    private readonly IHost _host;
+    private volatile Func<Task<NodeStatus>>? _status;
+
+    private MonitoringEndpoint(NodeOptions options, HostPort address, ILogger logger)
+    {
+        (_options, _logger) = (options, logger);
+        IPEndPoint[] endpoints = ListenAddresses.Resolve(address, logger);
+        TlsCredentials? credentials = options.Http.UsesTls ? new TlsCredentials(options.Transport.Tls.ToOptions(), logger) : null;
+        _meters = Sdk.CreateMeterProviderBuilder()
+            .AddMeter(Telemetry.Name, "System.Runtime")
+            .AddView(instrument => IsOfAnotherNode(instrument.Meter) ? MetricStreamConfiguration.Drop : null)
+            .AddPrometheusExporter()
+            .Build();
+        _host = new HostBuilder()
+            .ConfigureSlimWebHost(
+                web => web.UseKestrelCore().ConfigureKestrel(kestrel => Listen(kestrel, endpoints, credentials)).Configure((_, app) => Route(app)),
+                web => web.SuppressEnvironmentConfiguration = true)
+            .ConfigureServices(services => services.AddSingleton(_meters).AddSingleton<IHostLifetime>(new NoSignals()))
+            .Build();
+    }
+
+    /// <summary>Starts to listen. Call it before the node starts, so that liveness probes pass during a long recovery, and <see cref="Watch"/> after.</summary>
+    /// <returns>Null if <see cref="HttpSettings.Address"/> is not set.</returns>
+    /// <exception cref="TransportConfigurationException">The address or the certificate cannot be used.</exception>
+    public static async Task<MonitoringEndpoint?> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(loggers);
+        if (options.Http.Address is not { } address)
+        {
+            return null;
+        }
+
+        var endpoint = new MonitoringEndpoint(options, address, loggers.CreateLogger("ActorPhysics.Http"));
+        try
+        {
+            await endpoint._host.StartAsync(cancellation).ConfigureAwait(false);
+            return endpoint;
+        }
+        catch (Exception cause)
+        {
+            await endpoint.DisposeAsync().ConfigureAwait(false);
+            if (cause is IOException or SocketException)
+            {
+                throw new TransportConfigurationException($"http.address {address} cannot be used: {cause.Message}", cause);
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>Names the started node. Until then the endpoint reports that it is alive and not ready.</summary>
+    public void Watch(Func<Task<NodeStatus>> status) => _status = status;
+
+    public async ValueTask DisposeAsync()
+    {
+        using var grace = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+        await _host.StopAsync(grace.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _host.Dispose();
+        _meters.Dispose();
+    }
+
+    private bool IsOfAnotherNode(Meter meter) => meter.Tags?.Any(tag => tag.Key == Telemetry.NodeTag && !Equals(tag.Value, _options.OwnNode.Name)) == true;
+
+    private void Listen(KestrelServerOptions kestrel, IPEndPoint[] endpoints, TlsCredentials? credentials)
+    {
+        kestrel.AddServerHeader = false;
+        kestrel.Limits.MaxConcurrentConnections = MaxConnections;
+        kestrel.Limits.KeepAliveTimeout = kestrel.Limits.RequestHeadersTimeout = _options.Transport.IdleTimeout;
+        foreach (IPEndPoint endpoint in endpoints)
+        {
+            kestrel.Listen(endpoint, listen =>
+            {
+                listen.Protocols = HttpProtocols.Http1;
+                if (credentials is not null)
+                {
+                    listen.UseHttps(HandshakeWith(credentials));
+                }
+            });
+        }
+    }
+
+    // A certificate is optional here: the probes of orchestrators and load balancers have none.
+    private TlsHandshakeCallbackOptions HandshakeWith(TlsCredentials credentials) => new()
+    {
+        OnConnection = context =>
+        {
+            TlsMaterial material = credentials.Current;
+            return ValueTask.FromResult(TlsPolicy.ForAccepting(material.Own, material.Authorities, requireCertificate: false, problem =>
+            {
+                if (problem is not null)
+                {
+                    TransportLog.AcceptRefused(_logger, context.Connection.RemoteEndPoint, problem);
+                }
+
+                return problem is null;
+            }));
+        },
+    };
+
+    private void Route(IApplicationBuilder app)
+    {
+        app.Use(next => context => context.Request.Path.Value switch
+        {
+            not ("/healthz" or "/readyz" or "/metrics") => ReplyAsync(context, StatusCodes.Status404NotFound, "try /healthz, /readyz or /metrics"),
+            _ when context.Request.Method is not ("GET" or "HEAD") => ReplyAsync(context, StatusCodes.Status405MethodNotAllowed, "use GET"),
+            "/metrics" => MaySeeDetails(context) ? next(context) : ReplyAsync(context, StatusCodes.Status403Forbidden, "a client certificate is required"),
+            var path => ProbeAsync(context, needsReady: path == "/readyz"),
+        });
+        app.UseOpenTelemetryPrometheusScrapingEndpoint();
+    }
+
+    private bool MaySeeDetails(HttpContext context) =>
+        !_options.Http.UsesTls || !_options.Transport.Tls.RequireClientCertificate || context.Connection.ClientCertificate is not null;
+
+    private async Task ProbeAsync(HttpContext context, bool needsReady)
+    {
+        (bool passes, string detail) = await CheckAsync(needsReady, context.RequestAborted).ConfigureAwait(false);
+        int code = passes ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+        await ReplyAsync(context, code, MaySeeDetails(context) ? detail : "").ConfigureAwait(false);
+    }
+
+    private async Task<(bool Passes, string Detail)> CheckAsync(bool needsReady, CancellationToken cancellation)
+    {
+        if (_status is not { } read)
+        {
+            return (!needsReady, "starting");
+        }
+
+        try
+        {
+            Health health = Health.OfNode(await read().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false));
+            return needsReady ? (health.Level != HealthLevel.Unhealthy, health.ToString()) : (true, "alive");
+        }
+        catch (Exception cause) when (!cancellation.IsCancellationRequested)
+        {
+            return (false, $"the node does not answer: {cause.Message}");
+        }
+    }
+
+    private static Task ReplyAsync(HttpContext context, int code, string text)
+    {
+        context.Response.StatusCode = code;
+        context.Response.ContentType = "text/plain; charset=utf-8";
+        context.Response.Headers.Allow = "GET, HEAD";
+        return context.Response.WriteAsync(text + "\n", context.RequestAborted);
+    }
+
+    /// <summary>The default lifetime would take SIGINT and SIGTERM away from the application.</summary>
+    private sealed class NoSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}
