@@ -94,7 +94,7 @@ public sealed class OperatorMistakeSpecs
     {
         using var connection = new SqliteConnection($"Data Source={database};Pooling=false");
         connection.Open();
-        using var query = new SqliteCommand("select 1 from journal where manifest = 'discard.1'", connection);
+        using var query = new SqliteCommand("select 1 from actorphysics_journal where manifest = 'discard.1'", connection);
         return query.ExecuteScalar() is not null;
     }
 

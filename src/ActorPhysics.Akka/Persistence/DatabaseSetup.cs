@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Configuration;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
 
@@ -54,7 +55,20 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 Register(system, options, database, sharesJournal ? ofJournal : DurableOptionsFor(database));
             }
 
-            return usesJournal && located.FilePath is not null ? located : null;
+            return usesJournal && located.FilePath is not null ? WithChosenTable(system, located) : null;
+        }
+    }
+
+    private static PluginDatabase? WithChosenTable(ActorSystem system, PluginDatabase journal)
+    {
+        try
+        {
+            return journal with { Table = PluginTables.Of(system).OwnTableOf(journal.Plugin) ?? journal.Table };
+        }
+        catch (Exception failure) when (failure is not PhysicsConfigurationException)
+        {
+            system.Log.Warning("{0} cannot be read yet, so fencing checks go through the plugin until the next start: {1}", journal.FilePath, failure.Message);
+            return null;
         }
     }
 

@@ -75,6 +75,9 @@ internal sealed class JournalProbe : UntypedActor
                 _refusals++;
                 Write(Step.Next);
                 break;
+            case ReplayMessagesFailure { Cause: PhysicsConfigurationException mistake }:
+                End(new Status.Failure(mistake));
+                break;
             case WriteMessageFailure or WriteMessageRejected or ReplayMessagesFailure when _attempts < MostAttempts:
                 Begin();
                 break;

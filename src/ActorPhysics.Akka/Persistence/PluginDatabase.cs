@@ -1,6 +1,9 @@
 using ActorPhysics.Akka.Configuration;
 using Akka.Configuration;
 using Google.Protobuf;
+using LinqToDB;
+using LinqToDB.Data;
+using LinqToDB.DataProvider.SQLite;
 using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Akka.Persistence;
@@ -12,14 +15,24 @@ internal sealed record PluginDatabase(
     public const string Journal = "actorphysics.journal";
     public const string SnapshotStore = "actorphysics.snapshot-store";
 
+    public static string TableSettings => $"{Journal}.{TableKeyOf(Journal)} and {SnapshotStore}.{TableKeyOf(SnapshotStore)}";
+
+    /// <summary>The table that <see cref="PluginTables"/> may choose instead of <see cref="Table"/>; null when the settings decide.</summary>
+    public string? OwnTable { get; private init; }
+
     public bool IsSqlite => Provider.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The full path of the SQLite file; null for a database that is no plain file, or that another driver opens.</summary>
-    public string? FilePath => Provider == LinqToDB.ProviderName.SQLiteMS
+    public string? FilePath => Provider == ProviderName.SQLiteMS
         && new SqliteConnectionStringBuilder(ConnectionString) is { Mode: not SqliteOpenMode.Memory, DataSource: not ("" or ":memory:") and var source }
         && !source.StartsWith("file:", StringComparison.OrdinalIgnoreCase) && !source.StartsWith('|')
             ? Path.GetFullPath(source)
             : null;
+
+    public static bool IsKnown(string provider) =>
+        provider.StartsWith(ProviderName.SQLite, StringComparison.Ordinal) || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);
+
+    public static string TableKeyOf(string plugin) => plugin == Journal ? "default.journal.table-name" : "default.snapshot.table-name";
 
     public static PluginDatabase Of(Config system, string plugin)
     {
@@ -32,9 +45,14 @@ internal sealed record PluginDatabase(
             return own.GetString(path) ?? defaults.GetString(path) ?? defaults.GetString($"default.{kind}.{key}");
         }
 
+        bool namesTable = own.HasPath(TableKeyOf(plugin)) || own.GetString("table-mapping", "default") != "default" || own.GetString("table-compatibility-mode") is not null;
+        bool chooses = !namesTable && Type.GetType(own.GetString("class")) == (plugin == Journal ? typeof(PhysicsJournal) : typeof(PhysicsSnapshotStore));
         return new PluginDatabase(
             plugin, own.GetString("provider-name"), own.GetString("connection-string"), Name("table-name"),
-            Name("columns.persistence-id"), Name("columns.sequence-number"), Name("columns.manifest"), Name(plugin == Journal ? "columns.message" : "columns.snapshot"));
+            Name("columns.persistence-id"), Name("columns.sequence-number"), Name("columns.manifest"), Name(plugin == Journal ? "columns.message" : "columns.snapshot"))
+        {
+            OwnTable = chooses ? $"actorphysics_{kind}" : null,
+        };
     }
 
     /// <summary>The same tables in the database that another configuration names.</summary>
@@ -57,8 +75,8 @@ internal sealed record PluginDatabase(
 
         // Closing the only connection runs a checkpoint, which must reach the medium on macOS too.
         Scalar(connection, "PRAGMA fullfsync = ON", "");
-        return Scalar(connection, "SELECT 1 FROM sqlite_master WHERE name = $value COLLATE NOCASE", Table) is not null
-            && Scalar(connection, $"SELECT 1 FROM [{Table}] WHERE instr([{IdColumn}], $value) = 1 LIMIT 1", idPrefix) is not null;
+        using var tables = new TableInspector(new DataConnection(new DataOptions().UseConnection(SQLiteTools.GetDataProvider(SQLiteProvider.Microsoft), connection)), schema: null, IdColumn);
+        return tables.HasPrefix(Table, idPrefix) || (OwnTable is not null && tables.HasPrefix(OwnTable, idPrefix));
     }
 
     /// <summary>The highest sequence number of a persistence id in the SQLite file; null when there is none or the query fails.</summary>

@@ -257,7 +257,17 @@ internal sealed class PluginSnapshotStore(IActorRef plugin, string owner, ulong 
 
     private TAnswer Ask<TAnswer>(object question)
     {
-        object answer = plugin.Ask<object>(question, Patience).GetAwaiter().GetResult();
+        object answer;
+        try
+        {
+            answer = plugin.Ask<object>(question, Patience).GetAwaiter().GetResult();
+        }
+        catch (AskTimeoutException silence)
+        {
+            // Any other exception would end the recovering replica for good.
+            throw new SnapshotPluginException("The snapshot store does not answer", silence);
+        }
+
         return answer switch
         {
             TAnswer expected => expected,

@@ -22,10 +22,10 @@ public sealed class LostJournalSpecs
         var counter = await PhysicsCluster.CounterAsync(cluster[1]);
         await counter.ApplyAsync(new Add(1));
 
-        await RunAsync(cluster, "ALTER TABLE journal RENAME TO away");
+        await RunAsync(cluster, "ALTER TABLE actorphysics_journal RENAME TO away");
         await Assert.ThrowsAsync<OperationException>(() => counter.ApplyAsync(new Add(1), TimeSpan.FromSeconds(1)));
         Assert.True((await kit.ExpectMsgAsync<ReplicaEnded>(Patience)).MayReturn);
-        await RunAsync(cluster, $"BEGIN IMMEDIATE; DELETE FROM away {forgotten}; ALTER TABLE away RENAME TO journal; COMMIT");
+        await RunAsync(cluster, $"BEGIN IMMEDIATE; DELETE FROM away {forgotten}; ALTER TABLE away RENAME TO actorphysics_journal; COMMIT");
 
         ReplicaEnded ended = await kit.FishForMessageAsync<ReplicaEnded>(message => !message.MayReturn, Patience);
         Assert.Contains("nobody knows any more what the replica promised", ended.Reason, StringComparison.Ordinal);

@@ -20,17 +20,17 @@ public sealed class PluginDatabaseSpecs
             return command.ExecuteScalar();
         }
 
-        string id = (string)Run("SELECT persistence_id FROM journal WHERE manifest = 'append.1'")!;
+        string id = (string)Run("SELECT persistence_id FROM actorphysics_journal WHERE manifest = 'append.1'")!;
         Assert.True(journal.ConfirmsSoleWriter(id, sequenceNr: 1, incarnation: 1));
         Assert.False(journal.ConfirmsSoleWriter(id, sequenceNr: 1, incarnation: 0));
         Assert.False(journal.ConfirmsSoleWriter(id, sequenceNr: 1000, incarnation: 1));
         Assert.False((journal with { Table = "missing" }).ConfirmsSoleWriter(id, sequenceNr: 1, incarnation: 1));
 
-        Run($"DELETE FROM journal WHERE persistence_id = '{id}' AND sequence_number = 2");
+        Run($"DELETE FROM actorphysics_journal WHERE persistence_id = '{id}' AND sequence_number = 2");
         Assert.False(journal.ConfirmsSoleWriter(id, sequenceNr: 1, incarnation: 1));
         Assert.True(journal.ConfirmsSoleWriter(id, sequenceNr: 3, incarnation: 1));
 
-        Run("UPDATE journal SET manifest = 'begin.1' WHERE sequence_number = 4");
+        Run("UPDATE actorphysics_journal SET manifest = 'begin.1' WHERE sequence_number = 4");
         Assert.False(journal.ConfirmsSoleWriter(id, sequenceNr: 3, incarnation: 1));
     }
 }

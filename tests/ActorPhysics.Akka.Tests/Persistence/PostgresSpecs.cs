@@ -85,12 +85,12 @@ public sealed class PostgresSpecs
             await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, SettingsOf($"{connection};Options=-c synchronous_commit=off"));
             await using var source = NpgsqlDataSource.Create(connection);
             await using NpgsqlCommand command = source.CreateCommand(
-                "ALTER TABLE journal ADD mode TEXT; ALTER TABLE journal ALTER mode SET DEFAULT current_setting('synchronous_commit')");
+                "ALTER TABLE actorphysics_journal ADD mode TEXT; ALTER TABLE actorphysics_journal ALTER mode SET DEFAULT current_setting('synchronous_commit')");
             await command.ExecuteNonQueryAsync();
 
             await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1));
 
-            command.CommandText = "SELECT string_agg(DISTINCT mode, ' ') FROM journal";
+            command.CommandText = "SELECT string_agg(DISTINCT mode, ' ') FROM actorphysics_journal";
             Assert.Equal("on", await command.ExecuteScalarAsync());
         }
         finally

@@ -1,0 +1,210 @@
+using System.Collections.Immutable;
+using System.Data.Common;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Sql.Journal;
+using LinqToDB;
+using Microsoft.Data.Sqlite;
+
+namespace ActorPhysics.Akka.Persistence;
+
+/// <summary>
+/// The journal of Akka.Persistence.Sql on the table that <see cref="PluginTables"/> chooses, with group commit and a bound on concurrent reads. The plugin's own
+/// batching would fail all writes of a batch when one replica is fenced; here they are repeated one by one.
+/// </summary>
+internal sealed class PhysicsJournal : SqlWriteJournal
+{
+    private const int MaxBatchEvents = 64;
+    private const int MaxBatchBytes = 64 * 1024;
+
+    // Each read holds a connection, and a server allows far fewer of those than a node has replicas.
+    private const int MaxReads = 8;
+
+    private readonly PluginStart _start;
+    private readonly IActorRef _self = Context.Self;
+    private readonly Queue<Write> _waiting = new();
+    private readonly Queue<Write> _conflicted = new();
+    private readonly Dictionary<string, Write> _lastWrites = new(StringComparer.Ordinal);
+    private readonly SemaphoreSlim _reads = new(MaxReads);
+    private readonly bool _recognizesConflicts;
+    private int _freeWriters;
+    private bool _isFlushPosted;
+
+    public PhysicsJournal(Config config)
+        : this(PluginStart.Prepare(Context, config))
+    {
+    }
+
+    private PhysicsJournal(PluginStart start)
+        : base(start.Config)
+    {
+        _start = start;
+        string provider = start.Config.GetString("provider-name");
+        _recognizesConflicts = provider == ProviderName.SQLiteMS || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);
+        _freeWriters = provider == ProviderName.SQLiteMS ? 1 : start.Config.GetInt("parallelism");
+    }
+
+    public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        Task written = _lastWrites.GetValueOrDefault(persistenceId)?.Outcome.Task ?? Task.CompletedTask;
+        await written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _reads.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            var read = new TaskCompletionSource<Task<long>>();
+            Post(() => read.SetResult(base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, cancellationToken)));
+            return await read.Task.Unwrap().WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _reads.Release();
+        }
+    }
+
+    protected override void PreStart()
+    {
+        if (_start.Failure is null)
+        {
+            base.PreStart();
+        }
+        else
+        {
+            BecomeStacked(_start.AwaitRestart(Context, Stash));
+        }
+    }
+
+    protected override Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+    {
+        var write = new Write([.. messages], cancellationToken);
+        if (write.Messages.Length == 0)
+        {
+            return Task.FromResult<IImmutableList<Exception>>([]);
+        }
+
+        _waiting.Enqueue(_lastWrites[write.PersistenceId] = write);
+        if (!_isFlushPosted)
+        {
+            // Writes that are already in the mailbox join this one.
+            _isFlushPosted = true;
+            Post(Flush);
+        }
+
+        return write.Outcome.Task;
+    }
+
+    protected override bool ReceivePluginInternal(object message)
+    {
+        (message as Posted)?.Run();
+        return message is Posted || base.ReceivePluginInternal(message);
+    }
+
+    // Only a unique violation, or a deadlock over such keys, proves that nothing was committed. Any other failure may be that of an fsync, and is not retried.
+    private static bool IsConflict(Exception? failure) =>
+        failure is SqliteException { SqliteErrorCode: SQLitePCL.raw.SQLITE_CONSTRAINT } or DbException { SqlState: "23505" or "40P01" };
+
+    /// <summary>Runs the action within the actor: neither this class nor its base is thread-safe.</summary>
+    private void Post(Action action) => _self.Tell(new Posted(action), ActorRefs.NoSender);
+
+    private void Flush()
+    {
+        _isFlushPosted = false;
+        while (_freeWriters > 0 && NextBatch() is [_, ..] batch)
+        {
+            _freeWriters--;
+            _ = CommitAsync(batch);
+        }
+    }
+
+    private List<Write> NextBatch()
+    {
+        if (_conflicted.TryDequeue(out Write? alone))
+        {
+            return [alone];
+        }
+
+        List<Write> batch = [];
+        (int events, long bytes) = (0, 0);
+        while (_waiting.TryPeek(out Write? next))
+        {
+            if (next.Cancellation.IsCancellationRequested)
+            {
+                Complete(_waiting.Dequeue()).SetCanceled(next.Cancellation);
+                continue;
+            }
+
+            (events, bytes) = (events + next.Messages.Sum(message => message.Size), bytes + next.Bytes);
+            if (batch.Count > 0 && (!_recognizesConflicts || events > MaxBatchEvents || bytes > MaxBatchBytes))
+            {
+                break;
+            }
+
+            batch.Add(_waiting.Dequeue());
+        }
+
+        return batch;
+    }
+
+    private async Task CommitAsync(List<Write> batch)
+    {
+        try
+        {
+            CancellationToken oldest = batch[0].Cancellation;
+            IImmutableList<Exception> rejections = await base.WriteMessagesAsync(batch.SelectMany(write => write.Messages), oldest).WaitAsync(oldest).ConfigureAwait(false);
+            Post(() => Finish(batch, rejections, failure: null));
+        }
+        catch (Exception failure)
+        {
+            Post(() => Finish(batch, [], failure));
+        }
+    }
+
+    /// <param name="rejections">One entry for each message of the batch, null where it was stored.</param>
+    private void Finish(List<Write> batch, IImmutableList<Exception> rejections, Exception? failure)
+    {
+        int offset = 0;
+        foreach (Write write in batch)
+        {
+            if (failure is null)
+            {
+                Complete(write).SetResult([.. rejections.Skip(offset).Take(write.Messages.Length)]);
+                offset += write.Messages.Length;
+            }
+            else if (batch.Count > 1 && IsConflict(failure))
+            {
+                _conflicted.Enqueue(write);
+            }
+            else
+            {
+                Complete(write).SetException(failure);
+            }
+        }
+
+        _freeWriters++;
+        Flush();
+    }
+
+    private TaskCompletionSource<IImmutableList<Exception>> Complete(Write write)
+    {
+        if (_lastWrites.GetValueOrDefault(write.PersistenceId) == write)
+        {
+            _lastWrites.Remove(write.PersistenceId);
+        }
+
+        return write.Outcome;
+    }
+
+    private sealed record Posted(Action Run) : INoSerializationVerificationNeeded;
+
+    /// <summary>One request of one persistent actor.</summary>
+    private sealed class Write(AtomicWrite[] messages, CancellationToken cancellation)
+    {
+        public AtomicWrite[] Messages => messages;
+        public CancellationToken Cancellation => cancellation;
+        public string PersistenceId => messages[0].PersistenceId;
+        public TaskCompletionSource<IImmutableList<Exception>> Outcome { get; } = new();
+
+        public long Bytes { get; } = messages.SelectMany(message => (IEnumerable<IPersistentRepresentation>)message.Payload)
+            .Sum(stored => (stored.Payload as RecordsAppended)?.Records.Sum(record => (long)record.PayloadBytes) ?? 0);
+    }
+}

@@ -1,0 +1,81 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Core.Coordinates;
+using Akka.Actor;
+using Akka.Configuration;
+
+namespace ActorPhysics.Akka.Persistence;
+
+/// <summary>
+/// Chooses the tables of one system's plugins where the settings name none. A new installation gets tables of its own. Release 0.1.0 used the default tables of
+/// Akka.Persistence.Sql, and data that is there stays there. The methods block, and throw rather than guess when the database cannot be read.
+/// </summary>
+internal sealed class PluginTables
+{
+    private static readonly ConditionalWeakTable<ActorSystem, PluginTables> BySystem = [];
+
+    private readonly ActorSystem _system;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, string?> _chosen = new(StringComparer.Ordinal);
+
+    private PluginTables(ActorSystem system) => _system = system;
+
+    private Config Config => _system.Settings.Config;
+
+    private string ClusterPrefix => $"actorphysics/{Config.GetString("actorphysics.cluster.id")}/";
+
+    public static PluginTables Of(ActorSystem system) => BySystem.GetValue(system, static owner => new PluginTables(owner));
+
+    /// <summary>The table that replaces the plugin's configured one; null if none does. The first answer holds for the life of the system.</summary>
+    /// <exception cref="PhysicsConfigurationException">It is not certain which table holds the node's data.</exception>
+    public string? OwnTableOf(string plugin)
+    {
+        lock (_gate)
+        {
+            if (!_chosen.TryGetValue(plugin, out string? table))
+            {
+                _chosen[plugin] = table = Choose(plugin);
+            }
+
+            return table;
+        }
+    }
+
+    private string? Choose(string plugin)
+    {
+        if (plugin is not (PluginDatabase.Journal or PluginDatabase.SnapshotStore) || PluginDatabase.Of(Config, plugin) is not { OwnTable: { } own } database)
+        {
+            return null;
+        }
+
+        using var tables = TableInspector.TryCreate(_system, database);
+        if (tables is null || (!Config.GetBoolean($"{plugin}.auto-initialize", true) && !tables.Exists(own)))
+        {
+            return null;
+        }
+
+        return (plugin == PluginDatabase.Journal ? JournalUsesOwn(tables, own, database.Table) : SnapshotsUseOwn(tables, own, database.Table)) ? own : null;
+    }
+
+    private bool JournalUsesOwn(TableInspector tables, string own, string former)
+    {
+        // Every release writes this id before any replica starts, and never deletes it. The index finds it, however large the application's table is.
+        string marker = $"{ClusterPrefix}{new NodeId((ulong)Config.GetLong("actorphysics.node.id"))}/book";
+        if (tables.HasId(own, marker))
+        {
+            return tables.IsReadable(former) && tables.HasId(former, marker)
+                ? throw new PhysicsConfigurationException(
+                    $"The tables {own} and {former} both hold data of this node. Name the current tables in {PluginDatabase.TableSettings}")
+                : true;
+        }
+
+        // Data under any other id counts too: an edited node.id or cluster.id is only noticed in the table that holds the old one.
+        return !tables.HasId(former, marker) && (tables.HasPrefix(own, ClusterPrefix) || !tables.HasPrefix(former, "actorphysics/"));
+    }
+
+    // Until a snapshot exists, the store follows the journal.
+    private bool SnapshotsUseOwn(TableInspector tables, string own, string former) =>
+        Config.GetString("actorphysics.persistence.journal") == PluginDatabase.Journal && OwnTableOf(PluginDatabase.Journal) is not null
+            ? tables.HasPrefix(own, ClusterPrefix) || !tables.IsReadable(former) || !tables.HasPrefix(former, ClusterPrefix)
+            : tables.HasPrefix(own, ClusterPrefix) && !tables.HasPrefix(former, ClusterPrefix);
+}
