@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Placement;
@@ -19,26 +20,29 @@ public readonly record struct ReportedReplica(ReplicaActor Actor, long Commands)
 internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
 {
     private readonly SortedDictionary<GroupId, GroupReport> _told = [];
-    private readonly SortedDictionary<GroupId, long> _commands = [];
+    private readonly Dictionary<GroupId, CommandRate> _rates = [];
     private NodeId _toldTo;
 
     /// <summary>What one report holds.</summary>
     internal sealed record Picture(bool IsWhole, ImmutableArray<GroupReport> Led, ImmutableArray<HostedReplica> Hosted);
 
     /// <param name="toldTo">Whose report it will be.</param>
-    public Picture Take(NodeId toldTo)
+    public Picture Take(NodeId toldTo, MonotonicTime time)
     {
         bool isWhole = toldTo != _toldTo;
         ImmutableArray<GroupReport>.Builder led = ImmutableArray.CreateBuilder<GroupReport>();
         foreach (ReportedReplica replica in replicas())
         {
+            // Followers are sampled too: a new leader must not report all that it applied as a follower as its load.
+            GroupId group = replica.Actor.Group;
+            _rates[group] = _rates.GetValueOrDefault(group, new CommandRate(replica.Commands, time)).Sample(replica.Commands, time);
             if (replica.Actor.Role != LineRole.Leader)
             {
                 continue;
             }
 
             GroupReport now = ReportOf(replica);
-            if (isWhole || !_told.TryGetValue(replica.Actor.Group, out GroupReport? before) || IsNews(before, now))
+            if (isWhole || !_told.TryGetValue(group, out GroupReport? before) || IsNews(before, now))
             {
                 led.Add(now);
             }
@@ -85,14 +89,12 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
     {
         ReplicaActor actor = replica.Actor;
         ConfigurationTrail trail = actor.Configurations;
-        long load = replica.Commands - _commands.GetValueOrDefault(actor.Group);
-        _commands[actor.Group] = replica.Commands;
         return new GroupReport(
             actor.Epoch,
             trail.Newest,
             trail.NewestFrom <= actor.Boundaries.Committed,
             KeysOf(actor),
             new ByteSize(actor.Status.SizeBytes),
-            (int)Math.Clamp(load, 1, int.MaxValue));
+            (int)Math.Clamp(_rates[actor.Group].PerSecond, 1, int.MaxValue));
     }
 }

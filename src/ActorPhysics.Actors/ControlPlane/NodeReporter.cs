@@ -117,7 +117,7 @@ public sealed class NodeReporter : ITimerTarget
             return;
         }
 
-        LedGroups.Picture picture = _led.Take(toldTo: node);
+        LedGroups.Picture picture = _led.Take(toldTo: node, _loop.Now);
         var report = new NodeReport(_self.Node, _self.Name, _self.Address, _self.Zone, _self.Weight, picture.IsWhole, picture.Led, picture.Hosted);
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;

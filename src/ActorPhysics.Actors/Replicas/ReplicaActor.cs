@@ -47,6 +47,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly HaltHandler _halts;
     private readonly QuarantineRequests _quarantines;
     private readonly IReplicaClock _clock;
+    private readonly ReplicaLoad? _load;
     private readonly ITransport<LineMessage> _transport;
     private readonly SortedSet<NodeId> _unreachable = [];
     private GroupConfiguration _members;
@@ -68,7 +69,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _timers = new LoopTimers(this, settings.Loop);
         var snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
         var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock);
-        _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, ports, randomSeed);
+        _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
+        _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
         _members = recovered.Replica.Configuration;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _quarantines = new QuarantineRequests(Replica, _engine, host);
@@ -215,6 +217,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     protected override void Receive(ReplicaMail message)
     {
+        _load?.Observe(message, _engine);
         switch (message)
         {
             case PeerMail peer:
@@ -283,6 +286,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         }
 
         _halts.Review();
+        _load?.SetActive(!IsQuiescent && ConsensusRole is not (LineRole.Starting or LineRole.Retired));
         if (_engine.HasToApply && !_waitsToApply)
         {
             _waitsToApply = true;
@@ -294,6 +298,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     protected override void OnStopped(Exception? fault)
     {
+        _load?.SetActive(false);
         _timers.CancelAll();
         if (fault is null)
         {

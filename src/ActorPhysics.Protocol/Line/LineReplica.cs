@@ -136,6 +136,9 @@ public sealed partial class LineReplica : IRoleSwitch
             case TimerFired fired:
                 _role?.OnTimer(fired.Timer);
                 break;
+            case LoadChanged load:
+                _state.Allowance = load.Allowance;
+                break;
             case RecordsDurable durable:
                 OnDurable(durable.Through);
                 break;
@@ -276,7 +279,7 @@ public sealed partial class LineReplica : IRoleSwitch
                 OnRollbackSuspected(suspicion);
                 return;
             case PreVoteRequest request:
-                _voter.OnPreVote(request, leads: _role is LeaderRole, sleeps: _role.IsAsleep);
+                _voter.OnPreVote(request, leads: _role is LeaderRole, sleeps: _role.IsAsleep || _role is FollowerRole { ExpectsLateHeartbeat: true });
                 _role.OnDisturbed();
                 if (request.Tail < _state.Log.Tail)
                 {

@@ -99,7 +99,7 @@ internal sealed class MembershipDriver(ReplicaState state)
 
     // To a new leader everybody seems to have been heard just now; who has said nothing yet in this epoch may be dead for long.
     private bool IsAlive(PeerProgress peer) =>
-        peer.Connected && peer.Run != default && peer.IsLive(state.Now, state.Options.ElectionTimeoutMaximum);
+        peer.Connected && peer.Run != default && peer.IsLive(state.Now, state.PeerTimeout);
 
     // One append closes the rest of the gap.
     private bool HasCaughtUp(PeerProgress peer) =>

@@ -33,6 +33,10 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
     /// <summary>Whether somebody waits for a round that was not sent yet.</summary>
     public bool WantsRound => _waiting.Count > 0 && _waiting[^1].Round > Sent && _open.Count == 0;
 
+    /// <summary>Delayed heartbeats let the lease lapse, so lease reads renew it at the usual interval.</summary>
+    public bool IsLeaseRenewalDue =>
+        state.Allowance.HeartbeatDelay > TimeSpan.Zero && _open.Count == 0 && state.Now.Since(_confirmedSentAt) >= state.Options.HeartbeatInterval;
+
     public bool IsAwaited => _waiting.Count > 0;
 
     public void OnRoundSent(ReadRound round)

@@ -23,7 +23,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Actors.Tests.Replicas;
 
 /// <summary>One replica actor between ports that do only what the test says: nothing is durable, and no time passes, by itself.</summary>
-internal sealed class ReplicaWorld : ITransport<LineMessage>, IRequestReplies, IReplicaObserver, IReplicaClock, IBackgroundWorker
+internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTransport, IRequestReplies, IReplicaObserver, IReplicaClock, IBackgroundWorker
 {
     /// <param name="machine">Of the group; null for <c>kv</c>.</param>
     /// <param name="keys">What a group of a space begins with.</param>
@@ -50,6 +50,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, IRequestReplies, I
     private TimeSpan _paused;
 
     public GroupConfiguration Configuration { get; }
+    public NodeLoad Load { get; } = new();
     public ManualLoop Loop { get; } = new();
     public ScriptedJournal Journal { get; } = new();
     public SupervisionRecorder Failures { get; } = new();

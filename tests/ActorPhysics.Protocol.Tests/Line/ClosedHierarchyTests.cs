@@ -26,6 +26,9 @@ public sealed class ClosedHierarchyTests
     /// <summary>Scenarios have no state machine that fails; see <see cref="HaltTests"/>.</summary>
     private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed)];
 
+    /// <summary>Scenarios have no host that measures load; see <see cref="OverloadTests"/>.</summary>
+    private static readonly Type[] OfOverload = [typeof(LoadChanged)];
+
     private static readonly RequestToken Token = new(5, 5);
 
     /// <summary>What all the scenarios together met.</summary>
@@ -77,7 +80,7 @@ public sealed class ClosedHierarchyTests
         Assert.Empty(SubtypesOf<LineMessage>().Except(Scenarios.Value.ConsequentialMessages).Except(AfterOperatorMistakes));
 
     [Fact]
-    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(AfterOperatorMistakes).Except(OfHalts));
+    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(AfterOperatorMistakes).Except(OfHalts).Except(OfOverload));
 
     [Fact]
     public void Every_effect_is_produced_in_some_scenario() => Assert.Empty(SubtypesOf<LineEffect>().Except(Scenarios.Value.Effects).Except(AfterOperatorMistakes));
@@ -151,6 +154,7 @@ public sealed class ClosedHierarchyTests
         yield return new ReadRequested(now, ReadLevel.Strong, [Token]);
         yield return new TransferRequested(now, Token, new ReplicaId(2));
         yield return new MembershipRequested(now, Token, replica.Configuration.Epoch, new MembershipTarget(replica.Configuration.Members, replica.Configuration.Quorums.Rule));
+        yield return new LoadChanged(now, default);
         yield return new ReplacementHosted(now, new ReplicaId(2), new ReplicaId(6));
         yield return new PeerConnected(now, new ReplicaId(2));
         yield return new PeerDisconnected(now, new ReplicaId(2));

@@ -34,6 +34,12 @@ public sealed class TimerFired(MonotonicTime now, LineTimer timer) : LineInput(n
     public LineTimer Timer { get; } = timer;
 }
 
+/// <summary>The host's estimate of its own and its peers' load has changed.</summary>
+internal sealed class LoadChanged(MonotonicTime now, LoadAllowance allowance) : LineInput(now)
+{
+    public LoadAllowance Allowance { get; } = allowance;
+}
+
 /// <summary>A replica has at most one timer of each kind.</summary>
 public enum LineTimer
 {

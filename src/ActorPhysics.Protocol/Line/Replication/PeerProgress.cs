@@ -92,7 +92,7 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
 
     /// <summary>It takes appends and was heard just now: an order reaches it, and somebody there who obeys.</summary>
     public bool IsReady(ReplicaState state) =>
-        Connected && Mode == ReplicationMode.Replicate && state.Now.Since(LastHeard) <= state.Options.HeartbeatInterval * 2;
+        Connected && Mode == ReplicationMode.Replicate && state.Now.Since(LastHeard) <= (state.Options.HeartbeatInterval + state.Allowance.HeartbeatDelay) * 2;
 
     public void Sent(LogIndex last, int bytes, MonotonicTime now)
     {

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -17,6 +18,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
     private MemberSet _granted = MemberSet.Empty;
     private MemberSet _refused = MemberSet.Empty;
     private LeaderEpoch _prospective;
+    private MonotonicTime _due;
 
     public override LineRole Kind => LineRole.PreCandidate;
 
@@ -34,7 +36,8 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
             }
         }
 
-        State.Emit(new SetTimer(LineTimer.Election, State.Now + State.Random.Between(State.Options.ElectionTimeoutMinimum / 2, State.Options.ElectionTimeoutMaximum / 2)));
+        _due = State.Now + State.Random.Between(State.Options.ElectionTimeoutMinimum / 2, State.Options.ElectionTimeoutMaximum / 2);
+        State.Emit(new SetTimer(LineTimer.Election, _due));
         Count(State.Position, granted: true);
     }
 
@@ -45,7 +48,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
 
     public override void OnTimer(LineTimer timer)
     {
-        if (timer == LineTimer.Election)
+        if (timer == LineTimer.Election && !PostponeElection(_due, roundTrips: 1))
         {
             Roles.StandForPreVote("the pre-vote brought no quorum in time");
         }
@@ -91,7 +94,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
     }
 
     public override Role Fork(in RoleParts parts) =>
-        new PreCandidateRole(parts.State, parts.Roles) { _granted = _granted, _refused = _refused, _prospective = _prospective };
+        new PreCandidateRole(parts.State, parts.Roles) { _granted = _granted, _refused = _refused, _prospective = _prospective, _due = _due };
 
     public override void DigestTo(StateDigest digest)
     {
@@ -109,6 +112,7 @@ internal sealed class CandidateRole(ReplicaState state, IRoleSwitch roles, bool 
     private MemberSet _refused = MemberSet.Empty;
     private RecordNumber _ownVote;
     private bool _ownVoteCounted;
+    private MonotonicTime _due;
 
     public override LineRole Kind => LineRole.Candidate;
 
@@ -125,7 +129,8 @@ internal sealed class CandidateRole(ReplicaState state, IRoleSwitch roles, bool 
             }
         }
 
-        State.Emit(new SetTimer(LineTimer.Election, State.Now + State.Random.Between(State.Options.ElectionTimeoutMinimum, State.Options.ElectionTimeoutMaximum)));
+        _due = State.Now + State.Random.Between(State.Options.ElectionTimeoutMinimum, State.Options.ElectionTimeoutMaximum);
+        State.Emit(new SetTimer(LineTimer.Election, _due));
     }
 
     public override void OnPeerConnected(ReplicaId peer)
@@ -148,7 +153,7 @@ internal sealed class CandidateRole(ReplicaState state, IRoleSwitch roles, bool 
 
     public override void OnTimer(LineTimer timer)
     {
-        if (timer == LineTimer.Election)
+        if (timer == LineTimer.Election && !PostponeElection(_due, roundTrips: 2))
         {
             Roles.StandForPreVote("the election brought no quorum in time");
         }
@@ -205,6 +210,7 @@ internal sealed class CandidateRole(ReplicaState state, IRoleSwitch roles, bool 
             _refused = _refused,
             _ownVote = _ownVote,
             _ownVoteCounted = _ownVoteCounted,
+            _due = _due,
         };
         fork._votes.AddRange(_votes);
         return fork;

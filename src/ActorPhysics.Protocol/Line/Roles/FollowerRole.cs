@@ -26,6 +26,12 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
     // The leader's node is gone, nobody asked for anything, and the election is due in this group's turn.
     private bool _waitsInTurn;
 
+    // The replica has just started, or has lost its leader's connection: no message is on its way that load could delay.
+    private bool _expectsNoLeader;
+
+    /// <summary>Whether load explains why the leader has not been heard since the last promise to it ended.</summary>
+    public bool ExpectsLateHeartbeat => !_expectsNoLeader && !State.Leader.IsNone && State.Now < State.BoundUntil + State.Allowance.Silence;
+
     public override LineRole Kind => LineRole.Follower;
 
     public override bool IsAsleep => _asleep;
@@ -44,6 +50,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
     /// </summary>
     public void Begin()
     {
+        _expectsNoLeader = true;
         TimeSpan turn = State.Options.ElectionTimeoutMinimum / 3;
         _electionDue = MonotonicTime.Max(State.Now, State.BoundUntil) + State.Random.Between(turn / 5, turn);
         State.Emit(new SetTimer(LineTimer.Election, _electionDue));
@@ -63,7 +70,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
             State.EndHandOver();
         }
 
-        MonotonicTime giveUpBefore = State.Now - State.Options.ElectionTimeoutMaximum;
+        MonotonicTime giveUpBefore = State.Now - State.PeerTimeout;
         _reads.OnTick(giveUpBefore);
         Roles.Applier.RefuseReadsOlderThan(giveUpBefore);
         repair.Seek();
@@ -71,6 +78,10 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
         {
             // The leader was heard since the timer was set; it is re-armed only here, not at each heartbeat.
             State.Emit(new SetTimer(LineTimer.Election, _electionDue));
+        }
+        else if (PostponeElection(_electionDue, roundTrips: _expectsNoLeader ? 0 : 2, TurnAfterLeader()?.Place))
+        {
+            return;
         }
         else if (State.MayStand && State.Now >= State.BoundUntil)
         {
@@ -89,6 +100,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
 
     public override void OnLeaderMessage(LineMessage message)
     {
+        _expectsNoLeader = false;
         _electionDue = State.Now + Patience();
         if (message is Quiesce quiesce)
         {
@@ -214,6 +226,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
     /// </summary>
     private void StandSoon()
     {
+        _expectsNoLeader = true;
         TimeSpan turn = State.Options.ElectionTimeoutMinimum / 3;
         TimeSpan moment = State.Random.Between(turn / 10, turn / 5);
         _electionDue = MonotonicTime.Max(State.Now, State.BoundUntil) + (turn * (TurnAfterLeader()?.Place ?? 1)) + moment;
@@ -359,6 +372,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
             _electionDue = _electionDue,
             _asleep = _asleep,
             _waitsInTurn = _waitsInTurn,
+            _expectsNoLeader = _expectsNoLeader,
         };
         fork._reads.CopyFrom(_reads);
         return fork;

@@ -14,7 +14,7 @@ internal sealed partial class LeaderRole
 {
     /// <inheritdoc cref="LineReplica.SilentPeers"/>
     public IEnumerable<ReplicaId> SilentPeers =>
-        _peers.Where(peer => peer.Connected && State.Now.Since(peer.LastHeard) >= State.Options.ElectionTimeoutMaximum).Select(peer => peer.Peer);
+        _peers.Where(peer => peer.Connected && State.Now.Since(peer.LastHeard) >= State.PeerTimeout).Select(peer => peer.Peer);
 
     /// <summary>A removed leader takes no writes: a quarantine asks only members whether they acknowledged an entry. See docs/design/bad-commands.md.</summary>
     private bool IsRemoved => State.Configuration.Find(State.Self) is null;
@@ -83,7 +83,7 @@ internal sealed partial class LeaderRole
     private bool HasLeft(PeerProgress peer) =>
         State.IsConfigurationCommitted
         && State.Configuration.Find(peer.Peer) is null
-        && (peer.CommitHeard >= State.Configurations.NewestFrom || !peer.Connected || !peer.IsLive(State.Now, State.Options.ElectionTimeoutMaximum * LeavingPatience));
+        && (peer.CommitHeard >= State.Configurations.NewestFrom || !peer.Connected || !peer.IsLive(State.Now, State.PeerTimeout * LeavingPatience));
 
     /// <summary>
     /// The change has made this leader a non-voter, and the trunk says so: it tells everybody where the trunk ends, asks the most advanced voter to

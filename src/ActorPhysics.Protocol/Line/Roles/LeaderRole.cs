@@ -70,7 +70,7 @@ internal sealed partial class LeaderRole : Role
     // A commit may end this leadership, in the middle of a step.
     private bool Leads => State.Leader == State.Self;
 
-    public override LogIndex? RetainsFrom => _peers.LowestReseed(State.Now, State.Options.ElectionTimeoutMaximum * SnapshotPatience);
+    public override LogIndex? RetainsFrom => _peers.LowestReseed(State.Now, State.PeerTimeout * SnapshotPatience);
 
     public override void Enter()
     {
@@ -240,6 +240,7 @@ internal sealed partial class LeaderRole : Role
         if (read.Level == ReadLevel.Lease)
         {
             _reads.ServeByLease(read.Requests);
+            SendRoundIfWanted(renewsLease: true);
             return;
         }
 
@@ -264,7 +265,7 @@ internal sealed partial class LeaderRole : Role
         }
 
         Stir();
-        _transfer = new LeadershipTransfer(transfer.Request, target, State.Now + State.Options.ElectionTimeoutMaximum);
+        _transfer = new LeadershipTransfer(transfer.Request, target, State.Now + State.PeerTimeout);
         _replicator.Feed(peer);
         OrderTransfer();
     }
@@ -419,9 +420,9 @@ internal sealed partial class LeaderRole : Role
         _repairs.Confirm();
     }
 
-    private void SendRoundIfWanted()
+    private void SendRoundIfWanted(bool renewsLease = false)
     {
-        if (_reads.WantsRound)
+        if (renewsLease ? _reads.IsLeaseRenewalDue : _reads.WantsRound)
         {
             SendRound();
         }
@@ -433,7 +434,7 @@ internal sealed partial class LeaderRole : Role
         MemberSet live = State.IsVoter ? MemberSet.Of(State.Position) : MemberSet.Empty;
         foreach (PeerProgress peer in _peers)
         {
-            if (peer.Position >= 0 && peer.IsLive(State.Now, State.Options.ElectionTimeoutMaximum))
+            if (peer.Position >= 0 && peer.IsLive(State.Now, State.PeerTimeout))
             {
                 live = live.With(peer.Position);
             }
@@ -444,9 +445,8 @@ internal sealed partial class LeaderRole : Role
 
     private void RetryIfStuck(PeerProgress peer)
     {
-        TimeSpan patience = State.Options.ElectionTimeoutMinimum;
-        bool appendLost = peer.InFlightSince is { } since && State.Now.Since(since) >= patience;
-        bool chunkLost = peer.Mode == ReplicationMode.Snapshot && State.Now.Since(peer.SnapshotAskedAt) >= State.Options.ElectionTimeoutMaximum;
+        bool appendLost = peer.InFlightSince is { } since && State.Now.Since(since) >= State.Options.ElectionTimeoutMinimum + State.Allowance.Silence;
+        bool chunkLost = peer.Mode == ReplicationMode.Snapshot && State.Now.Since(peer.SnapshotAskedAt) >= State.PeerTimeout;
         bool idleProbe = peer.Mode == ReplicationMode.Probe && peer.InFlightBatches == 0;
         if (peer.Connected && (appendLost || chunkLost || idleProbe))
         {
@@ -485,7 +485,7 @@ internal sealed partial class LeaderRole : Role
         }
 
         _transfer = null;
-        State.HandedOver = new LeadershipTransfer(transfer.Request, transfer.Target, State.Now + State.Options.ElectionTimeoutMaximum);
+        State.HandedOver = new LeadershipTransfer(transfer.Request, transfer.Target, State.Now + State.PeerTimeout);
         foreach (Member member in State.Configuration.Members)
         {
             if (member.Votes && member.Replica != State.Self)

@@ -80,7 +80,7 @@ internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOn
     /// <summary>Instead of a round of heartbeats, if the time has come. Whoever does not agree soon keeps the group awake.</summary>
     public bool TryOffer()
     {
-        bool isRefused = _isOffered && state.Now.Since(_offeredAt) >= state.Options.ElectionTimeoutMinimum;
+        bool isRefused = _isOffered && state.Now.Since(_offeredAt) >= state.Options.ElectionTimeoutMinimum + state.Allowance.Silence;
         if (isRefused || !IsDue)
         {
             _busyAt = isRefused ? state.Now : _busyAt;

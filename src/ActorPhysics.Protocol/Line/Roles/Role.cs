@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -29,6 +30,24 @@ internal abstract class Role(ReplicaState state, IRoleSwitch roles)
     }
 
     public abstract void OnTimer(LineTimer timer);
+
+    /// <summary>
+    /// Under load, sets the election timer again until some round trips after <paramref name="due"/>, and one more for each voter whose turn comes earlier: random
+    /// timeouts that are shorter than an election would split the vote. The timer fires in between, because the load may pass.
+    /// </summary>
+    /// <param name="turn">Null: by the position among the voters, rotated by the group.</param>
+    protected bool PostponeElection(MonotonicTime due, int roundTrips, int? turn = null)
+    {
+        turn ??= (int)(((ulong)Math.Max(0, State.Position) + State.Configuration.Group.Value) % (ulong)State.Configuration.Quorums.Members.Length);
+        MonotonicTime postponed = due + (State.Allowance.RoundTrip * (roundTrips + turn.Value));
+        if (State.Allowance == default || State.Now >= postponed)
+        {
+            return false;
+        }
+
+        State.Emit(new SetTimer(LineTimer.Election, MonotonicTime.Min(postponed, State.Now + State.Options.ElectionTimeoutMaximum)));
+        return true;
+    }
 
     /// <summary>A message of the current epoch that only the leader of that epoch sends; the sender is already known as the leader.</summary>
     public virtual void OnLeaderMessage(LineMessage message)

@@ -139,12 +139,17 @@ internal sealed class ReplicaState
     /// <summary>Everything in the log is durable, trunk and applied.</summary>
     public bool IsLevel => Boundaries.Committed == Log.End && Boundaries.Durable == Log.End && Boundaries.Applied == Log.End;
 
+    public LoadAllowance Allowance { get; set; }
+
+    /// <summary>How long a peer may take to answer before it counts as silent.</summary>
+    public TimeSpan PeerTimeout => Options.ElectionTimeoutMaximum + Allowance.Silence;
+
     /// <summary>When the next round of heartbeats is due.</summary>
     public MonotonicTime NextHeartbeat
     {
         get
         {
-            MonotonicTime next = Now + Options.HeartbeatInterval;
+            MonotonicTime next = Now + Options.HeartbeatInterval + Allowance.HeartbeatDelay;
             return Options.AlignsHeartbeats ? next.Nearest(Options.HeartbeatInterval) : next;
         }
     }
@@ -411,6 +416,7 @@ internal sealed class ReplicaState
         PromisedUntil = other.PromisedUntil;
         HeardUntil = other.HeardUntil;
         Lost = other.Lost;
+        Allowance = other.Allowance;
         _records.AddRange(other._records);
         _gated.AddRange(other._gated);
         _trunkRecorded = other._trunkRecorded;

@@ -13,7 +13,7 @@ internal sealed class Voter(ReplicaState state, IRoleSwitch roles)
 {
     /// <param name="leads">This replica leads: its own authority is the best reason to refuse.</param>
     /// <param name="sleeps">
-    /// The group is silent, so this replica does not know whether its leader lives. Before it finds out, the leader keeps what it has.
+    /// The group is silent or overloaded, so this replica does not know whether its leader lives. Before it finds out, the leader keeps what it has.
     /// </param>
     public void OnPreVote(PreVoteRequest request, bool leads, bool sleeps)
     {
