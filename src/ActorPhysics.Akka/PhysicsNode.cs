@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using ActorPhysics.Akka.Clients;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Effects;
@@ -8,7 +9,6 @@ using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Spaces;
-using ActorPhysics.Akka.Transactions;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Client.Transactions;
@@ -35,7 +35,8 @@ public sealed class PhysicsNode : IExtension
     private static readonly TimeSpan Nearby = TimeSpan.FromSeconds(5);
 
     private readonly ExtendedActorSystem _system;
-    private readonly ConcurrentDictionary<string, ShardMapView> _views = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Lazy<IActorRef>> _actors = new(StringComparer.Ordinal);
+    private readonly SystemClient _client;
     private readonly IActorRef _actor;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -55,11 +56,19 @@ public sealed class PhysicsNode : IExtension
 
         (PhysicsSettings settings, TaskCompletionSource started, TaskCompletionSource ended) = (Settings, _started, _ended);
         _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
-        Transactions = new TransactionClient(new ActorTransactionCarrier(_actor, ViewOf));
+        _client = new SystemClient(system, Settings, _actor);
+        Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
+        _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
     }
 
     public PhysicsSettings Settings { get; }
+
+    /// <summary>
+    /// The full client of the cluster, over Akka messages: status, admin calls, snapshot reads, scans and the typed clients. Its node addresses are those
+    /// of Akka.Remote. It lives as long as the actor system; disposing it does nothing.
+    /// </summary>
+    public ActorPhysicsClient Client => _client.Client;
 
     /// <summary>Transactions over any keys of any groups and spaces, as every client has them.</summary>
     public TransactionClient Transactions { get; }
@@ -70,23 +79,23 @@ public sealed class PhysicsNode : IExtension
     public Task Started => _started.Task;
 
     /// <summary>The actor that takes <see cref="StrongWrite"/> and <see cref="GroupRead"/> for a group and answers with <see cref="OperationReply"/>.</summary>
-    public Task<IActorRef> GroupAsync(GroupId group) => _actor.Ask<IActorRef>(new FindGroup(group), Nearby);
+    public Task<IActorRef> GroupAsync(GroupId group) => Task.FromResult(ActorOnce($"group-{group.Value}", () => GroupActor.PropsOf(_client, group)));
 
     /// <summary>As the other one, for a group that the settings name.</summary>
     /// <exception cref="PhysicsConfigurationException">They do not.</exception>
     public Task<IActorRef> GroupAsync(string name) => GroupAsync(SettingOf(name).Id);
 
-    /// <summary>An actor like that of <see cref="GroupAsync(GroupId)"/>, with a session of its own, for the application to place and supervise.</summary>
-    public async Task<Props> GroupPropsAsync(GroupId group) => GroupActor.PropsOf(group, await RosterAsync().ConfigureAwait(false), ActorRefs.Nobody);
+    /// <summary>An actor like that of <see cref="GroupAsync(GroupId)"/>, for the application to place and supervise.</summary>
+    public Task<Props> GroupPropsAsync(GroupId group) => Task.FromResult(GroupActor.PropsOf(_client, group));
 
     /// <summary>
     /// The actor of this node that takes <see cref="SpaceOperation"/>s for a space and answers with <see cref="OperationReply"/>. It knows the shard map, and
     /// needs no cluster to be whole.
     /// </summary>
-    public Task<IActorRef> SpaceAsync(string space) => _actor.Ask<IActorRef>(new FindSpace(ViewOf(space)), Nearby);
+    public Task<IActorRef> SpaceAsync(string space) => Task.FromResult(ActorOnce($"space-{space}", () => SpaceProps(space)));
 
     /// <summary>An actor like that of <see cref="SpaceAsync"/>, for the application to place and supervise.</summary>
-    public Props SpaceProps(string space) => SpaceActor.PropsOf(ViewOf(space), Settings.ConfigGroup, _actor);
+    public Props SpaceProps(string space) => SpaceActor.PropsOf(_client, space);
 
     /// <summary>
     /// As <see cref="SpaceAsync"/>, by way of Akka's Cluster Sharding: the groups of the space are entities, spread over the cluster by the shard map. A second
@@ -94,26 +103,34 @@ public sealed class PhysicsNode : IExtension
     /// </summary>
     /// <param name="patience">How long the shard map is waited for: the space may be about to be founded.</param>
     /// <exception cref="AskTimeoutException">There is no such space.</exception>
-    public async Task<IActorRef> ShardRegionAsync(string space, TimeSpan patience)
+    public Task<IActorRef> ShardRegionAsync(string space, TimeSpan patience) => ShardRegionAsync(space, patience, ClusterSharding.Get(_system).Settings);
+
+    /// <summary>Starts a shard region whose entities live on the members with <paramref name="role"/>. On other members it starts a proxy.</summary>
+    /// <inheritdoc cref="ShardRegionAsync(string, TimeSpan)"/>
+    public Task<IActorRef> ShardRegionAsync(string space, TimeSpan patience, string role) =>
+        ShardRegionAsync(space, patience, ClusterSharding.Get(_system).Settings.WithRole(role));
+
+    /// <summary>Starts a shard region with the application's own sharding settings.</summary>
+    /// <inheritdoc cref="ShardRegionAsync(string, TimeSpan)"/>
+    public Task<IActorRef> ShardRegionAsync(string space, TimeSpan patience, ClusterShardingSettings settings)
     {
-        ShardMapView view = ViewOf(space);
-        IActorRef router = await SpaceAsync(space).ConfigureAwait(false);
-        await router.Ask<ShardMapRead>(new AskShardMap(IsFresh: false, patience), patience).ConfigureAwait(false);
-        NodeRoster roster = await RosterAsync().ConfigureAwait(false);
-        return await ClusterSharding.Get(_system).StartAsync(
-            $"actorphysics-{space}",
-            entity => GroupActor.PropsOf(ShardMapExtractor.GroupOf(entity), roster, router),
-            ClusterShardingSettings.Create(_system),
-            new ShardMapExtractor(view)).ConfigureAwait(false);
+        ArgumentNullException.ThrowIfNull(settings);
+        return StartRegionAsync(space, patience, (name, extractor) =>
+            ClusterSharding.Get(_system).StartAsync(name, entity => GroupActor.PropsOf(_client, ShardMapExtractor.GroupOf(entity), space), settings, extractor));
     }
 
+    /// <summary>Starts a proxy, which hosts no entities, for the shard regions on the members with <paramref name="role"/>; null stands for all members.</summary>
+    /// <inheritdoc cref="ShardRegionAsync(string, TimeSpan)"/>
+    public Task<IActorRef> ShardRegionProxyAsync(string space, TimeSpan patience, string? role = null) =>
+        StartRegionAsync(space, patience, (name, extractor) => ClusterSharding.Get(_system).StartProxyAsync(name, role!, extractor));
+
     /// <summary>As <see cref="Transactions"/>, but the commands for one space go through its shard region. Keep the client: it batches across transactions.</summary>
-    /// <param name="region">From <see cref="ShardRegionAsync"/>.</param>
+    /// <param name="region">From <see cref="ShardRegionAsync(string, TimeSpan)"/>.</param>
     public TransactionClient TransactionsThrough(string space, IActorRef region)
     {
         ArgumentException.ThrowIfNullOrEmpty(space);
         ArgumentNullException.ThrowIfNull(region);
-        return new TransactionClient(new ActorTransactionCarrier(_actor, ViewOf, (space, region)));
+        return new TransactionClient(new RegionTransactionCarrier(Client, space, region));
     }
 
     /// <summary>A space, addressed in its machine's types.</summary>
@@ -147,8 +164,7 @@ public sealed class PhysicsNode : IExtension
     /// <exception cref="RequestRefusedException">A replica applied the entry, or that cannot be ruled out.</exception>
     /// <exception cref="OutcomeUnknownException">The quarantine was begun and did not finish in time: call again.</exception>
     public Task<EntryOrdinal> QuarantineAsync(GroupId group, LogIndex entry, bool acceptLoss = false, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        new QuarantineRun(new QuarantineTransport(_actor, group).AskAsync, group, entry, acceptLoss, TimeProvider.System)
-            .RunAsync(Settings.Nodes.Select(node => node.Node).Append(Settings.Node), timeout ?? TimeSpan.FromSeconds(30), cancellation);
+        new RecoveryClient(Client, group).QuarantineAsync(entry, acceptLoss, timeout ?? TimeSpan.FromSeconds(30), cancellation);
 
     /// <summary>What a node's replica of a group is at.</summary>
     /// <param name="node"><c>default</c>: this one.</param>
@@ -165,9 +181,29 @@ public sealed class PhysicsNode : IExtension
     /// <summary>What a group of the settings was founded as: with it anybody can prove the certificates that replies carry, until its members change.</summary>
     public GroupConfiguration FoundingOf(string group) => GroupPlan.FoundingOf(Settings.Options, Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
 
-    private Task<NodeRoster> RosterAsync() => _actor.Ask<NodeRoster>(AskRoster.Instance, Nearby);
+    private async Task<IActorRef> StartRegionAsync(string space, TimeSpan patience, Func<string, IMessageExtractor, Task<IActorRef>> start)
+    {
+        try
+        {
+            await Client.MapOfAsync(Client.RouteTo(space), isFresh: false, patience, CancellationToken.None, isPatient: true).ConfigureAwait(false);
+        }
+        catch (RequestTimedOutException missing)
+        {
+            throw new AskTimeoutException(missing.Message);
+        }
 
-    private ShardMapView ViewOf(string space) => _views.GetOrAdd(space, static name => new ShardMapView(name));
+        IActorRef region = await start($"actorphysics-{space}", new ShardMapExtractor(_client, space)).ConfigureAwait(false);
+        return ActorOnce($"region-{space}-{region.Path.Uid}", () => Props.Create<RegionGateway>(_client, space, region));
+    }
+
+    private IActorRef ActorOnce(string name, Func<Props> props) =>
+        _actors.GetOrAdd(name, new Lazy<IActorRef>(() => _system.SystemActorOf(props(), Uri.EscapeDataString($"{ActorName}-{name}")))).Value;
+
+    private async Task CloseClientAsync()
+    {
+        await _ended.Task.ConfigureAwait(false);
+        await Client.Core.DisposeAsync().ConfigureAwait(false);
+    }
 
     private GroupSetting SettingOf(string name) => Settings.Groups.FirstOrDefault(group => group.Name == name)
         ?? throw new PhysicsConfigurationException($"actorphysics.groups has no group '{name}'; it has: {string.Join(", ", Settings.Groups.Select(group => group.Name))}");

@@ -19,7 +19,7 @@ public sealed class DeadlineSpecs
         await cluster.KillAsync(2);
 
         var hasty = counter.ApplyAsync(new Add(100), TimeSpan.FromMilliseconds(200));
-        var patient = counter.ApplyAsync(new Add(1), Patience);
+        var patient = counter.ApplyAsync(new Add(1), Timeout.InfiniteTimeSpan).WaitAsync(Patience);
         await Assert.ThrowsAsync<Groups.OperationException>(() => hasty);
         await cluster.StartNodeAsync(2);
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Client;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
@@ -9,8 +10,11 @@ namespace ActorPhysics.Akka.Groups;
 /// <summary>How operations in a machine's types become messages to the actor of a group or a space, and their replies results.</summary>
 internal static class MachineCalls
 {
-    // The actor itself says what is known when the patience ends; only its own end goes unanswered.
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    /// <summary>An actor replies when the patience ends. A caller that has heard nothing this much later takes it for stopped.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+
+    /// <summary>The same for a sharded entity. It is shorter, so that the gateway's reply still reaches the caller.</summary>
+    public static readonly TimeSpan EntityGrace = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a caller waits who does not say.</summary>
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(10);
@@ -22,20 +26,24 @@ internal static class MachineCalls
         return output.WrittenMemory;
     }
 
+    /// <summary>Asks for an operation's reply, and turns silence into one.</summary>
+    public static async Task<OperationReply> AskAsync(IActorRef actor, GroupOperation operation, object message, TimeSpan grace, CancellationToken cancellation)
+    {
+        try
+        {
+            return await actor.Ask<OperationReply>(message, TimeLimit.ForTimer(TimeLimit.Finite(operation.Patience) + grace), cancellation).ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return new OperationReply(ResponseOutcome.Unknown, operation.IsWrite) { Detail = "the actor did not answer" };
+        }
+    }
+
     /// <param name="message">What carries the operation; null: it goes as it is.</param>
     /// <exception cref="OperationException">There is no result.</exception>
     public static async Task<(T Result, OperationReply Reply)> AskAsync<T>(IActorRef actor, GroupOperation operation, ICommandCodec<T> codec, object? message = null)
     {
-        OperationReply reply;
-        try
-        {
-            reply = await actor.Ask<OperationReply>(message ?? operation, operation.Patience + Grace).ConfigureAwait(false);
-        }
-        catch (AskTimeoutException)
-        {
-            reply = new OperationReply(ResponseOutcome.Unknown, operation is StrongWrite) { Detail = "the actor did not answer" };
-        }
-
+        OperationReply reply = await AskAsync(actor, operation, message ?? operation, Grace, CancellationToken.None).ConfigureAwait(false);
         if (!reply.IsDone)
         {
             throw new OperationException(reply);

@@ -10,8 +10,11 @@ namespace ActorPhysics.Akka.Messages;
 /// <see cref="OperationReply"/>.
 /// </summary>
 /// <param name="Payload">The encoded command or query.</param>
-/// <param name="Patience">How long the asker waits; afterwards the reply says what is known.</param>
-public abstract record GroupOperation(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : IPhysicsMessage;
+/// <param name="Patience">How long the asker waits, which may be <see cref="Timeout.InfiniteTimeSpan"/>; afterwards the reply says what is known.</param>
+public abstract record GroupOperation(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : IPhysicsMessage
+{
+    internal bool IsWrite => this is StrongWrite or GroupOrder;
+}
 
 /// <summary>A command: applied once, however often it has to be sent, and acknowledged under a commit certificate.</summary>
 public sealed record StrongWrite(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : GroupOperation(Payload, Patience);

@@ -156,7 +156,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
     private static Protos.GroupOperation Encode(GroupOperation operation) => new()
     {
         Payload = Wrap(operation.Payload),
-        PatienceMs = (ulong)Math.Max(0, operation.Patience.TotalMilliseconds),
+        PatienceMs = (ulong)Client.TimeLimit.Finite(operation.Patience).TotalMilliseconds,
         Level = operation is GroupRead read ? (uint)read.Level : 0,
         Kind = operation is GroupOrder order ? (uint)order.Kind : 0,
     };
@@ -196,7 +196,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     private static GroupRead ReadOf(Protos.GroupOperation read) => new(read.Payload.Memory, PatienceOf(read), (ConsistencyLevel)read.Level);
 
-    private static TimeSpan PatienceOf(Protos.GroupOperation operation) => TimeSpan.FromMilliseconds(Math.Min(operation.PatienceMs, int.MaxValue));
+    private static TimeSpan PatienceOf(Protos.GroupOperation operation) => TimeSpan.FromMilliseconds(Math.Min(operation.PatienceMs, Client.TimeLimit.Forever.TotalMilliseconds));
 
     private static Protos.ReplicaPicture Encode(ReplicaPicture picture) => new()
     {

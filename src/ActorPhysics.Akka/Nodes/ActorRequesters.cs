@@ -70,9 +70,9 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {
             var message = NodeResponse.Of(response, proof);
-            if (!roster.Fits(actor, message.Bytes))
+            if (!roster.Frame.Fits(actor, message.Bytes))
             {
-                message = NodeResponse.Of(WithoutResult(response) with { Detail = Encoding.UTF8.GetBytes(roster.SizeRefusal(message.Bytes)) });
+                message = NodeResponse.Of(WithoutResult(response) with { Detail = Encoding.UTF8.GetBytes(roster.Frame.Refusal(message.Bytes)) });
             }
 
             if (_bytes + message.Bytes > MaxBatchBytes)

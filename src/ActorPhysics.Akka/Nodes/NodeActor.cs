@@ -1,12 +1,10 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Effects;
-using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Replicas;
-using ActorPhysics.Akka.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -34,9 +32,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly TaskCompletionSource _started;
     private readonly TaskCompletionSource _ended;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly SortedDictionary<GroupId, IActorRef> _groups = [];
 
-    /// <summary>The actors of groups in this system, also those that Cluster Sharding made.</summary>
+    /// <summary>The link actors of this system's client.</summary>
     private readonly HashSet<IActorRef> _listeners = [];
     private readonly ActorLoop _loop;
     private readonly NodeRoster _roster;
@@ -155,7 +152,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case LeaveOffice:
                 _ = (_core is null ? Task.CompletedTask : LeadershipHandover.RunAsync(_core)).PipeTo(Sender, success: static () => Done.Instance);
                 break;
-            case AssociationEvent or ClusterEvent.IClusterDomainEvent or SignOfLife:
+            case AssociationEvent or ClusterEvent.IClusterDomainEvent:
                 Hear(message);
                 break;
             case HearOfLinks:
@@ -175,23 +172,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case FindGroup find:
-                Sender.Tell(GroupOf(find.Group));
-                break;
-            case ToGroup to:
-                GroupOf(to.Group).Forward(to.Message);
-                break;
-            case FindSpace find:
-                Sender.Tell(SpaceOf(find.View));
-                break;
-            case ToSpace to:
-                SpaceOf(to.View).Forward(to.Message);
-                break;
             case AskNode ask:
                 (_roster.ActorOf(ask.Node) ?? Self).Tell(ask.Question, Sender);
-                break;
-            case AskRoster:
-                Sender.Tell(_roster);
                 break;
             case AskReplica ask:
                 Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, Find(ask.Group)));
@@ -251,9 +233,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case SignOfLife sign:
-                Note(sign.Node, isUp: true);
-                break;
             case AssociationEvent association:
                 Note(_roster.Find(association.RemoteAddress), isUp: association is AssociatedEvent);
                 break;
@@ -466,22 +445,5 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         _log.Error(cause, "{0} cannot start: {1}", _settings.Node, cause.Message);
         _started.TrySetException(cause);
-    }
-
-    private IActorRef GroupOf(GroupId group)
-    {
-        if (!_groups.TryGetValue(group, out IActorRef? actor))
-        {
-            actor = Context.ActorOf(GroupActor.PropsOf(group, _roster, ActorRefs.Nobody), $"clients-of-{group}");
-            _groups.Add(group, actor);
-        }
-
-        return actor;
-    }
-
-    private IActorRef SpaceOf(ShardMapView view)
-    {
-        string name = $"space-{view.Space}";
-        return Context.Child(name) is { } present && !present.IsNobody() ? present : Context.ActorOf(SpaceActor.PropsOf(view, _settings.ConfigGroup, Self), name);
     }
 }

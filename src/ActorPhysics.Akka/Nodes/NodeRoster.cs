@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
@@ -16,13 +15,9 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class NodeRoster : INodeDirectory
 {
-    // Room in a frame for Akka's envelope with its two actor paths, and for our headers.
-    private const int EnvelopeBytes = 2048;
-
     private static readonly TimeSpan RestAfterLoss = TimeSpan.FromMilliseconds(500);
 
     private readonly ExtendedActorSystem _system;
-    private readonly int _maxPayloadBytes;
     private readonly SortedDictionary<NodeId, Known> _nodes = [];
     private readonly SortedDictionary<NodeId, MonotonicTime> _down = [];
 
@@ -32,7 +27,7 @@ internal sealed class NodeRoster : INodeDirectory
     public NodeRoster(ExtendedActorSystem system, NodeId self, IActorRef door, IEnumerable<ClusterNodeStatus> nodes)
     {
         (_system, Self, Door) = (system, self, door);
-        _maxPayloadBytes = PhysicsSettings.FrameBytesOf(system.Settings.Config) - EnvelopeBytes;
+        Frame = new FrameLimit(system);
         SystemName = $"{system.Provider.DefaultAddress}#{Random.Shared.NextInt64():x}";
         foreach (ClusterNodeStatus node in nodes)
         {
@@ -43,6 +38,8 @@ internal sealed class NodeRoster : INodeDirectory
     public NodeId Self { get; }
 
     public IActorRef Door { get; }
+
+    public FrameLimit Frame { get; }
 
     /// <summary>This very actor system: its address, and what tells it from an earlier or another one there.</summary>
     public string SystemName { get; }
@@ -119,12 +116,6 @@ internal sealed class NodeRoster : INodeDirectory
     /// <summary>Answers a request with its outcome, as this node.</summary>
     public void Refuse(IActorRef asker, RequestId request, ResponseOutcome outcome, string detail) =>
         asker.Tell(NodeResponse.Of(new ClientResponse { RequestId = request, Outcome = outcome, Detail = System.Text.Encoding.UTF8.GetBytes(detail) }), Door);
-
-    /// <summary>Whether a message of this size reaches the actor. Akka.Remote drops one that is too large without telling its sender.</summary>
-    public bool Fits(IActorRef receiver, int bytes) => bytes <= _maxPayloadBytes || receiver is not IActorRefScope { IsLocal: false };
-
-    public string SizeRefusal(int bytes) =>
-        $"{bytes} bytes do not fit into a message to another system, which holds {_maxPayloadBytes}; raise akka.remote.dot-netty.tcp.maximum-frame-size on all nodes";
 
     private static bool AreSame(Address one, Address other) => one.Host == other.Host && one.Port == other.Port && one.System == other.System;
 

@@ -23,7 +23,7 @@ internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : IN
         }
 
         byte[] encoded = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(request);
-        if (!roster.Fits(peer, encoded.Length))
+        if (!roster.Frame.Fits(peer, encoded.Length))
         {
             return SendResult.TooLong;
         }

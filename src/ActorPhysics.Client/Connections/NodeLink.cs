@@ -29,6 +29,12 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
                 return Task.FromResult(connected);
             }
 
+            if (core.LinkTo(Address) is { } successor && successor != this)
+            {
+                // This link was forgotten meanwhile, and nothing would watch or close its connection.
+                return successor.ConnectAsync();
+            }
+
             return _connecting is { IsCompleted: false } ? _connecting : _connecting = core.Options.Dialer(core, this);
         }
     }

@@ -294,10 +294,11 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
                 ? Read(connection, status)
                 : new Probe(link) { Trouble = $"{link.Address}: sent no status." };
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup)
+        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup or ResponseOutcome.ResultTooLarge)
         {
             // An Akka.NET node of version 0.1 passes a status request to its replica, if it has one, and the replica refuses it.
-            bool hosts = refusal.Outcome == ResponseOutcome.BadRequest;
+            // A status may also be too large for Akka's frame.
+            bool hosts = refusal.Outcome != ResponseOutcome.NoSuchGroup;
             return new Probe(link) { Answered = true, Hosts = hosts, MayLead = hosts, Epoch = route.NewestEpoch };
         }
         catch (Exception trouble) when (trouble is DialException or RequestException or ObjectDisposedException)
@@ -379,11 +380,12 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
 
     private List<NodeLink> LinksTo(IEnumerable<ClusterNodeStatus> nodes) => [.. nodes.Select(node => Find(node.Node, node.Address)).OfType<NodeLink>()];
 
+    /// <summary>A lossy connection stays open when its node moves, so there only the address counts.</summary>
     private NodeLink? Find(NodeId node, string address)
     {
         lock (core.Gate)
         {
-            return core.Links.FirstOrDefault(link => node != default && link.Connection?.Node == node)
+            return core.Links.FirstOrDefault(link => node != default && link.Connection is { IsLossy: false } connected && connected.Node == node)
                 ?? (NodeAddress.TryParse(address, out NodeAddress? parsed) ? core.LinkTo(parsed.Value) : null);
         }
     }

@@ -1,0 +1,73 @@
+using System.Text;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Requests;
+using Akka.Actor;
+
+namespace ActorPhysics.Akka.Clients;
+
+/// <summary>A client's connection to a node's actor. Requests collect here until the <see cref="LinkActor"/> gets its turn, and then leave in batches.</summary>
+internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef node, IActorRef linkActor, FrameLimit frame)
+    : MessageConnection(core, link), INoSerializationVerificationNeeded
+{
+    // Fits Akka.Remote's smallest frame, 32,000 bytes.
+    private const int MaxBatchBytes = 24 * 1024;
+
+    private List<(GroupId Group, ReadOnlyMemory<byte> Request)> _queued = [];
+
+    public void Flush()
+    {
+        List<(GroupId Group, ReadOnlyMemory<byte> Request)> queued;
+        lock (Core.Gate)
+        {
+            (queued, _queued) = (_queued, []);
+        }
+
+        List<ReadOnlyMemory<byte>> batch = [];
+        int bytes = 0;
+        foreach (IGrouping<GroupId, ReadOnlyMemory<byte>> group in queued.GroupBy(item => item.Group, item => item.Request))
+        {
+            foreach (ReadOnlyMemory<byte> request in group)
+            {
+                if (batch.Count > 0 && bytes + request.Length > MaxBatchBytes)
+                {
+                    Send(group.Key);
+                }
+
+                batch.Add(request);
+                bytes += request.Length;
+            }
+
+            Send(group.Key);
+        }
+
+        void Send(GroupId group)
+        {
+            node.Tell(batch is [var only] ? new NodeRequest(default, group, only) : new RequestBatch(group, [.. batch]), linkActor);
+            batch.Clear();
+            bytes = 0;
+        }
+    }
+
+    protected override void Write(PendingRequest request, in ClientRequest envelope)
+    {
+        if (_queued.Count == 0)
+        {
+            linkActor.Tell(this, ActorRefs.NoSender);
+        }
+
+        int bytes = request.Payload.Length + request.Scope.Length;
+        if (frame.Fits(node, bytes))
+        {
+            _queued.Add((envelope.Group, ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(envelope with { Operation = request.EncodeOperation() })));
+            return;
+        }
+
+        var refusal = new ClientResponse { RequestId = envelope.RequestId, Outcome = ResponseOutcome.TooLarge, Detail = Encoding.UTF8.GetBytes(frame.Refusal(bytes)) };
+        linkActor.Tell(NodeResponse.Of(refusal), ActorRefs.NoSender);
+    }
+}

@@ -1,0 +1,167 @@
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Loops;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Requests;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Transactions;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
+using Akka.Actor;
+
+namespace ActorPhysics.Akka.Clients;
+
+/// <summary>An actor system's client: the shared client core over Akka messages, and the translation of operations and replies. Thread-safe.</summary>
+internal sealed class SystemClient
+{
+    public const int MaxPendingRequests = 256 * 1024;
+    public const long MaxPendingBytes = 512L * 1024 * 1024;
+
+    private readonly ExtendedActorSystem _system;
+    private readonly PhysicsSettings _settings;
+    private readonly IActorRef _ownNode;
+
+    // Guarded by the core's gate.
+    private readonly Dictionary<NodeAddress, IActorRef> _linkActors = [];
+
+    public SystemClient(ExtendedActorSystem system, PhysicsSettings settings, IActorRef ownNode)
+    {
+        (_system, _settings, _ownNode) = (system, settings, ownNode);
+        Frame = new FrameLimit(system);
+        var options = new ClientOptions
+        {
+            Nodes = [.. settings.Nodes.Select(AddressOf)],
+            ConfigGroup = settings.ConfigGroup,
+            AttemptTimeout = TimeSpan.FromSeconds(2),
+            MaxPendingRequests = MaxPendingRequests,
+            MaxPendingBytes = MaxPendingBytes,
+            MaxPayloadBytes = (int)MaxPendingBytes,
+            Dialer = Dial,
+        };
+        Client = new ActorPhysicsClient(new ClientCore(options)) { IsOwnedByNode = true };
+    }
+
+    public ActorPhysicsClient Client { get; }
+
+    public FrameLimit Frame { get; }
+
+    /// <summary>Runs an operation and tells <paramref name="asker"/> exactly one <see cref="OperationReply"/>.</summary>
+    /// <param name="target">A key of a space, or a group.</param>
+    public async Task ServeAsync(PartAnchor target, GroupOperation operation, IActorRef asker, IActorRef self)
+    {
+        OperationReply reply;
+        try
+        {
+            reply = ReplyOf(await Client.Core.Submit(RequestOf(target, operation), CancellationToken.None).ConfigureAwait(false), operation);
+        }
+        catch (Exception failure)
+        {
+            reply = ReplyOf(failure, operation);
+        }
+
+        Reply(asker, reply, self);
+    }
+
+    /// <summary>Tells a reply, without its result if that would not reach the asker.</summary>
+    public void Reply(IActorRef asker, OperationReply reply, IActorRef self)
+    {
+        int bytes = reply.Result.Length + reply.Proof.Length;
+        if (!Frame.Fits(asker, bytes))
+        {
+            reply = new OperationReply(reply.IsDone ? ResponseOutcome.ResultTooLarge : reply.Outcome, reply.MayHaveTakenEffect) { Detail = Frame.Refusal(bytes) };
+        }
+
+        asker.Tell(reply, self);
+    }
+
+    /// <summary>The group that owns a key by the cached shard map; null while there is no map.</summary>
+    public GroupId? OwnerOf(string space, SpaceKey key)
+    {
+        lock (Client.Core.Gate)
+        {
+            return Client.Core.Spaces.RouteTo(space).Cache.Find(key.Bytes);
+        }
+    }
+
+    /// <summary>Reads the shard map again soon.</summary>
+    public void RefreshMap(string space)
+    {
+        SpaceRouting spaces = Client.Core.Spaces;
+        lock (Client.Core.Gate)
+        {
+            spaces.RenewLater(spaces.RouteTo(space));
+        }
+    }
+
+    private PendingRequest RequestOf(PartAnchor target, GroupOperation operation)
+    {
+        RequestKind kind = operation switch
+        {
+            StrongWrite or GroupOrder => RequestKind.Command,
+            GroupRead => RequestKind.Read,
+            OutboxRead => RequestKind.ReadOutbox,
+            _ => throw new RequestRefusedException(ResponseOutcome.BadRequest, $"no request carries {operation.GetType().Name}"),
+        };
+        PendingRequest request = Client.PrepareFor(target, kind, operation.Payload, operation.Patience, isPatient: true);
+        request.CommandKind = operation is GroupOrder order ? order.Kind : CommandKind.User;
+        request.ReadLevel = operation is GroupRead read ? new ReadLevel(read.Level) : default;
+        request.ContinueInline();
+        return request;
+    }
+
+    private static OperationReply ReplyOf(in Reply<ReadOnlyMemory<byte>> reply, GroupOperation operation) => new(ResponseOutcome.Ok, operation.IsWrite)
+    {
+        Result = reply.Result,
+        Coordinate = reply.Coordinate,
+        Ordinal = reply.Ordinal,
+        Frontier = reply.Frontier,
+        Level = reply.Level,
+        Proof = reply.EncodedProof,
+    };
+
+    private static OperationReply ReplyOf(Exception failure, GroupOperation operation)
+    {
+        var refusal = failure as RequestRefusedException;
+        ResponseOutcome outcome = refusal?.Outcome ?? failure switch
+        {
+            ObjectDisposedException or OutcomeUnknownException { Cause: UnknownCause.ClientClosed } => ResponseOutcome.Unavailable,
+            RequestTimedOutException => ResponseOutcome.TimedOut,
+            OverloadedException => ResponseOutcome.Overloaded,
+            SessionExpiredException => ResponseOutcome.SessionExpired,
+            SnapshotLostException => ResponseOutcome.TooStale,
+            _ => ResponseOutcome.Unknown,
+        };
+        bool hadNoEffect = failure is ObjectDisposedException or RequestException { MayHaveTakenEffect: false };
+        return new OperationReply(outcome, operation.IsWrite && !hadNoEffect) { Detail = refusal?.Reason ?? failure.Message, Result = refusal?.Reply.Result ?? default };
+    }
+
+    // A single node without remoting needs no usable address.
+    private static NodeAddress AddressOf(ClusterNodeStatus node) => NodeAddress.TryParse(node.Address, out NodeAddress? address) ? address.Value : new NodeAddress(node.Name, 0);
+
+    private Task<NodeConnection> Dial(ClientCore core, NodeLink link)
+    {
+        if (!_linkActors.TryGetValue(link.Address, out IActorRef? linkActor))
+        {
+            try
+            {
+                // Request ids start again with every client. The random name keeps responses for an earlier system at this address away.
+                linkActor = _system.SystemActorOf(Props.Create<LinkActor>(_ownNode).WithDispatcher(PhysicsDispatcher.Id), $"actorphysics-link-{core.Runtime.NextId():x}");
+            }
+            catch (InvalidOperationException terminating)
+            {
+                return Task.FromException<NodeConnection>(new DialException($"{link.Address}: {terminating.Message}", terminating));
+            }
+
+            _linkActors.Add(link.Address, linkActor);
+        }
+
+        NodeId id = _settings.Nodes.FirstOrDefault(node => AddressOf(node) == link.Address).Node;
+        IActorRef node = id == _settings.Node
+            ? _ownNode
+            : _system.Provider.ResolveActorRef($"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@{link.Address}/user/{PhysicsNode.ActorName}");
+        return Task.FromResult(link.Attach(new ActorConnection(core, link, node, linkActor, Frame) { Node = id }));
+    }
+}
