@@ -114,6 +114,16 @@ internal sealed partial class ClientCore
         Postpone(request, Options.LongestBackoff);
     }
 
+    /// <summary>No leader was found, so the group's keys may have moved. Commands that still wait for a session with it need the new map too.</summary>
+    public void DoubtOwner(GroupRoute route)
+    {
+        Spaces.Doubt(route.Parked);
+        if (route.Target is null && _sessions.TryGetValue(route.Group, out ClientSession? session))
+        {
+            Spaces.Doubt(session.Waiting);
+        }
+    }
+
     public void FollowHints()
     {
         foreach (GroupRoute route in _hinted)

@@ -1,5 +1,5 @@
 using ActorPhysics.Akka.Messages;
-using ActorPhysics.Akka.TestKit;
+using ActorPhysics.Akka.Testing;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;

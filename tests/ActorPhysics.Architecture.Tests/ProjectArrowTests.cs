@@ -19,7 +19,7 @@ public sealed class ProjectArrowTests
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],
-        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking"],
+        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client"],
         ["Client"] = ["Core", "Wire"],
         ["Cli"] = ["Hosting", "Http", "Client", "Simulation", "Checking"],
     };

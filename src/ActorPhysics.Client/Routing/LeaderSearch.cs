@@ -133,7 +133,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             }
         }
 
-        core.Spaces.Doubt(route.Parked);
+        core.DoubtOwner(route);
         _isDoubt &= route.Target is not null;
 
         // A doubted target is kept when nobody better is found; its requests have their deadlines. While it answers nobody the others may be electing.

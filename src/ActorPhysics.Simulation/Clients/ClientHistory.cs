@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Protocol.Sessions;
 
 namespace ActorPhysics.Simulation.Clients;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Simulation.Clients;
 public sealed class ClientHistory
 {
     private readonly List<OperationRecord> _operations = [];
+    private readonly Dictionary<GroupId, LogIndex> _known = [];
 
     internal ClientHistory(IReadOnlyList<LogEntry> trunk) => Trunk = trunk;
 
@@ -15,10 +17,13 @@ public sealed class ClientHistory
     /// <summary>The committed entries from index 1 on, as far as any replica knew.</summary>
     public IReadOnlyList<LogEntry> Trunk { get; }
 
+    /// <summary>Commands by every session and sequence under which they were sent. One that certainly had no effect may be sent again under another.</summary>
+    internal Dictionary<(SessionId Session, CommandSequence Sequence), OperationRecord> Commands { get; } = [];
+
     /// <summary>The highest index that a finished operation rests on.</summary>
-    internal LogIndex Known { get; private set; }
+    internal LogIndex KnownIn(GroupId group) => _known.GetValueOrDefault(group);
 
     internal void Add(OperationRecord operation) => _operations.Add(operation);
 
-    internal void Learn(LogIndex index) => Known = LogIndex.Max(Known, index);
+    internal void Learn(Coordinate at) => _known[at.Group] = LogIndex.Max(KnownIn(at.Group), at.Index);
 }

@@ -37,10 +37,10 @@ internal abstract class ClientReply
         public LeaderHint Leader { get; } = leader;
     }
 
-    /// <summary>Nobody listens there: the request certainly did not arrive.</summary>
-    public sealed class Unreachable : ClientReply
+    /// <summary>The request certainly reached no replica.</summary>
+    public sealed class Undelivered(ResponseOutcome outcome) : ClientReply
     {
-        public static Unreachable Instance { get; } = new();
+        public ResponseOutcome Outcome { get; } = outcome;
     }
 
     /// <summary>The connection broke after the request had been sent.</summary>

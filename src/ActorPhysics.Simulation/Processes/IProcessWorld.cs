@@ -17,9 +17,7 @@ internal interface IProcessWorld
 
     void Send(SimulatedNode from, NodeId to, LineMessage message);
 
-    /// <param name="client">The client's index.</param>
-    /// <param name="attempt">Which of its attempts is answered.</param>
-    void Answer(SimulatedReplica from, int client, ulong attempt, ClientReply reply);
+    ClientNetwork Clients { get; }
 
     /// <summary>The process died.</summary>
     void ProcessEnded(SimulatedNode node);

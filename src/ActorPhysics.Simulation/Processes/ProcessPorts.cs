@@ -35,7 +35,7 @@ internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica
             // Who asked through the door hears nothing, or that the connection broke.
             if (source is not (OperatorSource or DoorSource))
             {
-                world.Answer(replica, (int)source - 1, request, ClientReply.Broken.Instance);
+                world.Clients.Answer(replica, request, ClientReply.Broken.Instance);
             }
         }
 
@@ -161,7 +161,7 @@ internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica
         Close(request);
         if (request.Source != OperatorSource)
         {
-            world.Answer(replica, (int)request.Source - 1, request.Request, reply);
+            world.Clients.Answer(replica, request.Request, reply);
         }
     }
 }

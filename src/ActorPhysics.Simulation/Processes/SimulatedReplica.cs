@@ -140,15 +140,6 @@ internal sealed class SimulatedReplica : ISupervisionListener
     }
 
     /// <summary>As the others; what comes to a process that died meanwhile is lost.</summary>
-    public void OfferIfUp(RequestToken token, byte[] encoded, ConsistencyLevel level, LogTime? moment = null)
-    {
-        if (Actor is not null)
-        {
-            Offer(token, encoded, level, moment);
-        }
-    }
-
-    /// <summary>As the others; what comes to a process that died meanwhile is lost.</summary>
     public void OfferIfUp(MembershipMail change)
     {
         if (Actor is not null)

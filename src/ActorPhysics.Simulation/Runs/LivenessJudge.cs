@@ -105,7 +105,7 @@ internal sealed class LivenessJudge(
         {
             int unserved = ServedSince().ToList().IndexOf(false);
             SimulatedClient forgotten = unserved >= 0 ? clients[unserved] : clients.First(client => client.Current is not null);
-            Report(Symptom.Unanswered, $"{waited} client {forgotten.Index} waits: {forgotten.Current?.ToString() ?? "for a session"}: {Describe()}");
+            Report(Symptom.Unanswered, $"{waited} client {forgotten.Index} waits: {forgotten.Current?.ToString() ?? "for an operation that succeeds"}: {Describe()}");
         }
     }
 

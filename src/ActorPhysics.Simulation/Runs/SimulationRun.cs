@@ -3,6 +3,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
@@ -18,7 +19,6 @@ using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Traces;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
-using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Runs;
 
@@ -27,7 +27,7 @@ namespace ActorPhysics.Simulation.Runs;
 /// everything that the plan says goes wrong; then a core of a quorum is healed and must come back to life (after FoundationDB's and TigerBeetle's
 /// simulators).
 /// </summary>
-public sealed class SimulationRun : IProcessWorld, IClientSurroundings
+public sealed class SimulationRun : IProcessWorld, IClientWorld
 {
     // A run has some ten thousand.
     private const long MostEvents = 3_000_000;
@@ -37,6 +37,7 @@ public sealed class SimulationRun : IProcessWorld, IClientSurroundings
     private readonly SimulatedProcess[] _processes;
     private readonly SimulatedClient[] _clients;
     private readonly SimulatedNetwork _network;
+    private readonly ClientNetwork _clientNetwork;
     private readonly WireTrip? _wire;
     private readonly SeededRandom _random;
     private readonly FaultDriver _faults;
@@ -74,6 +75,7 @@ public sealed class SimulationRun : IProcessWorld, IClientSurroundings
             .. Enumerable.Range(0, plan.Group.AllNodes).Select(index =>
                 new SimulatedProcess(this, group, index, plan.Clocks[index], _random.Fork()) { Outside = _outside, Effects = effects.Fork() }),
         ];
+        _clientNetwork = new ClientNetwork(Events, _network, plan.Network, _processes, _random) { Trace = trace };
         _clients = [.. Enumerable.Range(0, plan.Clients.Count).Select(index => new SimulatedClient(index, plan.Clients, workload, this, _random.Fork()))];
         _faults = new FaultDriver(this, _processes, _network);
         Observatory.RoleTaken = (subject, role) =>
@@ -99,10 +101,10 @@ public sealed class SimulationRun : IProcessWorld, IClientSurroundings
     internal WorldTime LullUntil { get; set; }
     EventQueue IProcessWorld.Events => Events;
     DiskWeather IProcessWorld.Disk => Plan.Disk;
-    ClientHistory IClientSurroundings.History => History;
-    WorldTime IClientSurroundings.Now => Events.Now;
-    int IClientSurroundings.Nodes => _processes.Length;
-    int IClientSurroundings.ClientCount => _clients.Length;
+    ClientNetwork IProcessWorld.Clients => _clientNetwork;
+    ClientNetwork IClientWorld.Clients => _clientNetwork;
+    ClientHistory IClientWorld.History => History;
+    IEnumerable<KeyValuePair<GroupId, Observatory>> IClientWorld.Observatories => [new(Configuration.Group, Observatory)];
 
     /// <summary>Runs the plan to its end, or to the first thing that goes wrong.</summary>
     public static SimulationResult Execute(SimulationPlan plan, IWorkload workload) => Execute(plan, workload, trace: null);
@@ -126,7 +128,7 @@ public sealed class SimulationRun : IProcessWorld, IClientSurroundings
     {
         try
         {
-            Play();
+            Events.RunIsolated(Play);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
@@ -274,18 +276,6 @@ public sealed class SimulationRun : IProcessWorld, IClientSurroundings
         _network.Send(from.Index, (int)to.Value - 1, message, from.Stall);
     }
 
-    void IProcessWorld.Answer(SimulatedReplica from, int client, ulong attempt, ClientReply reply)
-    {
-        Observatory.Note(from.Subject, reply);
-        if (!_network.IsHealed && _random.Chance(Plan.Network.DropsPerMillion))
-        {
-            return;
-        }
-
-        int node = from.Node.Index;
-        Events.Plan(Events.Now + from.Node.Stall + _network.DrawLatency(), () => _clients[client].OnReply(attempt, node, reply));
-    }
-
     void IProcessWorld.ProcessEnded(SimulatedNode node) => _faults.Ended(node);
 
     void IProcessWorld.ProcessGaveUp(SimulatedNode node) => _faults.GaveUp(_processes[node.Index]);
@@ -293,53 +283,11 @@ public sealed class SimulationRun : IProcessWorld, IClientSurroundings
     /// <summary>A name for something that an operator asks for.</summary>
     internal RequestToken NextOperatorRequest() => new(ProcessPorts.OperatorSource, ++_operatorRequests);
 
-    ulong IClientSurroundings.NextOperationNumber() => ++_operations;
+    ulong IClientWorld.NextOperationNumber() => ++_operations;
 
-    void IClientSurroundings.After(TimeSpan delay, Action happen) => Events.Plan(Events.Now + delay, happen);
+    bool IClientWorld.MayBegin => !_draining;
 
-    bool IClientSurroundings.MayBegin => !_draining;
+    bool IClientWorld.MayWrite => Events.Now >= LullUntil;
 
-    bool IClientSurroundings.MayWrite => Events.Now >= LullUntil;
-
-    LeaderEpoch IClientSurroundings.LatestLed => Observatory.Authority.Latest;
-
-    void IClientSurroundings.Ask(SimulatedClient client, ulong attempt, int node, byte[] encoded, ConsistencyLevel level)
-    {
-        Observatory.Trace?.Note($"client {client.Index} asks {_processes[node].Node}, try {attempt}: {client.Current?.ToString() ?? "open a session"}");
-        if (!_network.IsHealed && _random.Chance(Plan.Network.DropsPerMillion))
-        {
-            return;
-        }
-
-        Events.Plan(Events.Now + _network.DrawLatency(), () => Arrive(client, attempt, node, encoded, level));
-    }
-
-    void IClientSurroundings.Completed(OperationRecord operation, ReadOnlyMemory<byte> proof, bool repeated)
-    {
-        if (repeated)
-        {
-            Observatory.Marks.Mark(CoverageMark.Repeated);
-        }
-
-        operation.TrunkAtCompletion = Observatory.Trunk.End.Index;
-        Observatory.Answered(operation, proof);
-    }
-
-    private void Arrive(SimulatedClient client, ulong attempt, int node, byte[] encoded, ConsistencyLevel level)
-    {
-        SimulatedProcess process = _processes[node];
-        if (!process.IsUp)
-        {
-            // A connection that is refused, or a packet that nobody answers; on a network that works it is the former.
-            if (_network.IsHealed || _random.OneIn(2))
-            {
-                Events.Plan(Events.Now + _network.DrawLatency(), () => client.OnReply(attempt, node, ClientReply.Unreachable.Instance));
-            }
-
-            return;
-        }
-
-        var token = new RequestToken((ulong)client.Index + 1, attempt);
-        process.Act(replica => replica.Offer(token, encoded, level));
-    }
+    PartAnchor IClientWorld.TargetOf(DrawnOperation operation) => new("", Configuration.Group, default);
 }

@@ -1,6 +1,5 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Simulation.Clients;
 
 namespace ActorPhysics.Simulation.Spaces;
 
@@ -25,8 +24,6 @@ internal interface ISpaceDriver
 
     /// <summary>No more changes from now on; what was begun is seen to its end.</summary>
     void Rest();
-
-    void OnReply(ulong attempt, int node, ClientReply reply);
 
     /// <summary>Whether a group is to live on; one that is over need not have a leader.</summary>
     bool IsLiving(GroupId group);

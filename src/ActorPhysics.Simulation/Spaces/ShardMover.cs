@@ -71,7 +71,10 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
         // It knows what it does.
     }
 
-    public void OnReply(ulong attempt, int node, ClientReply reply)
+    private void Send(ulong attempt, int node, GroupId group, byte[] command) =>
+        run.Clients.Ask(node, group, command, ConsistencyLevel.StrongWrite, moment: null, reply => OnReply(attempt, reply));
+
+    private void OnReply(ulong attempt, ClientReply reply)
     {
         if (_handoffs.Find(handoff => handoff.Attempt == attempt) is { } handoff)
         {
@@ -180,7 +183,7 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
 
         handoff.Attempt = ++_attempt;
         handoff.PatienceEnds = run.Events.Now + Patience;
-        run.Ask(run.DriverSource, handoff.Attempt, leader.Node.Index, asked, encoded, ConsistencyLevel.StrongWrite);
+        Send(handoff.Attempt, leader.Node.Index, asked, encoded);
         if (random.OneIn(4))
         {
             // The same order once more, when it is long over perhaps.
@@ -192,7 +195,7 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
     {
         if (run.LeaderOf(asked) is { } leader)
         {
-            run.Ask(run.DriverSource, ++_attempt, leader.Node.Index, asked, encoded, ConsistencyLevel.StrongWrite);
+            Send(++_attempt, leader.Node.Index, asked, encoded);
         }
     }
 

@@ -28,22 +28,19 @@ internal sealed class SpaceJudge
     private readonly List<Evidence> _evidence = [];
     private readonly SortedDictionary<GroupId, ModelGroup> _groups = [];
     private readonly SortedDictionary<HandoffId, ModelParcel> _parcels = [];
-    private readonly Dictionary<(SessionId Session, CommandSequence Sequence), OperationRecord> _commands = [];
     private readonly Dictionary<ulong, Effect> _executed = [];
 
     // Where commands stood that found no owner there; the last place of each.
     private readonly Dictionary<ulong, CommandPlace> _unowned = [];
-    private readonly IReadOnlyDictionary<ulong, SessionId> _sessions;
     private readonly SpaceRun _run;
 
     // What the end of the run found: earlier symptoms are nearer to the cause.
     private readonly TimeSpan _end;
 
-    public SpaceJudge(SpaceRun run, IReadOnlyDictionary<ulong, SessionId> sessions)
+    public SpaceJudge(SpaceRun run)
     {
         _run = run;
         _end = run.Events.Now.SinceBeginning;
-        _sessions = sessions;
         foreach (SimulatedGroup group in run.Groups.Where(group => group.Settings.Keys is { } keys && (run.Transactions is not null || IsOfSpace(keys.Space))))
         {
             _groups.Add(group.Founding.Group, new ModelGroup(group));
@@ -58,11 +55,6 @@ internal sealed class SpaceJudge
 
     public IReadOnlyList<Evidence> Judge()
     {
-        foreach (OperationRecord operation in _run.History.Operations.Where(operation => !operation.Session.IsNone))
-        {
-            _commands[(operation.Session, operation.Sequence)] = operation;
-        }
-
         foreach (ModelGroup group in _groups.Values)
         {
             Lead(group, until: null);
@@ -170,7 +162,7 @@ internal sealed class SpaceJudge
         {
             switch (command.Kind)
             {
-                case CommandKind.OpenSession when _sessions.TryGetValue(command.Nonce.Value, out SessionId opened):
+                case CommandKind.OpenSession when _run.Clients.Sessions.TryGetValue(command.Nonce.Value, out SessionId opened):
                     group.Completed.TryAdd(opened, CommandSequence.None);
                     break;
                 case CommandKind.User when !command.Session.IsNone:
@@ -196,7 +188,7 @@ internal sealed class SpaceJudge
 
     private void Execute(ModelGroup group, in CommandView command, CommandPlace place, TimeSpan since)
     {
-        if (!_commands.TryGetValue((command.Session, command.Sequence), out OperationRecord? operation))
+        if (!_run.History.Commands.TryGetValue((command.Session, command.Sequence), out OperationRecord? operation) && _run.Transactions?.Sessions.Contains(command.Session) != true)
         {
             Add(Symptom.PhantomAcknowledgement, InvariantNames.TrunkMonotonicity, $"{place} holds a command of {command.Session} that no client sent", since);
             return;
@@ -209,12 +201,19 @@ internal sealed class SpaceJudge
 
         completed = command.CompletedThrough > completed ? command.CompletedThrough : completed;
         group.Completed[command.Session] = completed;
-        var what = (KeyValueSpecification.KeyOperation)operation.Drawn.Operation;
-        if (command.Sequence <= completed || _executed.ContainsKey(operation.Number))
+        if (command.Sequence <= completed || (operation is not null && _executed.ContainsKey(operation.Number)))
         {
             return;
         }
 
+        if (operation is null)
+        {
+            // A transacting client's compare-and-set, which changes nothing when it is repeated.
+            group.Transactions.Obey(command, place.Coordinate.Index, place.Ordinal);
+            return;
+        }
+
+        var what = (KeyValueSpecification.KeyOperation)operation.Drawn.Operation;
         if (!group.Owns(what.Key))
         {
             _unowned[operation.Number] = place;

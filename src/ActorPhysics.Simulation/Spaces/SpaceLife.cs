@@ -10,7 +10,7 @@ using ActorPhysics.Simulation.World;
 namespace ActorPhysics.Simulation.Spaces;
 
 /// <summary>After the healing every group has a leader, every change of the space comes to its end, every client is served, and all replicas catch up.</summary>
-internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SpaceClient> clients, ISpaceDriver driver, WorldTime healedAt)
+internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> clients, ISpaceDriver driver, WorldTime healedAt)
 {
     /// <summary>Every client has had an answer to something that it asked for since.</summary>
     public bool IsServed

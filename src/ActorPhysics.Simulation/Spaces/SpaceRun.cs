@@ -6,13 +6,13 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Core.Time;
+using ActorPhysics.Core.Specifications;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Ownership;
-using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Monitors;
@@ -27,7 +27,6 @@ using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Traces;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
-using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Spaces;
 
@@ -35,18 +34,16 @@ namespace ActorPhysics.Simulation.Spaces;
 /// One run of a sharded space: many groups of the shipped replica actors on shared nodes, clients that route by key, shards that are split, merged and moved
 /// under faults. Every group has the monitors of a run of one group; what goes beyond one group is judged by <see cref="SpaceJudge"/> over all their logs.
 /// </summary>
-public sealed class SpaceRun : IProcessWorld
+public sealed class SpaceRun : IProcessWorld, IClientWorld
 {
     private const long MostEvents = 5_000_000;
     private readonly SimulatedNode[] _nodes;
-    private readonly SpaceClient[] _clients;
+    private readonly SimulatedClient[] _clients;
     private readonly SimulatedNetwork _network;
     private readonly WireTrip? _wire;
     private readonly SeededRandom _random;
     private readonly SpaceFaults _faults;
     private readonly SpaceGroups _groups;
-    private readonly SortedDictionary<GroupId, LogIndex> _known = [];
-    private readonly SortedDictionary<ulong, SessionId> _sessions = [];
     private ulong _operations;
     private ulong _operatorRequests;
     private bool _draining;
@@ -84,7 +81,13 @@ public sealed class SpaceRun : IProcessWorld
             _groups.Found(ConfigGroup, _groups.DrawSeats(plan.Control.Voters), ConfigMachine.Definition, keys: null);
         }
 
-        _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SpaceClient(index, world.Clients, this, _random.Fork()))];
+        Clients = new ClientNetwork(Events, _network, world.Network, _nodes, _random)
+        {
+            Trace = trace,
+            ConfigGroup = Map is null ? ConfigGroup : new GroupId(uint.MaxValue),
+            StandInConfig = Map is null ? null : () => new SpaceAnswer(new SpaceSummary(Space, SpaceSettings, SpaceStage.Serving, Map.Version, Map.Shards.Length), Map),
+        };
+        _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SimulatedClient(index, world.Clients, KeyValueWorkload.Sharded, this, _random.Fork()))];
         Transactions = plan.Transactions is { } transactions ? new SpaceTransactions(this, transactions, SeededRandom.For(world.Seed, 13)) : null;
         _faults = new SpaceFaults(this, _nodes, _network);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
@@ -158,12 +161,14 @@ public sealed class SpaceRun : IProcessWorld
     /// <summary>Whether a client may ask for something new.</summary>
     internal bool MayBegin => !_draining;
 
-    /// <summary>Who asks for what no client asks for.</summary>
-    internal int DriverSource => Plan.World.Clients.Count;
-
-    /// <summary>How often a group sent a client elsewhere, and how often a client went on in a session that its key brought along.</summary>
-    internal int Redirected { get; set; }
-    internal int SessionsShared { get; set; }
+    internal ClientNetwork Clients { get; }
+    ClientNetwork IProcessWorld.Clients => Clients;
+    ClientNetwork IClientWorld.Clients => Clients;
+    ClientHistory IClientWorld.History => History;
+    bool IClientWorld.MayBegin => MayBegin;
+    IEnumerable<KeyValuePair<GroupId, Observatory>> IClientWorld.Observatories => Groups.Select(group => KeyValuePair.Create(group.Founding.Group, group.Observatory));
+    private int Redirected => _clients.Sum(client => client.Redirected);
+    private int SessionsShared => _clients.Sum(client => client.SessionsShared);
     internal CoverageMarks Marks { get; } = new();
     EventQueue IProcessWorld.Events => Events;
     DiskWeather IProcessWorld.Disk => Plan.World.Disk;
@@ -182,7 +187,7 @@ public sealed class SpaceRun : IProcessWorld
         var run = new SpaceRun(plan, trace);
         try
         {
-            run.Play();
+            run.Events.RunIsolated(run.Play);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
@@ -232,51 +237,15 @@ public sealed class SpaceRun : IProcessWorld
 
     internal void Publish(ShardMap map) => Map = map;
 
-    /// <summary>What was known to be finished in each group, and which epochs had a leader.</summary>
-    internal SortedDictionary<GroupId, (LogIndex Known, LeaderEpoch Led)> KnownNow()
-    {
-        var now = new SortedDictionary<GroupId, (LogIndex Known, LeaderEpoch Led)>();
-        foreach (SimulatedGroup group in _groups.All)
-        {
-            GroupId id = group.Founding.Group;
-            now.Add(id, (_known.GetValueOrDefault(id), group.Observatory.Authority.Latest));
-        }
-
-        return now;
-    }
-
     internal ulong NextOperationNumber() => ++_operations;
 
     internal RequestToken NextOperatorRequest() => new(ProcessPorts.OperatorSource, ++_operatorRequests);
 
     internal void After(TimeSpan delay, Action happen) => Events.Plan(Events.Now + delay, happen);
 
-    internal void SessionOf(ulong nonce, SessionId session) => _sessions[nonce] = session;
+    ulong IClientWorld.NextOperationNumber() => NextOperationNumber();
 
-    /// <summary>Sends a command or a query to the replica of a group on a node.</summary>
-    /// <param name="moment">For a snapshot read.</param>
-    internal void Ask(int source, ulong attempt, int node, GroupId group, byte[] encoded, ConsistencyLevel level, LogTime? moment = null)
-    {
-        if (!_network.IsHealed && _random.Chance(Plan.World.Network.DropsPerMillion))
-        {
-            return;
-        }
-
-        Events.Plan(Events.Now + _network.DrawLatency(), () => Arrive(source, attempt, node, group, encoded, level, moment));
-    }
-
-    internal void Completed(OperationRecord operation, ReadOnlyMemory<byte> proof, GroupId group, LogIndex known, bool repeated)
-    {
-        Observatory observatory = _groups.Find(group)!.Observatory;
-        _known[group] = LogIndex.Max(_known.GetValueOrDefault(group), known);
-        operation.TrunkAtCompletion = observatory.Trunk.End.Index;
-        if (repeated)
-        {
-            observatory.Marks.Mark(CoverageMark.Repeated);
-        }
-
-        observatory.Answered(operation, proof);
-    }
+    PartAnchor IClientWorld.TargetOf(DrawnOperation operation) => new(SpaceName, default, SpaceKey.OfText(((KeyValueSpecification.KeyOperation)operation.Operation).Key));
 
     bool IProcessWorld.IsConnected(int from, NodeId to) => _faults.IsConnected(from, (int)to.Value - 1);
 
@@ -284,18 +253,6 @@ public sealed class SpaceRun : IProcessWorld
     {
         _wire?.AddsLaterField = from.Version == ProcessVersion.Later;
         _network.Send(from.Index, (int)to.Value - 1, message, from.Stall);
-    }
-
-    void IProcessWorld.Answer(SimulatedReplica from, int client, ulong attempt, ClientReply reply)
-    {
-        from.Group.Observatory.Note(from.Subject, reply);
-        if (!_network.IsHealed && _random.Chance(Plan.World.Network.DropsPerMillion))
-        {
-            return;
-        }
-
-        (int node, GroupId group) = (from.Node.Index, from.Group.Founding.Group);
-        Events.Plan(Events.Now + from.Node.Stall + _network.DrawLatency(), () => Hear(client, attempt, node, group, reply));
     }
 
     void IProcessWorld.ProcessEnded(SimulatedNode node) => _faults.Ended(node);
@@ -310,39 +267,6 @@ public sealed class SpaceRun : IProcessWorld
         return _wire!.Carry(message, receiver?.Actor?.Configurations ?? ConfigurationTrail.Of(_groups.Find(message.Envelope.Group)!.Founding));
     }
 
-    private void Arrive(int source, ulong attempt, int node, GroupId group, byte[] encoded, ConsistencyLevel level, LogTime? moment)
-    {
-        if (!_nodes[node].IsRunning || _nodes[node].Find(group) is not { } replica)
-        {
-            // A node says at once that it hosts no such group; a dead one says nothing, or its connection is refused.
-            if (_nodes[node].IsRunning || _network.IsHealed || _random.OneIn(2))
-            {
-                Events.Plan(Events.Now + _network.DrawLatency(), () => Hear(source, attempt, node, group, ClientReply.Unreachable.Instance));
-            }
-
-            return;
-        }
-
-        var token = new RequestToken((ulong)source + 1, attempt);
-        replica.Node.Act(() => replica.OfferIfUp(token, encoded, level, moment));
-    }
-
-    private void Hear(int source, ulong attempt, int node, GroupId group, ClientReply reply)
-    {
-        if (source == DriverSource)
-        {
-            Driver.OnReply(attempt, node, reply);
-        }
-        else if (source > DriverSource)
-        {
-            Transactions!.OnReply(source, attempt, node, group, reply);
-        }
-        else
-        {
-            _clients[source].OnReply(attempt, node, group, reply);
-        }
-    }
-
     private void Play()
     {
         foreach (SimulatedNode node in _nodes)
@@ -350,7 +274,7 @@ public sealed class SpaceRun : IProcessWorld
             node.Start(ProcessVersion.Same);
         }
 
-        foreach (SpaceClient client in _clients)
+        foreach (SimulatedClient client in _clients)
         {
             Events.Plan(Events.Now + _random.Exponential(Plan.World.Clients.ThinkTime), client.Begin);
         }
@@ -418,7 +342,7 @@ public sealed class SpaceRun : IProcessWorld
         string? undecided = null;
         try
         {
-            evidence.AddRange(new SpaceJudge(this, _sessions).Judge());
+            evidence.AddRange(new SpaceJudge(this).Judge());
             Judgement order = OrderJudge.Judge(KeyValueWorkload.Sharded, History, SearchOptions.Default);
             evidence.AddRange(order.Evidence);
             undecided = order.Undecided;

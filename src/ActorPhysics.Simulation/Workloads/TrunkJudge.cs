@@ -20,7 +20,6 @@ namespace ActorPhysics.Simulation.Workloads;
 internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
 {
     private readonly List<Evidence> _evidence = [];
-    private readonly Dictionary<(SessionId Session, CommandSequence Sequence), OperationRecord> _commands = [];
     private readonly Dictionary<ulong, (CommandPlace Place, object Result)> _executed = [];
     private readonly Dictionary<SessionId, CommandSequence> _completed = [];
     private readonly List<OperationRecord> _open = [];
@@ -29,19 +28,7 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
 
     public IReadOnlyList<Evidence> Judge()
     {
-        var queries = new List<OperationRecord>();
-        foreach (OperationRecord operation in history.Operations)
-        {
-            if (!operation.Drawn.IsQuery)
-            {
-                _commands[(operation.Session, operation.Sequence)] = operation;
-            }
-            else if (operation.Outcome == OperationOutcome.Ok)
-            {
-                queries.Add(operation);
-            }
-        }
-
+        List<OperationRecord> queries = [.. history.Operations.Where(operation => operation.Drawn.IsQuery && operation.Outcome == OperationOutcome.Ok)];
         queries.Sort(static (a, b) => a.Frontier.Index != b.Frontier.Index ? a.Frontier.Index.CompareTo(b.Frontier.Index) : a.Number.CompareTo(b.Number));
         Replay(queries);
         foreach (OperationRecord operation in history.Operations)
@@ -98,23 +85,23 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
                 continue;
             }
 
-            if (!_commands.TryGetValue((command.Session, command.Sequence), out OperationRecord? operation))
+            if (!history.Commands.TryGetValue((command.Session, command.Sequence), out OperationRecord? operation))
             {
                 _evidence.Add(new Evidence(Symptom.PhantomAcknowledgement, InvariantNames.TrunkMonotonicity,
                     $"{entry.Position} holds a command of {command.Session} that no client sent", TimeSpan.MaxValue));
                 continue;
             }
 
-            Execute(operation, entry.Position, reader.Ordinal, command.CompletedThrough);
+            Execute(operation, entry.Position, reader.Ordinal, command);
         }
     }
 
-    private void Execute(OperationRecord operation, LogPosition position, EntryOrdinal ordinal, CommandSequence completedThrough)
+    private void Execute(OperationRecord operation, LogPosition position, EntryOrdinal ordinal, in CommandView command)
     {
-        CommandSequence completed = _completed.GetValueOrDefault(operation.Session);
-        completed = completedThrough > completed ? completedThrough : completed;
-        _completed[operation.Session] = completed;
-        if (operation.Sequence <= completed || _executed.ContainsKey(operation.Number))
+        CommandSequence completed = _completed.GetValueOrDefault(command.Session);
+        completed = command.CompletedThrough > completed ? command.CompletedThrough : completed;
+        _completed[command.Session] = completed;
+        if (command.Sequence <= completed || _executed.ContainsKey(operation.Number))
         {
             // Its client has declared it finished, or it has taken effect before.
             return;

@@ -20,9 +20,56 @@ internal sealed class EventQueue
 {
     private readonly PriorityQueue<WorldEvent, (long Microseconds, long Order)> _planned = new();
     private long _order;
+    private int _thread = Environment.CurrentManagedThreadId;
+    private volatile string? _escapedAt;
 
     public WorldTime Now { get; private set; }
     public long Happened { get; private set; }
+
+    /// <summary>
+    /// Runs a simulation without the caller's synchronization context and task scheduler. Only then does .NET continue the clients' async methods inline,
+    /// within the event that completes what they await.
+    /// </summary>
+    public void RunIsolated(Action simulation)
+    {
+        var task = new Task(() =>
+        {
+            SynchronizationContext? context = SynchronizationContext.Current;
+            SynchronizationContext.SetSynchronizationContext(null);
+            _thread = Environment.CurrentManagedThreadId;
+            try
+            {
+                simulation();
+            }
+            finally
+            {
+                _thread = 0;
+                SynchronizationContext.SetSynchronizationContext(context);
+            }
+        });
+        task.RunSynchronously(TaskScheduler.Default);
+        task.GetAwaiter().GetResult();
+        ThrowIfEscaped();
+    }
+
+    /// <summary>Fails the run if code of a client has moved to another thread, which would make it unrepeatable.</summary>
+    public void RequireOwnThread()
+    {
+        if (_thread != Environment.CurrentManagedThreadId)
+        {
+            _escapedAt = Environment.StackTrace;
+        }
+
+        ThrowIfEscaped();
+    }
+
+    private void ThrowIfEscaped()
+    {
+        if (_escapedAt is { } stack)
+        {
+            throw new InvalidOperationException($"A client left the simulation's thread {stack}");
+        }
+    }
 
     public void Plan(WorldTime at, WorldEvent planned) =>
         _planned.Enqueue(planned, (Math.Max(at.Microseconds, Now.Microseconds), _order++));

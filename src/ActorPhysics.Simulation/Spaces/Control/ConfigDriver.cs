@@ -5,7 +5,6 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Placement;
-using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Transactions;
@@ -79,8 +78,6 @@ internal sealed class ConfigDriver : ISpaceDriver
         _operator.Rest();
         Refill();
     }
-
-    public void OnReply(ulong attempt, int node, ClientReply reply) => _operator.OnReply(attempt, node, reply);
 
     public bool IsLiving(GroupId group) => group == SpaceRun.ConfigGroup || State.Groups.ContainsKey(group);
 

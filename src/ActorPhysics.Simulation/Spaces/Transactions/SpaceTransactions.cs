@@ -5,6 +5,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -58,8 +59,8 @@ internal sealed class SpaceTransactions
         }
     }
 
-    public void OnReply(int source, ulong attempt, int node, GroupId group, ClientReply reply) =>
-        _clients[source - _run.DriverSource - 1].OnReply(attempt, node, group, reply);
+    /// <summary>The sessions in which these clients write without a transaction.</summary>
+    public HashSet<SessionId> Sessions { get; } = [];
 
     /// <summary>A client is about to ask the groups of a transaction's parts.</summary>
     public void Begun(TransactionRecord record, TransactionId id, int parts)
@@ -92,7 +93,7 @@ internal sealed class SpaceTransactions
     {
         if (Array.Find(_clients, client => !client.IsIdle) is { } busy)
         {
-            return $"client {busy.Source} waits for {busy.Describe()}";
+            return $"{busy.Name} waits for {busy.Describe()}";
         }
 
         foreach (GroupId group in groups)

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Simulation.Clients;
@@ -39,12 +38,3 @@ internal sealed class TransactionRecord(int process, WorldTime begun)
     public override string ToString() =>
         $"{string.Join(", then ", Tries.Select(one => $"{one.Id}"))} (begun at {begun}{(Moment is { } moment ? $", as of {moment}" : "")}): {Outcome}";
 }
-
-/// <summary>Something that a transaction does or relies on, about one key: a command, or a query with the answer that must still hold.</summary>
-internal sealed record TransactionStep(string Space, string Key, byte[]? Command, Protocol.Transactions.TransactionCheck? Check);
-
-/// <summary>How a commit ended for who asked for it.</summary>
-/// <param name="Outcome">Unknown where nobody could be asked in time.</param>
-/// <param name="Id">The last name under which it was tried; <c>default</c> when it was never begun.</param>
-/// <param name="Parts">Where that try's parts are found.</param>
-internal sealed record CommitEnd(OperationOutcome Outcome, TransactionId Id, ImmutableArray<PartAnchor> Parts);

@@ -1,0 +1,133 @@
+using System.Runtime.ExceptionServices;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Requests;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.World;
+
+namespace ActorPhysics.Simulation.Clients;
+
+/// <summary>The process of one client: the shipped <see cref="ActorPhysicsClient"/>, with its timers, scheduling and randomness taken from the simulation.</summary>
+internal sealed class ClientProcess : ClientRuntime
+{
+    private readonly SeededRandom _random;
+
+    /// <param name="name">For traces.</param>
+    /// <param name="wallOffset">By how much its wall clock is ahead.</param>
+    public ClientProcess(string name, ClientNetwork network, ClientPlan plan, SeededRandom random, TimeSpan wallOffset = default)
+    {
+        (Network, _random) = (network, random);
+        Client = new ActorPhysicsClient(new ClientCore(new ClientOptions
+        {
+            Name = name,
+            Nodes = [.. network.Nodes.Select(node => NodeAddress.Parse(ProcessDesk.AddressOf(node.Node)))],
+            ConfigGroup = network.ConfigGroup,
+            RequestTimeout = plan.OperationDeadline,
+            AttemptTimeout = plan.AttemptTimeout,
+            LongestBackoff = TimeSpan.FromMilliseconds(100),
+            InlineContinuations = true,
+            RandomSeed = random.Below(int.MaxValue),
+            Clock = new Clock(this, new SimulatedClock(network.Events, TimeSpan.Zero, 0) { WallOffset = wallOffset }),
+            Runtime = this,
+            Dialer = (_, link) => Task.FromResult(link.Attach(new SimulatedConnection(this, link, plan.MisdirectedPercent, random))),
+        }));
+    }
+
+    public ActorPhysicsClient Client { get; }
+    public ClientNetwork Network { get; }
+
+    /// <summary>A dead process sends nothing and hears nothing, and its timers never fire.</summary>
+    public bool IsDead { get; set; }
+
+    /// <summary>Sees each transmission of a request that the client's caller made.</summary>
+    public Action<PendingRequest>? Sending { get; init; }
+
+    /// <summary>Sees each reply to such a transmission.</summary>
+    public Action<ClientReply>? Receiving { get; init; }
+
+    /// <summary>Lets a task run in the background. If it throws, so does the run.</summary>
+    public void Watch(Task task) => _ = task.ContinueWith(
+        failed => Post(() => ExceptionDispatchInfo.Throw(failed.Exception!.GetBaseException())),
+        CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+
+    public override void Post(Action work) => After(TimeSpan.Zero, work);
+
+    public override ulong NextId() => _random.NextBits();
+
+    public override double NextJitter() => _random.Fraction();
+
+    // A cancelled Task.Delay would continue on the thread pool.
+    public override Task DelayAsync(TimeSpan delay, TimeProvider clock, CancellationToken cancellation) => Task.Delay(delay, clock, CancellationToken.None).WaitAsync(cancellation);
+
+    public override Task CancelAsync(CancellationTokenSource source)
+    {
+        var done = new TaskCompletionSource();
+        Post(source.Cancel);
+        Post(done.SetResult);
+        return done.Task;
+    }
+
+    private void After(TimeSpan delay, Action work)
+    {
+        Network.Events.RequireOwnThread();
+        Network.Events.Plan(Network.Events.Now + delay, () =>
+        {
+            if (!IsDead)
+            {
+                work();
+            }
+        });
+    }
+
+    private sealed class Clock(ClientProcess process, SimulatedClock wall) : TimeProvider
+    {
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp()
+        {
+            process.Network.Events.RequireOwnThread();
+            return process.Network.Events.Now.SinceBeginning.Ticks;
+        }
+
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds((long)wall.WallTime.UnixMilliseconds);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = new OneShotTimer(process, callback, state);
+            timer.Change(dueTime, period);
+            return timer;
+        }
+    }
+
+    private sealed class OneShotTimer(ClientProcess process, TimerCallback callback, object? state) : ITimer
+    {
+        private long _version;
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(period, TimeSpan.Zero);
+            long version = ++_version;
+            if (dueTime != Timeout.InfiniteTimeSpan)
+            {
+                process.After(dueTime, () =>
+                {
+                    if (version == _version)
+                    {
+                        callback(state);
+                    }
+                });
+            }
+
+            return true;
+        }
+
+        public void Dispose() => _version++;
+
+        public ValueTask DisposeAsync()
+        {
+            _version++;
+            return default;
+        }
+    }
+}
