@@ -48,11 +48,12 @@ public sealed class AdminTests
 
         await cluster.SucceedsAsync("recover", "1", "--accept-loss");
 
+        // An old member is up before the survivor, which must still tell it.
         await cluster.KillAsync(3);
-        await cluster.StartAsync(3);
-        Assert.Equal("value\n", await cluster.SucceedsAsync("get", "key"));
         await cluster.StartAsync(1);
+        await cluster.StartAsync(3);
         await HostCluster.UntilAsync(async () => await RolesOnAsync(client, 1) is [ReplicaRole.Retired]);
+        Assert.Equal("value\n", await cluster.SucceedsAsync("get", "key"));
     }
 
     [Theory]

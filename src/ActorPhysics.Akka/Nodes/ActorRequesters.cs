@@ -33,6 +33,9 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
         router.Accept(requester, request);
     }
 
+    /// <summary>A failed replica leaves requests unanswered. They must not count against their senders' limit for ever.</summary>
+    public void ResetCounts() => _waiting.Clear();
+
     public void RunOnLoop()
     {
         foreach (ActorRequester requester in _answered)
@@ -66,6 +69,8 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
         public override NodeId Node => from;
 
         public override bool ReadsOutboxFromLeader => true;
+
+        public override string AddressOf(NodeId node) => roster.TextOf(node);
 
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {

@@ -20,9 +20,10 @@ internal sealed class JournalRegistry : ReplicaRegistry
     private bool _isUncertain;
 
     /// <exception cref="PhysicsConfigurationException">An event was written by a later version.</exception>
-    public JournalRegistry(NodeOptions options, IEnumerable<IPhysicsMessage> events)
+    public JournalRegistry(NodeOptions options, IReadOnlyList<IPhysicsMessage> events)
     {
-        foreach (IPhysicsMessage stored in events)
+        Owners = events.OfType<IncarnationBegan>().Select(began => began.Owner).ToHashSet(StringComparer.Ordinal);
+        foreach (IPhysicsMessage stored in events.Where(stored => stored is not IncarnationBegan))
         {
             IEnumerable<RegistryItem> items = stored switch
             {
@@ -35,6 +36,9 @@ internal sealed class JournalRegistry : ReplicaRegistry
             Load(items.Where(item => item is not NodeItem stale || options.Cluster.Nodes.All(node => node.Id != stale.Node.Node)));
         }
     }
+
+    /// <summary>The actor systems that have run as this node, at whatever address.</summary>
+    public IReadOnlySet<string> Owners { get; }
 
     public void Open(IActorRef actor) => _writer = new Writer(actor, new TaskCompletionSource<string>());
 

@@ -194,6 +194,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         {
             case ReplicaEnded ended when Find(ended.Group) is { } group && Sender.Equals(group.Child):
                 group.OnChildEnded(ended);
+                _requesters?.ResetCounts();
                 break;
             case ClientAddress announced when _roster.Find(Sender.Path.Address) is var from && from != default:
                 _clientAddresses.OnAnnouncement(from, announced);
@@ -384,12 +385,20 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         }
     }
 
-    private void StartCore(ReplicaRegistry registry)
+    private void StartCore(JournalRegistry registry)
     {
         NodeOptions options = _settings.Options;
-        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token);
+        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners };
         var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log));
         _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
+
+        // Before the replicas: they fence an earlier system of this node, which must go on if the port is its own.
+        if (options.Node.ClientAddress is { } address)
+        {
+            _gateway = new ClientGateway(_core, _clientAddresses);
+            _gateway.Listen(address);
+        }
+
         foreach ((GroupOrigin group, ReplicaId replica) in _core.Replicas.Residents.Where(resident => resident.Group.Charter is null || _core.Control is not null))
         {
             try
@@ -401,12 +410,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 // A shard whose machine is missing does not keep the application from starting.
                 _log.Error("{0}: {1}", _settings.Node, misfit.Message);
             }
-        }
-
-        if (options.Node.ClientAddress is { } address)
-        {
-            _gateway = new ClientGateway(_core, _clientAddresses);
-            _gateway.Listen(address);
         }
 
         _requesters = new ActorRequesters(_loop, _core.Router, _roster);

@@ -52,10 +52,10 @@ internal sealed class RegistryActor : UntypedPersistentActor
         switch (message)
         {
             case IncarnationBegan began:
-                _last = began;
+                _events.Add(_last = began);
                 break;
             case RegistryChanged { ReplacesAll: true } whole:
-                _events = [whole];
+                _events = [.. _events.OfType<IncarnationBegan>(), whole];
                 break;
             case IPhysicsMessage change:
                 _events.Add(change);
@@ -69,7 +69,7 @@ internal sealed class RegistryActor : UntypedPersistentActor
             case RecoveryCompleted:
                 Persist(new IncarnationBegan(_last.Incarnation + 1, _system), began =>
                 {
-                    Context.Parent.Tell(new RegistryOpened(_events, began.Incarnation));
+                    Context.Parent.Tell(new RegistryOpened([.. _events, began], began.Incarnation));
                     _events = [];
                 });
                 break;

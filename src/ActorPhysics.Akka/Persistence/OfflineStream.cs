@@ -16,7 +16,7 @@ internal sealed class OfflineStream(IActorRef actor, bool deletesMessages, Cance
     public long LastSequenceNr { get; private set; }
 
     /// <exception cref="OperationCanceledException">The node stops.</exception>
-    public static ReplicaStorage Open(ExtendedActorSystem system, PhysicsSettings settings, JournalStreamId replica, CancellationToken stopping)
+    public static ReplicaStorage Open(ExtendedActorSystem system, PhysicsSettings settings, JournalStreamId replica, IReadOnlySet<string> ownSystems, CancellationToken stopping)
     {
         stopping.ThrowIfCancellationRequested();
         string id = Replicas.ReplicaActor.IdOf(settings.Cluster, replica);
@@ -29,7 +29,7 @@ internal sealed class OfflineStream(IActorRef actor, bool deletesMessages, Cance
             new PersistentStream(history, incarnation, new OfflineStream(actor, settings.DeletesTrimmed, stopping), new JournalFence(static () => { })),
             new PluginSnapshotStore(snapshots, id, incarnation, settings.SnapshotPartBytes),
             HasRun: false,
-            IsForeign: history.Incarnation > 0 && !history.Owner.StartsWith($"{system.Provider.DefaultAddress}#", StringComparison.Ordinal),
+            IsForeign: history.Owner != StreamHistory.NoOwner && !ownSystems.Contains(history.Owner),
             () => system.Stop(actor));
     }
 

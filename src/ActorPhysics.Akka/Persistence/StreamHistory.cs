@@ -8,6 +8,8 @@ namespace ActorPhysics.Akka.Persistence;
 /// </summary>
 internal sealed class StreamHistory(JournalStreamId stream)
 {
+    public const string NoOwner = "nobody";
+
     private readonly List<(StreamEvent Recorded, long Number)> _read = [];
     private readonly List<ReplayedRecord> _records = [];
 
@@ -21,7 +23,7 @@ internal sealed class StreamHistory(JournalStreamId stream)
     public ulong Incarnation { get; private set; }
 
     /// <summary>Who began last, for people.</summary>
-    public string Owner { get; private set; } = "nobody";
+    public string Owner { get; private set; } = NoOwner;
 
     public JournalSequence DeletedThrough { get; private set; }
 

@@ -19,9 +19,14 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 {
     private int _children;
 
+    /// <inheritdoc cref="JournalRegistry.Owners"/>
+    public required IReadOnlySet<string> Owners { get; init; }
+
+    public bool MayShareStorage => true;
+
     public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new PersistentGroup(this, node, origin, settings);
 
-    public ReplicaStorage Open(JournalStreamId replica) => OfflineStream.Open((ExtendedActorSystem)Context.System, Settings, replica, Stopping);
+    public ReplicaStorage Open(JournalStreamId replica) => OfflineStream.Open((ExtendedActorSystem)Context.System, Settings, replica, Owners, Stopping);
 
     public IActorRef Spawn(PersistentGroup group) =>
         Context.ActorOf(Props.Create(() => new ReplicaActor(group, this)).WithDispatcher(PhysicsDispatcher.Id), $"{group.Id}-{++_children}");

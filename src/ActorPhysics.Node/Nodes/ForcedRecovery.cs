@@ -152,7 +152,9 @@ internal sealed class ForcedRecovery(NodeCore node)
 
     private void Begin(HostedGroup survivor, RecoverGroupOperation order, Action<HostingAnswer, RecoveryPlan?> answer)
     {
-        var successor = new ReplicaId(checked(Math.Max(node.Replicas.HighestOf(survivor.Id).Value, survivor.Actor!.Configurations.Newest.HighestReplica.Value) + 1));
+        // Members that are cut off may have used further ids, or may yet.
+        ulong gap = node.Ports.Replicas.MayShareStorage ? 1000UL : 1;
+        var successor = new ReplicaId(checked(Math.Max(node.Replicas.HighestOf(survivor.Id).Value, survivor.Actor!.Configurations.Newest.HighestReplica.Value) + gap));
         var incarnation = new GroupIncarnation(node.Random.NextBits() | 1);
         if (!order.IsDryRun)
         {
@@ -208,6 +210,11 @@ internal sealed class ForcedRecovery(NodeCore node)
         node.Registry.Write(new HostingEntry(hosted.Stream, HostingState.Retired, "a recovery of the group was not finished"));
         using (ReplicaStorage target = node.Ports.Replicas.Open(hosted.Stream))
         {
+            if (target.IsForeign)
+            {
+                throw new InvalidOperationException($"Another node stores {hosted.Stream} in the same database.");
+            }
+
             ReplicaRebirth.Write(state, recovery, target.Journal, target.Snapshots);
         }
 

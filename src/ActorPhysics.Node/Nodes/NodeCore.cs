@@ -138,6 +138,12 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Reporter?.Start();
         _warden.Start();
         _replacer.Start();
+
+        // A host whose links start out as up reports no connection.
+        foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))
+        {
+            _recovery.OnPeerConnected(peer);
+        }
     }
 
     public void OnPeerConnected(NodeId node)

@@ -41,6 +41,9 @@ internal interface INodeNetwork
 /// <summary>Creates replicas on the host's storage.</summary>
 internal interface IReplicaFactory
 {
+    /// <summary>Whether other nodes may store their replicas in the same place, so that two with one id would collide.</summary>
+    bool MayShareStorage => false;
+
     /// <summary>Reads and starts nothing yet. Callable from any thread.</summary>
     HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings);
 
