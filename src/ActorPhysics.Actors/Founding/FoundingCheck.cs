@@ -32,6 +32,7 @@ internal static class FoundingCheck
             };
         }
 
+        wanted = isEmpty ? wanted : wanted with { Sessions = settings.UnrecordedSessions ?? settings.Sessions };
         replica.Metadata = stored is null ? wanted : isEmpty ? wanted with { Lease = stored.Lease, Lineage = stored.Lineage } : stored;
         replica.SettingsHash = new SettingsHash((uint)GroupFounding.NumberOf(wanted.Machine), (uint)GroupFounding.NumberOf(FoundingText.Of(founding)));
         replica.Log.PinSessionLimits(replica.Metadata.Sessions);

@@ -16,4 +16,8 @@ public sealed record ReplicaSettings(
     LineOptions Options,
     IntakeBounds Intake,
     int KeptSnapshots,
-    KeysAtBirth? Keys = null);
+    KeysAtBirth? Keys = null)
+{
+    /// <summary>The limits under which release 0.1.0, which did not store them, wrote its log; null if they are <see cref="Sessions"/>.</summary>
+    internal SessionLimits? UnrecordedSessions { get; init; }
+}

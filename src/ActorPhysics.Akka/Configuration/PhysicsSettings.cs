@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
@@ -93,6 +94,23 @@ public sealed record PhysicsSettings
         }
     }
 
+    /// <summary>Reads a HOCON file with includes and environment variables, which Akka's own parser does not resolve.</summary>
+    /// <param name="warn">Is told of each optional include that is missing. By default that goes to standard error.</param>
+    /// <exception cref="PhysicsConfigurationException">The file cannot be read or is not valid HOCON.</exception>
+    public static Config LoadFile(string path, Action<string>? warn = null)
+    {
+        warn ??= static warning => Console.Error.WriteLine($"warning: {warning}");
+        try
+        {
+            HoconObject root = HoconReader.ReadFile(path, new HoconReaderOptions { Warn = warning => warn(warning.ToString()) });
+            return ConfigurationFactory.ParseString(root.Render());
+        }
+        catch (ConfigurationException wrong)
+        {
+            throw new PhysicsConfigurationException(wrong.Message);
+        }
+    }
+
     internal static int FrameBytesOf(Config system) => (int)(system.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size") ?? 128_000);
 
     private static PhysicsSettings Of(NodeOptions given, Config own, int frameBytes)
@@ -101,6 +119,9 @@ public sealed record PhysicsSettings
 
         NodeOptions options = given with
         {
+            UnrecordedSessions = own.HasPath("protocol.session-timeout")
+                ? SessionLimits.Default with { IdleTimeoutMs = GroupPlan.SessionLimitsOf(given).IdleTimeoutMs }
+                : SessionLimits.Default,
             Limits = given.Limits with { MaxCommandBytes = Fit(given.Limits.MaxCommandBytes) },
             Protocol = given.Protocol with { MaxBatchBytes = Fit(given.Protocol.MaxBatchBytes), MaxAppendBytes = Fit(given.Protocol.MaxAppendBytes) },
             Snapshots = given.Snapshots with { ChunkBytes = Fit(given.Snapshots.ChunkBytes), Keep = Math.Max(2, given.Snapshots.Keep) },

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Protocol.Sessions;
 using Microsoft.Extensions.Configuration;
 
 namespace ActorPhysics.Hosting.Configuration;
@@ -54,6 +55,9 @@ public sealed record NodeOptions
 
     /// <summary>What was accepted but is probably a mistake. The node logs these when it starts.</summary>
     internal ImmutableArray<ConfigurationError> Warnings { get; init; } = [];
+
+    /// <summary>The session limits that release 0.1.0 derived from the same settings, if its host ignored some. Its logs must replay under those.</summary>
+    internal SessionLimits? UnrecordedSessions { get; init; }
 
     /// <summary>The entry of this node in the cluster's list.</summary>
     public ClusterNodeSettings OwnNode => Cluster.Nodes.First(node => node.Id == Node.Id);

@@ -44,7 +44,10 @@ public static class GroupPlan
     {
         StateMachineDefinition definition = machines.Find(machine, keys, out string? complaint)
             ?? throw new NodeStartException($"group '{group}' cannot be hosted: {complaint}");
-        return new ReplicaSettings(self, definition, SessionLimitsOf(options), LineOptionsOf(options), IntakeOf(options), options.Snapshots.Keep, keys);
+        return new ReplicaSettings(self, definition, SessionLimitsOf(options), LineOptionsOf(options), IntakeOf(options), options.Snapshots.Keep, keys)
+        {
+            UnrecordedSessions = options.UnrecordedSessions,
+        };
     }
 
     internal static SessionLimits SessionLimitsOf(NodeOptions options) => new()

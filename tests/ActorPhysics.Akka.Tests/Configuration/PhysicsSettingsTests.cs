@@ -93,6 +93,31 @@ public sealed class PhysicsSettingsTests
         Assert.Equal("actorphysics.groups[0]", Assert.Single(options.Warnings).Key);
     }
 
+    [Fact]
+    public void Session_limits_that_the_first_release_ignored_do_not_apply_to_its_logs()
+    {
+        PhysicsSettings settings = Read("protocol { session-timeout = 5 s, session.max-sessions = 1 }");
+
+        Assert.Equal(1, settings.Sessions.MaxSessions);
+        Assert.Equal(SessionLimits.Default with { IdleTimeoutMs = 5000 }, settings.Options.UnrecordedSessions);
+    }
+
+    [Fact]
+    public void A_file_is_loaded_with_its_includes()
+    {
+        string folder = Directory.CreateTempSubdirectory("actorphysics-includes-").FullName;
+        File.WriteAllText($"{folder}/common.conf", "actorphysics { groups = [ { id = 3, members = [1] } ], spaces = [], node.zone = null }");
+        File.WriteAllText($"{folder}/node.conf", "include \"common\"\ninclude \"gone\"\nbindings { \"A.B+C, D\" = \"ü\\\\x\" }");
+        List<string> warnings = [];
+
+        Config config = PhysicsSettings.LoadFile($"{folder}/node.conf", warnings.Add);
+
+        Directory.Delete(folder, recursive: true);
+        Assert.Equal("g3", Assert.Single(PhysicsSettings.Read(config).Groups).Name);
+        Assert.Equal("ü\\x", config.GetString("bindings.\"A.B+C, D\""));
+        Assert.Contains("`gone` does not exist", Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
     private static PhysicsSettings Read(string settings, string outside = "") =>
         PhysicsSettings.Read(ConfigurationFactory.ParseString($"actorphysics {{ {settings} }}\n{outside}").WithFallback(PhysicsSettings.Reference));
 }

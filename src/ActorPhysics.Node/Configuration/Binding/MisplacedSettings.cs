@@ -28,9 +28,16 @@ internal static class MisplacedSettings
         foreach (HoconField field in root.Fields.Where(field => field.Key != Root))
         {
             string key = new KeyPath([field.Key]).ToString();
-            if (Spelling.Nearest(field.Key, [Root]) is not null && (!findings.IsAkka || defaults.Fields.Any(known => field.Value.Find(known.Key) is not null)))
+            bool isMisspelt = Spelling.Nearest(field.Key, [Root]) is not null && (!findings.IsAkka || defaults.Fields.Any(known => field.Value.Find(known.Key) is not null));
+            bool isMisnamed = hasNoSection && (field.Value.Find("cluster") ?? field.Value.Find("node")) is HoconObject
+                && field.Value.Leaves("").All(leaf => defaults.Find(leaf.Path.TrimStart('.')) is not null);
+            if (isMisspelt || isMisnamed)
             {
                 findings.Add(key, field.Location, $"unknown key; did you mean `{Root}`?");
+            }
+            else if (field.Key.StartsWith($"{Root}.", StringComparison.Ordinal))
+            {
+                findings.Add(key, field.Location, "a quoted path is a single key; remove the quotes");
             }
             else if (field.Value.Find(Root) is HoconObject && (hasNoSection || field.Key == "akka"))
             {

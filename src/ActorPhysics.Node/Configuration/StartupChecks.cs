@@ -1,0 +1,31 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Hosting.Nodes;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Configuration;
+
+/// <summary>The part of checking the settings that needs the node's logger and state machines.</summary>
+internal static partial class StartupChecks
+{
+    /// <exception cref="NodeStartException">This node would create a space that it cannot host.</exception>
+    public static void Run(NodeOptions options, StateMachineRegistry machines, ILogger logger)
+    {
+        foreach (ConfigurationError warning in options.Warnings)
+        {
+            Doubtful(logger, warning.ToString());
+        }
+
+        // A space keeps the machine that it was created with, so a misspelt name cannot be corrected afterwards.
+        bool createsSpaces = options.Groups.Any(group => group.Id == options.Config.Group && group.Members.Contains(options.Node.Id));
+        foreach (SpaceSetting space in options.Spaces.Where(space => options.Node.TakesReplicas && !machines.TryGet(space.Machine, out _)))
+        {
+            machines.Find(space.Machine, keys: null, out string? complaint);
+            string problem = $"space '{space.Name}' cannot be hosted: {complaint}{Spelling.Hint(space.Machine, machines.Names)}";
+            Doubtful(logger, createsSpaces ? throw new NodeStartException(problem) : problem);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Problem}")]
+    private static partial void Doubtful(ILogger logger, string problem);
+}
