@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Machines;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using Akka.Actor;
 using Akka.Configuration;
@@ -52,6 +53,8 @@ public static class ActorPhysicsHostingExtensions
         {
             Complete = (setup, system) => options.Registrations.ForEach(register => register(setup, ServicesOf(system))),
         });
+        builder.WithHealthCheck("actorphysics.live", (system, _, cancellation) => NodeHealthChecks.LiveAsync(system.GetActorPhysics(), cancellation), tags: ["live"]);
+        builder.WithHealthCheck("actorphysics.ready", (system, _, cancellation) => NodeHealthChecks.ReadyAsync(system.GetActorPhysics(), cancellation), tags: ["ready"]);
         return builder.StartActors((system, registry) => StartAsync(system, registry, options, formsCluster && builder.ActorRefProvider.IsEmpty));
     }
 

@@ -172,6 +172,16 @@ public sealed class PhysicsNode : IExtension
     public Task<ReplicaPicture> ReplicaAsync(GroupId group, NodeId node = default) =>
         _actor.Ask<ReplicaPicture>(new AskNode(node == default ? Settings.Node : node, new AskReplica(group)), Nearby);
 
+    /// <summary>The status of this node, once it has started.</summary>
+    /// <exception cref="TimeoutException">The node has stopped or is stuck.</exception>
+    public async Task<Wire.Requests.NodeStatus> GetStatusAsync()
+    {
+        await Started.ConfigureAwait(false);
+        var ask = new AskStatus(new(TaskCreationOptions.RunContinuationsAsynchronously));
+        _actor.Tell(ask);
+        return await ask.Status.Task.WaitAsync(Nearby).ConfigureAwait(false);
+    }
+
     /// <summary>All replicas of a node.</summary>
     /// <param name="node"><c>default</c>: this one.</param>
     /// <exception cref="AskTimeoutException">The node cannot be reached.</exception>

@@ -77,5 +77,5 @@ internal static class LocalClusterFiles
         CultureInfo.InvariantCulture,
         $"include required(file(\"{CommonName}\"))\nactorphysics.node {{ id = {node}, data-dir = {Quoted(Path.Combine(folder, $"n{node}"))} }}\n");
 
-    private static string Quoted(string text) => "\"" + text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal) + "\"";
+    public static string Quoted(string text) => "\"" + text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal) + "\"";
 }

@@ -19,6 +19,8 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
 
     public string Name { get; } = name;
 
+    public NodeHost Host { get; init; }
+
     /// <summary>The process that runs now; null while none does.</summary>
     public Process? Running { get; private set; }
 
@@ -39,7 +41,9 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
             }
 
             Console.Error.WriteLine($"{Name}: process {process.Id} ended with code {code}");
-            if (!restart || (code < KilledBySignal && Stopwatch.GetElapsedTime(started) < ShortestLife))
+
+            // An actor system takes longer than the shortest life to find that it cannot start.
+            if (!restart || (Host == NodeHost.Akka && code is ExitCodes.Usage or ExitCodes.CannotStart) || (code < KilledBySignal && Stopwatch.GetElapsedTime(started) < ShortestLife))
             {
                 return code.Value == ExitCodes.Done ? ExitCodes.Failed : code.Value;
             }
@@ -82,7 +86,7 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
             start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, $"{typeof(NodeProcess).Assembly.GetName().Name}.dll"));
         }
 
-        foreach (string argument in (string[])["node", "--config", configFile, "--until-input-ends", "--log-level", logLevel.ToString(), "--log-format", format.ToString()])
+        foreach (string argument in (string[])["node", "--host", Host.ToString(), "--config", configFile, "--until-input-ends", "--log-level", logLevel.ToString(), "--log-format", format.ToString()])
         {
             start.ArgumentList.Add(argument);
         }

@@ -21,7 +21,7 @@ public sealed class ProjectArrowTests
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client"],
         ["Client"] = ["Core", "Wire"],
-        ["Cli"] = ["Hosting", "Http", "Client", "Simulation", "Checking"],
+        ["Cli"] = ["Akka", "Hosting", "Http", "Client", "Simulation", "Checking"],
     };
 
     private static readonly string[] Pure = ["Core", "Protocol", "Checking"];

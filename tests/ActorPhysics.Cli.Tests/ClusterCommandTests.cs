@@ -43,6 +43,27 @@ public sealed class ClusterCommandTests
         folder.Delete(recursive: true);
     }
 
+    [Fact]
+    public async Task An_Akka_cluster_serves_the_same_commands_and_its_folder_is_not_opened_by_the_other_host()
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("actorphysics; cluster-");
+        int basePort = LocalCluster.FreePortRange(2);
+        string[] command = ["cluster", "--nodes", "2", "--data", folder.FullName, "--base-port", $"{basePort}", "--host"];
+
+        await using (CliProcess cluster = CliProcess.Start([.. command, "akka"]))
+        {
+            await cluster.SaysAsync("ready: ");
+            CliResult put = await Cli.RunAsync("put", "k", "v", "--nodes", $"127.0.0.1:{basePort}");
+            CliResult get = await Cli.RunAsync("get", "k", "--nodes", $"127.0.0.1:{basePort + 1}");
+            Assert.Equal((0, "v\n"), (put.ExitCode, get.Output));
+            Assert.True(File.Exists(Path.Combine(folder.FullName, "n2", "actorphysics.db")));
+            Assert.Equal(0, await cluster.TerminateAsync());
+        }
+
+        Assert.Contains("holds a cluster of --host akka", (await Cli.RunAsync([.. command, "standalone"])).ToString(), StringComparison.Ordinal);
+        folder.Delete(recursive: true);
+    }
+
     /// <summary>The processes that were started, from lines like <c>n1: process 4711</c>.</summary>
     private static int[] ProcessesIn(string text) =>
     [

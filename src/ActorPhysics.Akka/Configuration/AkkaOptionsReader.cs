@@ -76,7 +76,7 @@ internal sealed class AkkaOptionsReader
     {
         IEnumerable<string> plugins = section.Fields.Where(field => field.Value.Find("class") is not null).Select(field => field.Key);
         IEnumerable<string> sources = _substituted.Where(path => path.StartsWith($"{Root}.", StringComparison.Ordinal)).Select(path => path[(Root.Length + 1)..]);
-        return plugins.Concat(sources).Where(key => defaults.Find(key) is null).Concat(HostKeys).Aggregate(section, (rest, key) => rest.With(key, null));
+        return plugins.Concat(sources).Where(key => defaults.Find(key) is null).Concat(HostKeys).Concat(StandaloneKeys).Aggregate(section, (rest, key) => rest.With(key, null));
     }
 
     private static HoconObject Normalize(HoconObject section)

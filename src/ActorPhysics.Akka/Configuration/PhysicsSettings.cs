@@ -58,7 +58,7 @@ public sealed record PhysicsSettings
     public bool DeletesTrimmed { get; init; }
 
     /// <summary>The settings model of both hosts, with sizes that fit Akka's frame. <see cref="Read"/> derives the public properties from it.</summary>
-    internal NodeOptions Options { get; private init; } = null!;
+    public NodeOptions Options { get; private init; } = null!;
 
     /// <summary>The journal's SQLite file, where fencing checks may read it directly.</summary>
     internal Persistence.PluginDatabase? SqliteJournal { get; init; }

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Loops;
@@ -82,6 +83,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         (string probe, string journal) = (JournalProbe.IdOf(_settings), _settings.Journal);
         Context.ActorOf(Props.Create(() => new JournalProbe(probe, journal)), "probe");
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
+        Context.System.EventStream.Subscribe(Self, typeof(NodeDiscovered));
         if (((ExtendedActorSystem)Context.System).Provider is IClusterActorRefProvider)
         {
             Cluster.Get(Context.System).Subscribe(
@@ -178,6 +180,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case AskReplica ask:
                 Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, Find(ask.Group)));
                 break;
+            case AskStatus ask when _core is not null:
+                ask.Status.SetResult(_core.Status.Read());
+                break;
             case AskReplicas:
                 Sender.Tell(new ReplicaPictures([.. Groups.Select(group => ReplicaPicture.Of(_settings.Node, group.Id, group))]));
                 break;
@@ -205,6 +210,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case OpenRegistry:
                 (PhysicsSettings settings, ulong former, string system) = (_settings, _registryIncarnation, _roster.SystemName);
                 Context.ActorOf(Props.Create(() => new RegistryActor(settings, former, system)));
+                break;
+            case NodeDiscovered { Node: var node }:
+                _roster.Learn(node.Node, node.Name, node.Address);
+                _core?.Directory.Learn(node.Node, node.Name, node.Address);
                 break;
             case NodeTaken:
                 // If both systems reported, the cluster would look for the node at each address in turn.

@@ -19,3 +19,5 @@ internal sealed class LeaveOffice : INoSerializationVerificationNeeded
 {
     public static LeaveOffice Instance { get; } = new();
 }
+
+internal sealed record AskStatus(TaskCompletionSource<Wire.Requests.NodeStatus> Status) : INoSerializationVerificationNeeded;

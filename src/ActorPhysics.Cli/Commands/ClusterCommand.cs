@@ -22,19 +22,20 @@ internal static class ClusterCommand
         var spaces = new Option<bool>("--spaces") { Description = "Have a config group, so that there can be spaces.", DefaultValueFactory = _ => true };
         var httpPort = new Option<int?>("--http-port") { Description = "Serve /healthz, /readyz and /metrics: the first node's port; the others follow." };
         Option<LogFormat> format = NodeLogging.FormatOption();
+        var host = new Option<NodeHost?>("--host") { Description = "Standalone nodes or Akka.NET actor systems. By default what --data holds, else standalone." };
         var command = new Command(
             "cluster",
             "Start node processes on loopback, print a line when they are ready, stop them on Ctrl-C. Example: actorphysics cluster --nodes 3 --data ./data --base-port 7101")
         {
-            nodes, data, basePort, config, restart, spaces, httpPort, format,
+            nodes, data, basePort, config, restart, spaces, httpPort, format, host,
         };
         command.SetAction((parsed, _) => RunAsync(
             parsed.GetValue(nodes), parsed.GetValue(data)!, parsed.GetValue(basePort), parsed.GetValue(config), parsed.GetValue(restart), parsed.GetValue(spaces),
-            parsed.GetValue(httpPort), parsed.GetValue(format)));
+            parsed.GetValue(httpPort), parsed.GetValue(format), LocalAkkaFiles.HostOf(parsed.GetValue(data)!, parsed.GetValue(host))));
         return command;
     }
 
-    private static async Task<int> RunAsync(int count, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format)
+    private static async Task<int> RunAsync(int count, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format, NodeHost host)
     {
         if (count is < 1 or > 15 || basePort < 1 || basePort + count - 1 > ushort.MaxValue)
         {
@@ -52,7 +53,12 @@ internal static class ClusterCommand
         using PosixSignalRegistration hungUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
         Directory.CreateDirectory(data);
         string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort);
-        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart, format: format))];
+        if (host == NodeHost.Akka)
+        {
+            LocalAkkaFiles.Extend(Path.GetFullPath(data), files, basePort, httpPort);
+        }
+
+        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart, format: format) { Host = host })];
         Task<int>[] running = [.. processes.Select(process => process.RunAsync(stop.Token))];
         ImmutableArray<NodeAddress> addresses = [.. Enumerable.Range(0, count).Select(index => new NodeAddress("127.0.0.1", basePort + index))];
         Task ready = AnnounceAsync(addresses, stop.Token);

@@ -19,15 +19,20 @@ internal static class NodeCommand
         var untilInputEnds = new Option<bool>("--until-input-ends") { Description = "Stop when standard input ends: for a parent process." };
         var verbosity = new Option<LogLevel>("--log-level") { Description = "The least level that is logged.", DefaultValueFactory = _ => LogLevel.Information };
         Option<LogFormat> format = NodeLogging.FormatOption();
-        var command = new Command(Name, "Run one node. Example: actorphysics node --config hocon/local-1.conf") { config, untilInputEnds, verbosity, format };
-        command.SetAction((parsed, _) => RunAsync(parsed.GetValue(config)!, parsed.GetValue(untilInputEnds), parsed.GetValue(verbosity), parsed.GetValue(format)));
+        var host = new Option<NodeHost>("--host") { Description = "A standalone node (the default) or an Akka.NET actor system." };
+        var command = new Command(Name, "Run one node. Example: actorphysics node --config hocon/local-1.conf") { config, untilInputEnds, verbosity, format, host };
+        command.SetAction((parsed, _) => RunAsync(
+            NodeHosts.Require(parsed.GetValue(host)), parsed.GetValue(config)!, parsed.GetValue(untilInputEnds), parsed.GetValue(verbosity), parsed.GetValue(format)));
         return command;
     }
 
-    private static async Task<int> RunAsync(string path, bool untilInputEnds, LogLevel verbosity, LogFormat format)
+    private static async Task<int> RunAsync(NodeHost host, string path, bool untilInputEnds, LogLevel verbosity, LogFormat format)
     {
-        StartingMemory.Reserve();
-        NodeOptions options = NodeOptions.Load(path);
+        if (host == NodeHost.Standalone)
+        {
+            StartingMemory.Reserve();
+        }
+
         using ILoggerFactory loggers = LoggerFactory.Create(logging => NodeLogging.AddConsole(logging.SetMinimumLevel(verbosity), format));
         var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
@@ -38,6 +43,14 @@ internal static class NodeCommand
             _ = WatchInputAsync(stop);
         }
 
+#if WITH_AKKA
+        if (host == NodeHost.Akka)
+        {
+            return await AkkaNode.RunAsync(path, loggers, format, stop.Task).ConfigureAwait(false);
+        }
+#endif
+
+        NodeOptions options = NodeOptions.Load(path);
         await using MonitoringEndpoint? http = await MonitoringEndpoint.StartAsync(options, loggers).ConfigureAwait(false);
         await using var node = new Node(options, StateMachineRegistry.WithBuiltIns(), loggers);
         await node.StartAsync().ConfigureAwait(false);

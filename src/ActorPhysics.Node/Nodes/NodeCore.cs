@@ -35,6 +35,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public NodeCore(NodeOptions options, LocalNode local, StateMachineRegistry machines, EffectDeliverers registered, EffectDeliverers configured, NodePorts ports)
     {
         (Options, Local, Machines, Ports) = (options, local, machines, ports);
+        StartupChecks.Run(options, machines, ports.Logger);
         Clock = new NodeClock(ports.Time);
         Origins = new GroupOrigins(options, ports.Registry);
         Directory = new NodeDirectory(this);

@@ -14,7 +14,7 @@ internal sealed class TcpEndpoint
     /// <exception cref="TransportConfigurationException">The transport settings or the certificates cannot be used.</exception>
     public TcpEndpoint(NodeOptions options, LocalNode local, TimeProvider time, ILogger logger)
     {
-        TlsCredentials? credentials = options.Transport.Tls.Enabled ? new TlsCredentials(TlsOf(options.Transport.Tls), logger, time) : null;
+        TlsCredentials? credentials = options.Transport.Tls.Enabled ? new TlsCredentials(options.Transport.Tls.ToOptions(), logger, time) : null;
         var loop = new EventLoopOptions { Name = options.OwnNode.Name };
         Loop = new EventLoop(loop with { Spin = options.Node.LoopSpin ?? loop.Spin }, logger);
         Peers = new PeerConnections(Loop, local, TransportOf(options.Transport), credentials, new SystemRandomSource(), logger);
@@ -53,17 +53,6 @@ internal sealed class TcpEndpoint
         IdleTimeout = settings.IdleTimeout,
         MinReconnectBackoff = settings.Reconnect.MinBackoff,
         MaxReconnectBackoff = settings.Reconnect.MaxBackoff,
-    };
-
-    private static TlsOptions TlsOf(TlsSettings settings) => new()
-    {
-        CertificatePath = settings.Certificate!,
-        KeyPath = settings.Key,
-        Password = settings.Password,
-        NodeNamePattern = settings.NodeNamePattern,
-        AuthorityPath = settings.Ca!,
-        RequireClientCertificate = settings.RequireClientCertificate,
-        ReloadInterval = settings.ReloadInterval,
     };
 
     private sealed class Clients(IRequestSink sink, PeerConnections peers) : IClientHost

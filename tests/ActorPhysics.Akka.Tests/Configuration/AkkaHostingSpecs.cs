@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Core.Space;
 using Akka.Cluster;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
 
@@ -26,7 +27,7 @@ public sealed class AkkaHostingSpecs
     }
 
     [Fact]
-    public async Task Three_nodes_need_only_their_addresses()
+    public async Task Three_nodes_need_only_their_addresses_and_are_ready_while_they_have_a_quorum()
     {
         await using var nodes = new HostedNodes();
         IHost[] hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => nodes.StartAsync(new ActorPhysicsOptions { NodeId = id, Nodes = nodes.Addresses[..3] }.AddGroup<Counter>("counter"))));
@@ -35,6 +36,34 @@ public sealed class AkkaHostingSpecs
         Assert.Equal(new Total(5, 1), await AskAsync<Counter>(hosts[2], new AskTotal()));
         Assert.False(SystemOf(hosts[0]).Settings.Config.GetBoolean("akka.remote.use-passive-connections"));
         await UntilAsync(() => Cluster.Get(SystemOf(hosts[2])).State.Members.Count == 3);
+
+        IHost client = await nodes.StartAsync(new ActorPhysicsOptions { NodeId = 4, Nodes = nodes.Addresses, TakesReplicas = false }.AddGroup<Counter>("counter"));
+        Task BothAreAsync(HealthStatus status) => Task.WhenAll(new[] { hosts[0], client }.Select(host => UntilAsync(async () => await HealthAsync(host, "ready") == status)));
+        await BothAreAsync(HealthStatus.Healthy);
+        await Task.WhenAll(hosts[1..].Select(host => SystemOf(host).Terminate()));
+        await BothAreAsync(HealthStatus.Unhealthy);
+        Assert.Equal(HealthStatus.Healthy, await HealthAsync(hosts[0], "live"));
+    }
+
+    [Fact]
+    public async Task Discovery_finds_the_founders_and_follows_one_that_moves()
+    {
+        await using var nodes = new HostedNodes();
+        Task<IHost> StartAsync(int id, int address) => nodes.StartAsync(
+            new ActorPhysicsOptions { DiscoveryService = "shop", Founders = 3, NodeId = id, Address = nodes.Addresses[address] }.AddGroup<Counter>("counter"),
+            $"akka.discovery {{ method = config, config.services.shop.endpoints = [\"{nodes.Addresses[0]}\"] }}");
+
+        // A lookup that shows a node alone founds nothing.
+        IHost first = await StartAsync(1, address: 0);
+        Assert.Equal([1UL, 2UL, 3UL], SystemOf(first).GetActorPhysics().FoundingOf("counter").Members.Select(member => member.Node.Value));
+        Assert.Equal(HealthStatus.Unhealthy, await HealthAsync(first, "ready"));
+
+        IHost second = await StartAsync(2, address: 1);
+        await AskAsync<Counter>(second, new Add(5));
+        await UntilAsync(() => Cluster.Get(SystemOf(second)).State.Members.Count == 2);
+        await SystemOf(second).Terminate();
+
+        Assert.Equal(new Total(6, 2), await AskAsync<Counter>(await StartAsync(2, address: 2), new Add(1)));
     }
 
     [Fact]
