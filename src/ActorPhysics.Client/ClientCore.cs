@@ -371,6 +371,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
             }
 
             connection.Link.Lost(connection);
+            Spaces.LostConnections++;
             foreach (GroupRoute route in _routes.Values)
             {
                 route.Lost(connection.Link);

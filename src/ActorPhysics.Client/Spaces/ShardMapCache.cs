@@ -28,7 +28,7 @@ internal sealed class ShardMapCache
     /// <summary>Whether something newer than the map is known to exist.</summary>
     public bool IsBehind => Map is null || Newest > Map.Version;
 
-    /// <summary>There is no such space any more.</summary>
+    /// <summary>The space is gone, or the cluster may have gone back to older data.</summary>
     public void Forget()
     {
         Map = null;

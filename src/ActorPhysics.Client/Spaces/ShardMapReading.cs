@@ -15,6 +15,9 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
     private bool _wasStrong;
     private bool _isAnswered;
 
+    // Set while this round's map replaces what is known, whatever its version: the cluster may have gone back.
+    private long? _verifiesAfter;
+
     /// <summary>Runs until nobody waits any more, or the client closes. Those who wait are told.</summary>
     public async Task RunAsync()
     {
@@ -56,6 +59,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         {
             isStrong = space.NeedsStrongRead || space.Wishes.Count > 0;
             wishes = [.. space.Wishes];
+            _verifiesAfter = isStrong && space.VerifiedAfter != core.Spaces.LostConnections ? core.Spaces.LostConnections : null;
         }
 
         MapReading reading = await ReadAsync(isStrong).ConfigureAwait(false);
@@ -76,7 +80,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         ShardMap? known;
         lock (core.Gate)
         {
-            known = space.Cache.Map;
+            known = _verifiesAfter is null ? space.Cache.Map : null;
         }
 
         try
@@ -119,6 +123,12 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         else if (reading.Map is { } map)
         {
             ShardMap? before = space.Cache.Map;
+            if (_verifiesAfter is { } losses)
+            {
+                space.Cache.Forget();
+                space.VerifiedAfter = losses;
+            }
+
             bool isNews = space.Cache.TryTake(map);
             if (isStrong || isNews)
             {

@@ -25,6 +25,9 @@ internal sealed class SpaceRoute(string name)
     /// <summary>Whether the reader has asked a follower and was not satisfied.</summary>
     public bool NeedsStrongRead { get; set; }
 
+    /// <summary><see cref="SpaceRouting.LostConnections"/> when the last strong read began. Until the next loss, versions of the map only rise.</summary>
+    public long VerifiedAfter { get; set; }
+
     /// <summary>When the map is read again although nobody waits for it: hints alone are no map.</summary>
     public MonotonicTime RenewAt { get; set; } = MonotonicTime.Never;
 

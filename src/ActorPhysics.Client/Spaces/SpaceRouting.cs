@@ -27,11 +27,14 @@ internal sealed class SpaceRouting(ClientCore core)
     /// <summary>The group that holds the shard maps, once a node has told of it.</summary>
     public GroupId ConfigGroup { get; set; } = core.Options.ConfigGroup;
 
+    /// <summary>How many connections have ended. Behind any of them the cluster may have been put back to older data.</summary>
+    public long LostConnections { get; set; }
+
     public SpaceRoute RouteTo(string space)
     {
         if (!_spaces.TryGetValue(space, out SpaceRoute? route))
         {
-            route = new SpaceRoute(space);
+            route = new SpaceRoute(space) { VerifiedAfter = LostConnections };
             _spaces.Add(space, route);
         }
 
@@ -88,8 +91,13 @@ internal sealed class SpaceRouting(ClientCore core)
         }
         else if (said is not null && said.Version < version)
         {
-            // It will own the key and does not yet, or this replica is behind.
+            // It will own the key and does not yet, or this replica is behind. Or the cluster went back, which only the config group can tell.
             core.Postpone(request, HandoffPause(request));
+            if (space.VerifiedAfter != LostConnections)
+            {
+                space.NeedsStrongRead = true;
+                StartReading(space);
+            }
         }
         else
         {

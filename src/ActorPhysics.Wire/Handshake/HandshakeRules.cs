@@ -32,7 +32,8 @@ public static class HandshakeRules
 
         if (!SameCluster(ours, theirs))
         {
-            return Refuse(GoodbyeReason.OtherCluster, $"You belong to cluster {theirs.Cluster}, this side to {ours.Cluster}.");
+            string hint = theirs.IsNode ? "" : " If the cluster was restored from a backup, its data went back: connect with a new client.";
+            return Refuse(GoodbyeReason.OtherCluster, $"You belong to cluster {theirs.Cluster}, this side to {ours.Cluster}.{hint}");
         }
 
         if (expectedNode != default && theirs.Node != expectedNode)
