@@ -41,7 +41,7 @@ internal static class Failures
         ConfigurationException or ArgumentException or FormatException or OverflowException or MutantException => misused,
         NodeStartException or StorageException => ExitCodes.CannotStart,
         OutcomeUnknownException or RequestTimedOutException or ClusterUnreachableException or OverloadedException => ExitCodes.Unavailable,
-        RequestException => ExitCodes.Failed,
+        RequestException or InvalidDataException => ExitCodes.Failed,
         IOException or UnauthorizedAccessException or TransportConfigurationException => ExitCodes.CannotStart,
         OperationCanceledException or TimeoutException => ExitCodes.Unavailable,
         _ => null,

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using ActorPhysics.Hosting.Backup;
 
 namespace ActorPhysics.Cli;
 
@@ -15,7 +16,7 @@ internal static class LocalClusterFiles
         if (!File.Exists(common))
         {
             // Kept from run to run: the cluster's name is part of every data folder.
-            File.WriteAllText(common, Common(nodes, basePort, include, withSpaces));
+            File.WriteAllText(common, Common(nodes, basePort, include, BackupFile.SettingsIn(folder), withSpaces));
         }
 
         var files = new string[nodes];
@@ -29,11 +30,15 @@ internal static class LocalClusterFiles
         return files;
     }
 
-    private static string Common(int nodes, int basePort, string? include, bool withSpaces)
+    private static string Common(int nodes, int basePort, string? include, string? restored, bool withSpaces)
     {
         var text = new StringBuilder();
         text.Append("# A cluster of node processes on this machine. Written once; change it while the cluster is stopped.\n");
-        if (withSpaces)
+        if (restored is not null)
+        {
+            text.Append(CultureInfo.InvariantCulture, $"include required(file({Quoted(restored)}))\nactorphysics.group-defaults.members = [{Numbers(nodes)}]\n");
+        }
+        else if (withSpaces)
         {
             text.Append(Groups(nodes));
         }
@@ -44,7 +49,7 @@ internal static class LocalClusterFiles
         }
 
         text.Append("actorphysics {\n  cluster {\n");
-        text.Append(CultureInfo.InvariantCulture, $"    id = \"local-{Guid.NewGuid():N}\"\n    nodes = [\n");
+        text.Append(restored is null ? $"    id = \"local-{Guid.NewGuid():N}\"\n" : "").Append("    nodes = [\n");
         for (int node = 1; node <= nodes; node++)
         {
             text.Append(CultureInfo.InvariantCulture, $"      {{ id = {node}, name = \"n{node}\", address = \"127.0.0.1:{basePort + node - 1}\" }}\n");

@@ -46,6 +46,8 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     TransferCommand.Create(),
     MembersCommand.Create(),
     RecoverCommand.Create(),
+    BackupCommands.CreateBackup(),
+    BackupCommands.CreateRestore(),
     QuarantineCommand.Create(),
     OutboxCommand.Create(),
     NodesCommand.Create(),

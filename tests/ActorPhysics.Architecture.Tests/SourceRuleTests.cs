@@ -37,7 +37,11 @@ public sealed partial class SourceRuleTests
     [Trait("Pitfall", "27")]
     public void The_disk_is_touched_in_its_places_only()
     {
-        string[] places = [Path.Combine("ActorPhysics.Hosting", "Journal"), Path.Combine("ActorPhysics.Hosting", "Snapshots"), Path.Combine("ActorPhysics.Hosting", "Storage")];
+        string[] places =
+        [
+            Path.Combine("ActorPhysics.Hosting", "Journal"), Path.Combine("ActorPhysics.Hosting", "Snapshots"), Path.Combine("ActorPhysics.Hosting", "Storage"),
+            Path.Combine("ActorPhysics.Node", "Backup"),
+        ];
         Assert.Empty(Repository.Sources("src")
             .Where(path => !places.Any(place => path.Contains(place, StringComparison.Ordinal)))
             .Where(path => DiskWrite().IsMatch(File.ReadAllText(path)))

@@ -18,7 +18,7 @@ public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator
 
     public static StateMachineDefinition Definition { get; } = new(Name, 1, () => new ConfigMachine()) { VerifiesSnapshots = false };
 
-    public ConfigState State { get; private set; } = ConfigState.Empty;
+    public ConfigState State { get; internal set; } = ConfigState.Empty;
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

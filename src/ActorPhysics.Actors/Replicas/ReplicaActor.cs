@@ -161,6 +161,15 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     /// <summary>A picture of the applied state, to be hashed or compared elsewhere.</summary>
     public ReplicatedStateCapture CaptureState() => _engine.State.Capture(default);
 
+    /// <summary>While it leads, the replica appends no commands until each call is matched by <see cref="ResumeCommands"/>. Reads go on.</summary>
+    internal void PauseCommands() => _engine.Pauses++;
+
+    internal void ResumeCommands()
+    {
+        _engine.Pauses--;
+        OpenDoor();
+    }
+
     /// <summary>Stops the replica as a broken invariant of its own does: somebody else has met one in its state. On the replica's loop.</summary>
     public void Break(InvariantViolationException fault) => Signal(new BrokenMail(fault));
 

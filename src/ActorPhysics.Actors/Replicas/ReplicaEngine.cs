@@ -117,7 +117,13 @@ public sealed class ReplicaEngine
         return invalid is null && _intake.TryOfferCommand(request, command with { IsValidated = isValidated });
     }
 
-    private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes);
+    private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes)
+        && !(IsPaused && _intake.IsHalfFull);
+
+    /// <summary>How many backups hold commands back in the intake. They leave half of it to reads, which a backup needs to finish.</summary>
+    internal int Pauses { get; set; }
+
+    private bool IsPaused => Pauses > 0 && Role == LineRole.Leader;
 
     /// <summary>False: overloaded, nothing was taken in.</summary>
     /// <param name="scope">For a query without a key: what the asker believes the group to own.</param>
@@ -189,7 +195,7 @@ public sealed class ReplicaEngine
         {
             // Whoever needs the next leader waits at the door while leadership is handed over, and is then told who it is. Before, he would have to look for it.
             bool waits = _replica.IsHandingOver;
-            _intake.Drain(_ports.Clock.Now, _ports.Clock.WallTime, withCommands: !waits, withLeaderReads: !waits || Role == LineRole.Leader, _drained);
+            _intake.Drain(_ports.Clock.Now, _ports.Clock.WallTime, withCommands: !waits && !IsPaused, withLeaderReads: !waits || Role == LineRole.Leader, _drained);
             foreach (LineInput input in _drained)
             {
                 Step(input);

@@ -52,7 +52,7 @@ public static class ReplicaRebirth
         ReplicaId newcomer = recovery.Configuration.Members[0].Replica;
         ApplyAll(survivor.Replica, survivor.State);
         survivor.State.BeginAnew(recovery.Configuration.Epoch);
-        SnapshotDescription snapshot = Save(survivor.State, recovery, newcomer, snapshots);
+        SnapshotDescription snapshot = Save(survivor.State, recovery.At, recovery.Configuration, newcomer, snapshots);
 
         // No epoch of the new incarnation is below one of the old: coordinates go on ascending.
         LeaderEpoch epoch = survivor.Replica.Epoch > recovery.At.Epoch ? survivor.Replica.Epoch : recovery.At.Epoch;
@@ -68,9 +68,15 @@ public static class ReplicaRebirth
             throw new InvalidOperationException($"{stream} has a journal already: a recovery begins with a replica that never was");
         }
 
+        Append(journal, stream, JournalSequence.First, records);
+    }
+
+    /// <summary>Appends records, and waits until they are durable.</summary>
+    internal static void Append(IJournal journal, JournalStreamId stream, JournalSequence first, params HistoryEvent[] records)
+    {
         using var outcome = new AppendOutcome();
         journal.Append(
-            stream, JournalSequence.First, [.. records.Select(record => new JournalRecord(HistoryEventCodec.Encode(record), record.IsGuarded))], new PersistTicket(1), outcome);
+            stream, first, [.. records.Select(record => new JournalRecord(HistoryEventCodec.Encode(record), record.IsGuarded))], new PersistTicket(1), outcome);
         outcome.Wait();
     }
 
@@ -81,20 +87,19 @@ public static class ReplicaRebirth
         new LogReplay(survivor.Log, survivor.Configurations, quarantines, state.Applied.Index, survivor.Log.End).ApplyTo(state);
     }
 
-    private static SnapshotDescription Save(ReplicatedState state, GroupRecovery recovery, ReplicaId newcomer, ISnapshotStore snapshots)
+    internal static SnapshotDescription Save(ReplicatedState state, LogPosition at, GroupConfiguration configuration, ReplicaId newcomer, ISnapshotStore snapshots)
     {
-        GroupConfiguration configuration = recovery.Configuration;
         using ReplicatedStateCapture capture = state.Capture(SnapshotHeaderCodec.EncodeConfiguration(configuration));
         capture.PrepareVerification().Invoke();
         using ISnapshotWriter writer = snapshots.Create(
-            new SnapshotName(recovery.Group, newcomer, recovery.At), SnapshotHeaderCodec.Encode(recovery.At, configuration));
+            new SnapshotName(configuration.Group, newcomer, at), SnapshotHeaderCodec.Encode(at, configuration));
         using (var output = new SnapshotOutput(writer))
         {
             capture.WriteTo(output);
         }
 
         long length = writer.LengthBytes;
-        return SnapshotDesk.Describe(recovery.At, configuration, length, writer.Complete());
+        return SnapshotDesk.Describe(at, configuration, length, writer.Complete());
     }
 
     private sealed class AppendOutcome : IJournalCallback, IDisposable

@@ -61,6 +61,8 @@ internal sealed class RequestIntake(IntakeBounds bounds)
 
     public bool IsEmpty => _waiting == 0;
 
+    public bool IsHalfFull => _waiting >= bounds.MaximumCommands / 2;
+
     /// <summary>Commands that wait.</summary>
     public int Commands { get; private set; }
 

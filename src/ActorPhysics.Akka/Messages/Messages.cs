@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Requests;
 
@@ -18,7 +19,11 @@ internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byt
 /// <summary>A request of client.proto, to a replica or to a node.</summary>
 /// <param name="From">The node that asks; <c>default</c> when it asks for a client.</param>
 /// <param name="Group">The group that it is about; <c>default</c> for the node itself.</param>
-internal sealed record NodeRequest(NodeId From, GroupId Group, ReadOnlyMemory<byte> Request) : IPhysicsMessage;
+internal sealed record NodeRequest(NodeId From, GroupId Group, ReadOnlyMemory<byte> Request, string Cluster = "") : IPhysicsMessage
+{
+    /// <summary>Nodes of release 0.1.0 name no cluster. They cannot belong to a restored one.</summary>
+    public bool IsOfCluster(string own) => From == default || Cluster == own || (Cluster.Length == 0 && RestoreFolder.GenerationOf(own) is null);
+}
 
 /// <summary>A response of client.proto with its certificate.</summary>
 internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemory<byte> Proof) : IPhysicsMessage

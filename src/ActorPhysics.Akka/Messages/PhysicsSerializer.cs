@@ -61,7 +61,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
     {
         LineSending line => new Protos.LineParcel { FromNode = line.From.Value, Group = line.Message.Envelope.Group.Value, Body = Wrap(LineMessageCodec.ToBody(line.Message)) },
         LineParcel line => new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body) },
-        NodeRequest request => new Protos.NodeRequest { FromNode = request.From.Value, Group = request.Group.Value, Request = Wrap(request.Request) },
+        NodeRequest request => new Protos.NodeRequest { FromNode = request.From.Value, Group = request.Group.Value, Request = Wrap(request.Request), Cluster = request.Cluster },
         NodeResponse response => new Protos.NodeResponse { Response = Wrap(response.Response), Proof = Wrap(response.Proof) },
         RequestBatch batch => Encode(batch),
         ResponseBatch batch => Encode(batch),
@@ -86,7 +86,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
     {
         "line.1" => Read(Protos.LineParcel.Parser, bytes, static line => new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory)),
         "request.1" => Read(Protos.NodeRequest.Parser, bytes, static request =>
-            new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory)),
+            new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory, request.Cluster)),
         "response.1" => Read(Protos.NodeResponse.Parser, bytes, static response => new NodeResponse(response.Response.Memory, response.Proof.Memory)),
         "requests.1" => Read(Protos.RequestBatch.Parser, bytes, static batch => new RequestBatch(new GroupId(batch.Group), [.. batch.Requests.Select(request => request.Memory)])),
         "responses.1" => Read(Protos.ResponseBatch.Parser, bytes, ResponsesOf),

@@ -128,6 +128,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case LineParcel parcel:
                 Ignore(parcel.From);
                 break;
+            case NodeRequest request when !request.IsOfCluster(_settings.Cluster):
+                Ignore(request.From, "it belongs to another cluster");
+                break;
             case NodeRequest request when request.From == default || IsFrom(request.From) || Meet(request):
                 Accept(request);
                 break;
@@ -310,15 +313,14 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         return true;
     }
 
-    private void Ignore(NodeId claimed)
+    private void Ignore(NodeId claimed, string? reason = null)
     {
         (NodeId, Address) stranger = (claimed, Sender.Path.Address);
         if (stranger != _stranger)
         {
             _stranger = stranger;
-            _log.Warning(
-                "{0}: what {1} says to be {2} is ignored, for that one is at '{3}': a node that is elsewhere must be in the settings, or report to a config group",
-                _settings.Node, Sender.Path.Address, claimed, _roster.TextOf(claimed));
+            reason ??= $"that one is at '{_roster.TextOf(claimed)}': a node that is elsewhere must be in the settings, or report to a config group";
+            _log.Warning("{0}: what {1} says to be {2} is ignored, for {3}", _settings.Node, Sender.Path.Address, claimed, reason);
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : IN
             return SendResult.TooLong;
         }
 
-        peer.Tell(new NodeRequest(roster.Self, request.Group, encoded), roster.Door);
+        peer.Tell(new NodeRequest(roster.Self, request.Group, encoded, core().Options.Cluster.Id), roster.Door);
         return SendResult.Accepted;
     }
 

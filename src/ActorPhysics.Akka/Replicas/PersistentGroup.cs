@@ -36,6 +36,7 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings) : HostedGroup(node, origin, settings), ITimerTarget
 {
     private bool _isRemoved;
+    private bool _isImported;
 
     /// <summary>The persistent actor; null between two of them.</summary>
     public IActorRef? Child { get; private set; }
@@ -55,7 +56,31 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
     public override void Open()
     {
         (Actor, StoppedBecause, Failure) = (null, null, null);
+        if (!_isImported && Node.Importer.AppliesTo(this))
+        {
+            Node.RunBlocking(() => Node.Importer.ImportIfNew(this), OnImported);
+            return;
+        }
+
         Child = host.Spawn(this);
+    }
+
+    private void OnImported(Exception? fault)
+    {
+        _isImported = fault is null;
+        if (fault is UnrecoverableReplicaException)
+        {
+            SettingsConflict.TrySetResult(fault.Message);
+            OnStopped(fault.Message);
+        }
+        else if (fault is not null)
+        {
+            OnChildEnded(new ReplicaEnded(Node.Id, Id, fault.Message, MayReturn: true));
+        }
+        else if (!_isRemoved)
+        {
+            Open();
+        }
     }
 
     /// <summary>The actor stops the replica itself: only it may write to the journal.</summary>

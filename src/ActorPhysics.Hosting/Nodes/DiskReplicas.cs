@@ -69,6 +69,7 @@ internal sealed class DiskReplicas(NodeStorage storage, ITransport<LineMessage> 
 
         public override void Load()
         {
+            Node.Importer.ImportIfNew(this);
             bool ranBefore = host._storage.HasRun(Stream);
             if (Origin.IsCrashStop)
             {

@@ -24,6 +24,9 @@ public sealed record ClusterSettings
 
     /// <summary>The name of that service's Akka.Remote port; null if the discovery method needs none.</summary>
     public string? DiscoveryPortName { get; init; }
+
+    /// <summary>The folder that <c>actorphysics restore</c> unpacked, from which founding replicas take their first state; null for none.</summary>
+    public string? RestoreFrom { get; init; }
 }
 
 /// <summary>One process of the cluster.</summary>

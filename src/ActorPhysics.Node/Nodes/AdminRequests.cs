@@ -15,7 +15,7 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
 {
     private readonly OrderDesk _orders = new(node.Options.Config.Group, node.Replicas.ActorOf, node.Replicas, NewCourier(node), () => node.Reporter, () => node.Control?.Reports);
 
-    public static bool Handles(RequestKind kind) => OrderDesk.AreOfKind(kind)
+    public static bool Handles(RequestKind kind) => OrderDesk.AreOfKind(kind) || kind is RequestKind.Backup
         || kind is RequestKind.Status or RequestKind.DiscardReplica or RequestKind.RecoverGroup or RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica;
 
     public void Accept(Requester requester, in ClientRequest request, RequestToken token)
@@ -37,6 +37,9 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
                 break;
             case RequestKind.ReplaceLostReplica:
                 replacer.Accept(reply, request);
+                break;
+            case RequestKind.Backup:
+                node.Backups.Accept(reply, request);
                 break;
             default:
                 _orders.Accept(reply, request);

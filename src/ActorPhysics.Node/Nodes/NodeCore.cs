@@ -8,6 +8,7 @@ using ActorPhysics.Actors.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
@@ -15,6 +16,7 @@ using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
+using ControlDesk = ActorPhysics.Actors.ControlPlane.ControlDesk;
 
 namespace ActorPhysics.Hosting.Nodes;
 
@@ -60,6 +62,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         var supervisor = new Supervisor(this);
         var carrier = new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, carrier), Random);
+        (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options));
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
         {
@@ -108,6 +111,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public RequestRouter Router { get; }
 
     public AdminRequests Admin { get; }
+
+    public BackupHandler Backups { get; }
+
+    public BackupImporter Importer { get; }
 
     public NodeRequests Requests { get; }
 
@@ -168,7 +175,11 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Control?.ActorFailed(failure.Actor);
     }
 
-    public void Dispose() => Metrics.Dispose();
+    public void Dispose()
+    {
+        Backups.Dispose();
+        Metrics.Dispose();
+    }
 
     bool IReportRoad.TrySend(NodeId node, string address, byte[] report, TimeSpan patience, Action<PeerAnswer> answer)
     {

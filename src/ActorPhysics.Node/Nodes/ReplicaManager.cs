@@ -228,7 +228,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
             {
                 Replace(group);
             }
-            else if (fault is NotSupportedException && _refused.Add(group.Id))
+            else if (fault is NotSupportedException or UnrecoverableReplicaException && _refused.Add(group.Id))
             {
                 group.OnStopped(fault.Message);
             }

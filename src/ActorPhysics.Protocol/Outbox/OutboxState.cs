@@ -47,6 +47,12 @@ public sealed record OutboxState
     /// <summary>What ties the oldest pending effect's entry to the trunk's end, however much of the log is trimmed: certificates need it.</summary>
     public EpochRuns Runs { get; private init; } = EpochRuns.Empty;
 
+    /// <summary>
+    /// In a restored group, the incarnations that applied its earlier entries, oldest first. A transaction that was prepared in the backup names its
+    /// effects by them, as the old cluster did.
+    /// </summary>
+    internal ImmutableArray<(LogIndex Through, GroupIncarnation Incarnation)> Former { get; init; } = [];
+
     public long PendingBytes { get; private init; }
 
     /// <summary>Whether the group never had an effect, and nothing needs to be written.</summary>

@@ -191,6 +191,9 @@ public sealed record KeyOwnership
         return this with { Incoming = Incoming! with { ReceivedBytes = 0 } };
     }
 
+    /// <summary>The ownership as it was before the first piece came.</summary>
+    internal KeyOwnership WithoutIncoming() => this with { Incoming = null };
+
     /// <summary>Whether the parcel of an outgoing handoff may be dropped.</summary>
     public HandoffVerdict Judge(Release order)
     {

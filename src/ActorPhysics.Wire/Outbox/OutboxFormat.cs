@@ -15,6 +15,7 @@ public static class OutboxFormat
         ArgumentNullException.ThrowIfNull(outbox);
         var header = new Protos.OutboxHeader { Next = outbox.Next, Generation = outbox.Generation.Value };
         header.Runs.Add(EvidenceMapping.ToMessages(outbox.Runs));
+        header.Former.Add(outbox.Former.Select(former => new Protos.FormerIncarnation { Through = former.Through.Value, Incarnation = former.Incarnation.Value }));
         new Protos.OutboxItem { Header = header }.WriteDelimitedTo(output);
         foreach (OwedEffect owed in outbox.Pending.Values)
         {
@@ -52,7 +53,10 @@ public static class OutboxFormat
 
         try
         {
-            return OutboxState.Restore(items.Owed, items.Dead, header.Next, new ConfigEpoch(header.Generation), runs);
+            return OutboxState.Restore(items.Owed, items.Dead, header.Next, new ConfigEpoch(header.Generation), runs) with
+            {
+                Former = [.. header.Former.Select(former => (new LogIndex(former.Through), new GroupIncarnation(former.Incarnation)))],
+            };
         }
         catch (ArgumentException fault)
         {

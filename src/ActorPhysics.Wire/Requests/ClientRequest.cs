@@ -48,7 +48,7 @@ public readonly ref struct ClientRequest
                 case Fields.PatienceMs:
                     patienceMs = reader.UInt32();
                     break;
-                case (int)RequestKind.ReplaceLostReplica:
+                case (int)RequestKind.ReplaceLostReplica or (int)RequestKind.Backup:
                 case >= (int)RequestKind.Command and <= (int)RequestKind.Quarantine:
                     kind = (RequestKind)field;
                     operation = reader.Bytes();

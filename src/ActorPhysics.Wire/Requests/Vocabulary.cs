@@ -31,6 +31,7 @@ public enum RequestKind
     ReadOutbox = 17,
     Quarantine = 18,
     ReplaceLostReplica = 24,
+    Backup = 31,
 }
 
 /// <summary>The rows of the read/write matrix (seed §5.4) that a reply can belong to.</summary>

@@ -126,7 +126,7 @@ public sealed class OutboxTests
         _taken.AddOrUpdate(Encoding.UTF8.GetString(delivery.Effect.Payload.Span), 1, (_, times) => times + 1);
     }
 
-    private sealed class Payouts : StateMachine<string, int>
+    internal sealed class Payouts : StateMachine<string, int>
     {
         private int _count;
 

@@ -150,7 +150,7 @@ public sealed class TransactionTests : IAsyncLifetime
         var id = new TransactionId(new((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), 4711);
         PartAnchor[] parts = [.. ((string[])[from, to]).Select(key => new PartAnchor("bank", map.Find(SpaceKey.OfText(key)).Group, SpaceKey.OfText(key)))];
         var order = new PartOrder(new TransactionPartId(id, new PartNumber(1)), parts[1].Key, [], [KvCommands.Put(to, "half"u8)], [.. parts]);
-        await _client.OrderPartAsync(parts[1], CommandKind.Prepare, TransactionCodec.Encode(order), Deadline.Long, default);
+        await new ClientTransactionCarrier(_client).OrderAsync(parts[1], CommandKind.Prepare, TransactionCodec.Encode(order), Deadline.Long, default);
 
         // The read waits for the lock to go, which nobody but the nodes takes away.
         Assert.Equal("", await ReadAsync(to));
@@ -166,7 +166,7 @@ public sealed class TransactionTests : IAsyncLifetime
         var id = new TransactionId(new((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), 4712);
         PartAnchor[] parts = [new PartAnchor("closed", new GroupId(123_456), SpaceKey.OfText("a")), new PartAnchor("bank", map.Find(SpaceKey.OfText(kept)).Group, SpaceKey.OfText(kept))];
         var order = new PartOrder(new TransactionPartId(id, new PartNumber(1)), parts[1].Key, [], [KvCommands.Put(kept, "half"u8)], [.. parts]);
-        await _client.OrderPartAsync(parts[1], CommandKind.Prepare, TransactionCodec.Encode(order), Deadline.Long, default);
+        await new ClientTransactionCarrier(_client).OrderAsync(parts[1], CommandKind.Prepare, TransactionCodec.Encode(order), Deadline.Long, default);
 
         Assert.Equal("", await ReadAsync(kept));
     }

@@ -210,6 +210,8 @@ internal sealed class KeyDesk
         return isKept;
     }
 
+    public void DropIncoming() => (Ownership, _incoming) = (Ownership.WithoutIncoming(), null);
+
     public KeyDeskCapture Capture() => new(Ownership, _outgoing?.Picture() ?? ParcelPicture.Empty, _incoming?.Picture() ?? ParcelPicture.Empty);
 
     /// <summary>The last piece has come: all of it takes effect, or none.</summary>

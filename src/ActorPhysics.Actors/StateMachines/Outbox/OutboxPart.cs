@@ -45,7 +45,7 @@ internal sealed class OutboxPart : IStatePart
         uint ordinal = _last.Origin == context.Coordinate && _last.Command == context.Ordinal ? _last.Count : 0;
         foreach (EmittedEffect emitted in Emitted.Emitted)
         {
-            var id = new EffectId(Incarnation, context.Coordinate, context.Ordinal, ordinal++);
+            var id = new EffectId(IncarnationAt(context.Coordinate.Index), context.Coordinate, context.Ordinal, ordinal++);
             State = State.With(new OutboundEffect(id, emitted.Destination, emitted.OrderingKey, emitted.Payload, context.Time, owner), _at);
             _changes.Write(Encoding.UTF8.GetBytes($"{id} {emitted.Destination} {emitted.OrderingKey} "));
             _changes.Write(emitted.Payload.Span);
@@ -63,6 +63,9 @@ internal sealed class OutboxPart : IStatePart
     }
 
     public void BeginAnew(ConfigEpoch generation) => State = State.BornAnew(generation);
+
+    /// <summary>Effects of the entries through this index keep the name of the incarnation that applied them.</summary>
+    public void Inherit(LogIndex through, GroupIncarnation former) => State = State with { Former = State.Former.Add((through, former)) };
 
     public IStateCapture Capture() => new Picture(State);
 
@@ -85,6 +88,19 @@ internal sealed class OutboxPart : IStatePart
     {
         changes.Write(_changes.WrittenSpan);
         _changes.ResetWrittenCount();
+    }
+
+    private GroupIncarnation IncarnationAt(LogIndex entry)
+    {
+        foreach ((LogIndex through, GroupIncarnation former) in State.Former)
+        {
+            if (entry <= through)
+            {
+                return former;
+            }
+        }
+
+        return Incarnation;
     }
 
     private sealed class Picture(OutboxState outbox) : IStateCapture

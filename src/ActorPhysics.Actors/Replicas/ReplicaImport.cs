@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Founding;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Wire.Journal;
+
+namespace ActorPhysics.Actors.Replicas;
+
+/// <summary>Writes the first snapshot and journal records of a founding replica from a backup (docs/design/backup.md). It blocks.</summary>
+/// <param name="nodes">The nodes of the restored cluster, in ascending order.</param>
+internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration founding, ConfigEpoch generation, ImmutableArray<NodeId> nodes)
+{
+    /// <summary>Whether the journal is empty, or holds only the start of an import that a crash interrupted.</summary>
+    public static bool IsDue(JournalReplay replay) => replay.DeletedThrough == default && replay.Verdict is not JournalVerdict.Corrupt
+        && replay.Records.All(record =>
+            HistoryEventCodec.TryDecode(record.Payload, out HistoryEvent? decoded, out _) && decoded is EpochPromised promise && promise.Run == default);
+
+    /// <param name="former">The group's incarnation when it was backed up.</param>
+    /// <exception cref="InvalidDataException">The state is damaged, the machine cannot read it, or a space does not fit on the nodes.</exception>
+    public void Write(Stream backup, GroupIncarnation former, JournalReplay replay, IJournal journal, ISnapshotStore snapshots)
+    {
+        ReplicatedState state = ReplicatedState.Restore(settings.Machine, backup, out _);
+        if (state.Applied.Group != founding.Group)
+        {
+            throw new InvalidDataException($"The state is that of {state.Applied.Group}.");
+        }
+
+        state.BeginRestored(generation, former);
+        string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
+        if (state.Machine is ConfigMachine config)
+        {
+            config.State = RestoredConfig.TryPlace(config.State, nodes, generation, out string? refusal) ?? throw new InvalidDataException(refusal);
+            inputs += $" on {string.Join(' ', nodes)}";
+        }
+
+        if (founding.Find(settings.Self) is { Role: MemberRole.Witness })
+        {
+            state = ReplicatedState.LogOnly(settings.Machine, state.Applied);
+        }
+
+        LogPosition at = state.Applied.Position;
+        SnapshotDescription snapshot = ReplicaRebirth.Save(state, at, RestoredConfig.InGeneration(founding, generation), settings.Self, snapshots);
+        var lineage = new Lineage(GroupFounding.NumberOf(inputs), LineageStage.Confirmed);
+        var metadata = new ReplicaMetadata(founding, settings.Machine.Name, settings.Sessions, settings.Options.LeaseDuration, lineage);
+        ReplicaRebirth.Append(
+            journal,
+            replay.Stream,
+            replay.Next,
+            new EpochPromised(at.Epoch, ReplicaId.None, default),
+            new EpochPromised(at.Epoch, ReplicaId.None, default) { Metadata = metadata },
+            new SnapshotSaved(snapshot, SnapshotPlacement.ReplacesLog));
+    }
+}

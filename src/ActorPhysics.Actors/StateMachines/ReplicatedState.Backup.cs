@@ -1,0 +1,21 @@
+using ActorPhysics.Core.Coordinates;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <content>What a restore changes. See docs/design/backup.md.</content>
+public sealed partial class ReplicatedState
+{
+    /// <summary>Makes a state from a backup the first state of the restored group.</summary>
+    /// <param name="former">The incarnation that applied its entries.</param>
+    internal void BeginRestored(ConfigEpoch generation, GroupIncarnation former)
+    {
+        BeginAnew(generation);
+        if (Transactions is { Prepared.Count: > 0 })
+        {
+            _parts.Outbox.Inherit(Applied.Index, former);
+        }
+
+        // What has arrived of a handoff names the giver's former incarnation. The giver still has all of it.
+        _keys?.DropIncoming();
+    }
+}

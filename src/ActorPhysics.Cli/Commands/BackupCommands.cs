@@ -1,0 +1,103 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Backs up a running cluster, and makes a new one from a backup.</summary>
+internal static class BackupCommands
+{
+    public static Command CreateBackup()
+    {
+        var file = new Argument<string>("file") { Description = "Where to write. An earlier backup of that name is replaced when the new one is complete." };
+        var access = new ClusterAccess();
+        Option<bool> json = JsonText.Option();
+        var command = new Command("backup", "Save all groups of a running cluster as they are at one instant. Example: actorphysics backup monday.backup")
+        {
+            file, json,
+        };
+        access.AddTo(command, withGroup: false);
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            string path = parsed.GetValue(file)!;
+            BackupSummary summary = await BackupFile.SaveAsync(path, async output =>
+            {
+                await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+                return await new BackupClient(client).WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
+            }).ConfigureAwait(false);
+            return Report("saved", path, summary, folder: null, parsed.GetValue(json));
+        });
+        return command;
+    }
+
+    public static Command CreateRestore()
+    {
+        var file = new Argument<string>("file") { Description = "A file that 'backup' wrote." };
+        var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
+        var verify = new Option<bool>("--verify") { Description = "Only check the file." };
+        Option<bool> json = JsonText.Option();
+        var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
+        {
+            file, data, verify, json,
+        };
+        command.SetAction(parsed =>
+        {
+            string path = parsed.GetValue(file)!;
+            return (parsed.GetValue(data), parsed.GetValue(verify)) switch
+            {
+                (null, true) => Report("verified", path, BackupFile.Verify(path), folder: null, parsed.GetValue(json)),
+                ({ Length: > 0 } folder, false) => Report("restored", path, BackupFile.Restore(path, folder), folder, parsed.GetValue(json)),
+                _ => throw new ArgumentException("give either --data with a folder, or --verify"),
+            };
+        });
+        return command;
+    }
+
+    private static int Report(string verb, string path, BackupSummary summary, string? folder, bool asJson)
+    {
+        long bytes = new FileInfo(path).Length;
+        string takenAt = summary.TakenAt.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+        string? settings = folder is null ? null : BackupFile.SettingsIn(folder);
+        if (asJson)
+        {
+            JsonText.Print(new JsonObject
+            {
+                ["cluster"] = summary.Cluster,
+                ["takenAt"] = takenAt,
+                ["groups"] = summary.Groups,
+                ["bytes"] = bytes,
+                ["settings"] = settings,
+            });
+            return ExitCodes.Done;
+        }
+
+        Console.WriteLine($"{verb}: {summary.Groups} groups of cluster {summary.Cluster} as of {takenAt}, {bytes:N0} bytes");
+        if (settings is not null)
+        {
+            Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
+        }
+
+        return ExitCodes.Done;
+    }
+
+    /// <summary>Prints a line to standard error every second, and one at the end.</summary>
+    private sealed class ProgressLines : IProgress<BackupProgress>
+    {
+        private readonly Stopwatch _sinceLast = Stopwatch.StartNew();
+
+        public void Report(BackupProgress value)
+        {
+            if (_sinceLast.Elapsed >= TimeSpan.FromSeconds(1) || value.GroupsDone == value.Groups)
+            {
+                _sinceLast.Restart();
+                Console.Error.WriteLine($"{value.GroupsDone} of {value.Groups} groups, {value.WrittenBytes / (1024.0 * 1024):N1} MiB");
+            }
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Client.Backup;
+
+/// <summary>How far a backup has come.</summary>
+public readonly record struct BackupProgress(int GroupsDone, int Groups, long WrittenBytes);
+
+/// <summary>Backs up a running cluster: the state of all groups at one instant. See docs/operations/backup.md.</summary>
+public sealed class BackupClient(ActorPhysicsClient client)
+{
+    private const int Attempts = 3;
+    private const uint FirstPauseMs = 1000;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Writes a backup. It looks for a cut for <see cref="ClientOptions.RequestTimeout"/>; the copying has no time limit.</summary>
+    /// <param name="output">If it can seek, the backup starts again when a node is lost half way.</param>
+    /// <param name="progress">Told after each chunk.</param>
+    /// <exception cref="RequestTimedOutException">Some group had no leader, or a node was lost. What was written does not restore.</exception>
+    /// <exception cref="RequestRefusedException">This client may not take backups, or a state cannot be serialized.</exception>
+    public async Task<BackupSummary> WriteAsync(Stream output, IProgress<BackupProgress>? progress = null, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(output);
+        long start = output.CanSeek ? output.Position : 0;
+        TimeProvider clock = client.Options.Clock;
+        long since = clock.GetTimestamp();
+        uint pauseMs = FirstPauseMs;
+        for (int attempt = 1, copies = 0; ; attempt++)
+        {
+            var cut = new ClusterCut(client, cancellation);
+            try
+            {
+                if (await cut.TakeAsync(pauseMs).ConfigureAwait(false) is { } manifest)
+                {
+                    await CopyAsync(cut, manifest, output, progress, cancellation).ConfigureAwait(false);
+                    return manifest.Summary;
+                }
+            }
+            catch (RequestTimedOutException) when (output.CanSeek && ++copies < Attempts)
+            {
+                output.SetLength(start);
+                since = clock.GetTimestamp();
+                continue;
+            }
+            finally
+            {
+                await cut.ReleaseAsync().ConfigureAwait(false);
+            }
+
+            TimeSpan timeout = client.Options.RequestTimeout;
+            if (attempt >= Attempts && timeout != Timeout.InfiniteTimeSpan && clock.GetElapsedTime(since) >= timeout)
+            {
+                throw new RequestTimedOutException($"No backup was taken: {cut.Trouble}");
+            }
+
+            pauseMs = cut.HasPaused ? Math.Min(2 * pauseMs, BackupRequest.MaxPauseMs) : pauseMs;
+            await Task.Delay(RetryDelay, clock, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task CopyAsync(
+        ClusterCut cut, BackupManifest manifest, Stream output, IProgress<BackupProgress>? progress, CancellationToken cancellation)
+    {
+        using ITimer keepAlive = cut.KeepAlive();
+        using var writer = new BackupWriter(output, cancellation);
+        await writer.BeginAsync(manifest).ConfigureAwait(false);
+        long offset = 0;
+        for (int done = 0; done < manifest.Groups.Length;)
+        {
+            ReadOnlyMemory<byte> chunk = await cut.ReadAsync(manifest.Groups[done].Id, offset).ConfigureAwait(false);
+            await writer.WriteChunkAsync(chunk).ConfigureAwait(false);
+            (done, offset) = chunk.IsEmpty ? (done + 1, 0) : (done, offset + chunk.Length);
+            progress?.Report(new BackupProgress(done, manifest.Groups.Length, writer.WrittenBytes));
+        }
+
+        await writer.CompleteAsync().ConfigureAwait(false);
+    }
+}

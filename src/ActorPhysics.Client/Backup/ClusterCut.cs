@@ -1,0 +1,144 @@
+using System.Collections.Concurrent;
+using ActorPhysics.Client.Connections;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Client.Backup;
+
+/// <summary>One attempt to capture all groups at one instant. docs/design/backup.md says why the steps give that.</summary>
+internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken cancellation)
+{
+    private const int MaxNamedGroups = 5;
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly ulong _id = (ulong)Random.Shared.NextInt64();
+    private readonly SortedDictionary<GroupId, (NodeAddress Node, BackupGroup Group)> _sources = [];
+    private readonly ConcurrentQueue<string> _troubles = new();
+    private NodeAddress[] _nodes = [];
+    private BackupManifest[] _answers = [];
+
+    /// <summary>Why the attempt failed.</summary>
+    public string Trouble => string.Join(' ', _troubles.Reverse());
+
+    public bool HasPaused { get; private set; }
+
+    /// <summary>Null when the attempt failed.</summary>
+    public async Task<BackupManifest?> TakeAsync(uint pauseMs) =>
+        await CaptureAsync(pauseMs).ConfigureAwait(false) ? await ConfirmAsync().ConfigureAwait(false) : null;
+
+    public async Task<bool> CaptureAsync(uint pauseMs)
+    {
+        List<NodeReport> reports = await client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false);
+        reports.FindAll(report => report.Status is null).ForEach(report => _troubles.Enqueue(report.Trouble));
+        _nodes = [.. reports.Where(report => report.Status is not null).Select(report => report.Address)];
+        HasPaused = await CoversAllGroupsAsync(new BackupRequest(BackupStep.Describe, _id), "no leader answers for").ConfigureAwait(false);
+        return HasPaused
+            && await CoversAllGroupsAsync(new BackupRequest(BackupStep.Capture, _id, pauseMs), "writes did not finish in").ConfigureAwait(false);
+    }
+
+    public async Task<BackupManifest?> ConfirmAsync()
+    {
+        var now = new LogTime((ulong)client.Options.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        if (!await CoversAllGroupsAsync(new BackupRequest(BackupStep.Confirm, _id), "the leader or the state changed in").ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        return new BackupManifest(_answers[0].Cluster, _answers.Max(answer => answer.ConfigGroup), [.. Required().Select(group => _sources[group].Group)])
+        {
+            TakenAt = now,
+        };
+    }
+
+    /// <summary>The next chunk of a group's state; empty at its end.</summary>
+    /// <exception cref="RequestTimedOutException">The node or its capture is gone.</exception>
+    public async Task<ReadOnlyMemory<byte>> ReadAsync(GroupId group, long offsetBytes)
+    {
+        byte[] request = new BackupRequest(BackupStep.Read, _id, OffsetBytes: offsetBytes).Encode();
+        while (true)
+        {
+            try
+            {
+                return await client.OrderAsync(_sources[group].Node, RequestKind.Backup, group, request, StepTimeout, cancellation).ConfigureAwait(false);
+            }
+            catch (RequestRefusedException notReady) when (notReady.Outcome == ResponseOutcome.Overloaded)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(10), client.Options.Clock, cancellation).ConfigureAwait(false);
+            }
+            catch (Exception fault) when (IsTransient(fault))
+            {
+                throw new RequestTimedOutException($"The backup of group {group.Value} broke off: {fault.Message}");
+            }
+        }
+    }
+
+    /// <summary>Keeps nodes from dropping their captures while others are read.</summary>
+    public ITimer KeepAlive() => client.Options.Clock.CreateTimer(
+        state => _ = NotifyAsync(BackupStep.KeepAlive), state: null, BackupRequest.IdleTimeout / 6, BackupRequest.IdleTimeout / 6);
+
+    public Task ReleaseAsync() => HasPaused ? NotifyAsync(BackupStep.Release) : Task.CompletedTask;
+
+    private static bool IsTransient(Exception fault) => fault is (DialException or RequestException)
+        and not RequestRefusedException { Outcome: ResponseOutcome.NotAuthorized or ResponseOutcome.Refused };
+
+    private IEnumerable<GroupId> Required() => _answers.SelectMany(answer => answer.Required).Distinct().Order();
+
+    private async Task<bool> CoversAllGroupsAsync(BackupRequest request, string otherwise)
+    {
+        BackupManifest?[] answers = await Task.WhenAll(_nodes.Select(node => AskAsync(node, request))).ConfigureAwait(false);
+        _sources.Clear();
+        foreach ((NodeAddress node, BackupManifest? answer) in _nodes.Zip(answers))
+        {
+            foreach (BackupGroup group in answer?.Groups ?? [])
+            {
+                // A group that was recovered may still have a leader in its former incarnation.
+                if (!_sources.TryAdd(group.Id, (node, group)) && _sources[group.Id].Group.ConfigEpoch < group.ConfigEpoch)
+                {
+                    _sources[group.Id] = (node, group);
+                }
+            }
+        }
+
+        // A node that has not answered may capture later, after the instant of the cut.
+        _nodes = [.. _nodes.Where((_, index) => answers[index] is not null)];
+        _answers = [.. answers.OfType<BackupManifest>()];
+        ulong[] missing = [.. Required().Where(group => !_sources.ContainsKey(group)).Select(group => group.Value)];
+        string? trouble = _answers.Length == 0 ? "no node takes part"
+            : missing.Length > 0 ? $"{otherwise} group {string.Join(", ", missing.Take(MaxNamedGroups))}{(missing.Length > MaxNamedGroups ? " and others" : "")}"
+            : Array.Find(_answers, answer => answer.Obstacle.Length > 0)?.Obstacle;
+        if (trouble is not null)
+        {
+            _troubles.Enqueue($"{trouble}.");
+        }
+
+        return trouble is null;
+    }
+
+    private async Task<BackupManifest?> AskAsync(NodeAddress node, BackupRequest request)
+    {
+        try
+        {
+            ReadOnlyMemory<byte> answer =
+                await client.OrderAsync(node, RequestKind.Backup, default, request.Encode(), StepTimeout, cancellation).ConfigureAwait(false);
+            return BackupManifest.Decode(answer.Span) ?? throw new ReplyUnreadableException("it is no backup manifest.", default);
+        }
+        catch (Exception fault) when (IsTransient(fault))
+        {
+            bool isOld = fault is RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest };
+            _troubles.Enqueue(isOld ? $"{node} runs a release without backups: upgrade it." : fault.Message);
+            return null;
+        }
+    }
+
+    /// <summary>Failures do not matter: a node that misses a notice drops the cut by itself.</summary>
+    private async Task NotifyAsync(BackupStep step)
+    {
+        byte[] request = new BackupRequest(step, _id).Encode();
+        Task all = Task.WhenAll(_nodes.Select(node => client.OrderAsync(node, RequestKind.Backup, default, request, NoticeTimeout, CancellationToken.None)));
+        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

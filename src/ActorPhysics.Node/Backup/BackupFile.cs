@@ -1,0 +1,114 @@
+using ActorPhysics.Actors.Platform;
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Hosting.Backup;
+
+/// <summary>Saves, verifies and restores backup files. See docs/operations/backup.md.</summary>
+public static class BackupFile
+{
+    /// <summary>Writes a backup beside <paramref name="path"/> and renames it when it is durable, so a failure keeps an earlier backup of that name.</summary>
+    /// <param name="write">Writes the content: <c>BackupClient.WriteAsync</c>.</param>
+    /// <exception cref="ArgumentException">Something other than a backup has that name.</exception>
+    public static async Task<BackupSummary> SaveAsync(string path, Func<Stream, Task<BackupSummary>> write)
+    {
+        ArgumentNullException.ThrowIfNull(write);
+        path = ReplaceableFile(path);
+        string partial = path + ".partial";
+        FileStream file = Create(partial);
+        try
+        {
+            BackupSummary summary;
+            await using (file.ConfigureAwait(false))
+            {
+                summary = await write(file).ConfigureAwait(false);
+                Sync(file);
+            }
+
+            File.Move(partial, path, overwrite: true);
+            FileSync.SyncFolder(Path.GetDirectoryName(path)!);
+            return summary;
+        }
+        catch
+        {
+            File.Delete(partial);
+            throw;
+        }
+    }
+
+    /// <summary>Reads the whole file and checks its checksum.</summary>
+    /// <exception cref="InvalidDataException">It is damaged, or no backup.</exception>
+    public static BackupSummary Verify(string path) => Read(path, static (_, reader) => reader.CopySection(Stream.Null)).Summary;
+
+    /// <summary>
+    /// Verifies a backup, then unpacks it. Nodes with empty storage whose settings include <see cref="SettingsIn"/> start as the restored cluster.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The backup is damaged. Nothing was written.</exception>
+    /// <exception cref="ArgumentException">The folder is not empty. Nothing was written.</exception>
+    public static BackupSummary Restore(string path, string folder)
+    {
+        if (File.Exists(folder) || (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any(entry => Path.GetFileName(entry) != "lost+found")))
+        {
+            throw new ArgumentException($"'{folder}' is not an empty folder. A restore makes a new cluster and overwrites nothing.");
+        }
+
+        BackupSummary summary = Verify(path);
+        RestoreFolder.In(folder).Unpack(path);
+        return summary;
+    }
+
+    /// <summary>The HOCON file that <see cref="Restore"/> wrote for a folder; null when nothing was restored there.</summary>
+    /// <exception cref="InvalidDataException">The restore did not finish.</exception>
+    public static string? SettingsIn(string folder) => RestoreFolder.In(folder).FindSettings();
+
+    /// <param name="readState">Consumes one section.</param>
+    internal static BackupManifest Read(string path, Action<BackupGroup, BackupReader> readState)
+    {
+        using FileStream file = File.Exists(path) ? File.OpenRead(path) : throw new ArgumentException($"There is no file '{path}'.");
+        if (!file.CanSeek)
+        {
+            throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
+        }
+
+        using var reader = new BackupReader(file, path);
+        BackupManifest manifest = reader.ReadManifest();
+        foreach (BackupGroup group in manifest.Groups)
+        {
+            readState(group, reader);
+        }
+
+        reader.Complete();
+        return manifest;
+    }
+
+    /// <summary>A backup holds all data, so only its owner may read it.</summary>
+    internal static FileStream Create(string path)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        return new FileStream(path, options);
+    }
+
+    internal static void Sync(FileStream file)
+    {
+        file.Flush();
+        FileSync.SyncFile(file.SafeFileHandle, file.Name);
+    }
+
+    private static string ReplaceableFile(string path)
+    {
+        var file = new FileInfo(path);
+        if (path == "-" || file.DirectoryName is "/dev" or "/dev/fd" || Directory.Exists(path) || !Directory.Exists(file.DirectoryName))
+        {
+            throw new ArgumentException($"'{path}' must name a regular file in a folder that exists.");
+        }
+
+        using FileStream? existing = file is { Exists: true, Length: > 0 } ? file.OpenRead() : null;
+        return existing is null || BackupReader.HasMagic(existing)
+            ? file.FullName
+            : throw new ArgumentException($"'{path}' exists and is not a backup, so it is not replaced.");
+    }
+}

@@ -1,0 +1,94 @@
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Backup;
+
+/// <summary>Answers a node's backup requests, and drops the cuts of clients that went silent. On the loop.</summary>
+internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
+{
+    private const int MaxCuts = 8;
+
+    private readonly Dictionary<ulong, (NodeCut Cut, TimerHandle Expiry)> _cuts = [];
+
+    public void Accept(IOrderAsker asker, in ClientRequest request)
+    {
+        switch (BackupRequest.Decode(request.Operation))
+        {
+            case null:
+                asker.Answer(ResponseOutcome.BadRequest, "the backup request is malformed, or of a later version");
+                break;
+            case { Step: BackupStep.Describe }:
+                asker.Answer(LedGroup.ManifestOf(node.Options, [.. Leaders().Select(replica => new LedGroup(replica))]).Encode());
+                break;
+            case var known when _cuts.ContainsKey(known.Cut):
+                Continue(asker, request.Group, known);
+                break;
+            case { Step: BackupStep.Capture } when _cuts.Count >= MaxCuts:
+                asker.Answer(ResponseOutcome.Unavailable, $"{MaxCuts} backups are running already");
+                break;
+            case { Step: BackupStep.Capture } capture:
+                var cut = new NodeCut(node);
+                Keep(capture.Cut, cut);
+                cut.Capture(asker, Leaders(), TimeSpan.FromMilliseconds(capture.PauseMs));
+                break;
+            default:
+                asker.Answer(ResponseOutcome.Unavailable, "the node has dropped this backup: it restarted, or the client was silent for too long");
+                break;
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag) => Drop(tag);
+
+    /// <summary>Call when the loop has ended.</summary>
+    public void Dispose()
+    {
+        foreach ((NodeCut cut, _) in _cuts.Values)
+        {
+            cut.Dispose();
+        }
+    }
+
+    private void Continue(IOrderAsker asker, GroupId group, BackupRequest request)
+    {
+        (NodeCut cut, TimerHandle expiry) = _cuts[request.Cut];
+        node.Loop.CancelTimer(expiry);
+        Keep(request.Cut, cut);
+        switch (request.Step)
+        {
+            case BackupStep.Confirm when cut.Stage == CutStage.Captured:
+                cut.Confirm(asker);
+                break;
+            case BackupStep.Read when cut.Stage == CutStage.Confirmed:
+                cut.Read(asker, group, request.OffsetBytes);
+                break;
+            case BackupStep.KeepAlive:
+                asker.Answer([]);
+                break;
+            case BackupStep.Release:
+                Drop(request.Cut);
+                asker.Answer([]);
+                break;
+            default:
+                asker.Answer(ResponseOutcome.BadRequest, $"{request.Step} does not follow {cut.Stage}");
+                break;
+        }
+    }
+
+    private void Keep(ulong id, NodeCut cut) => _cuts[id] = (cut, node.Loop.SetTimer(node.Loop.Now + BackupRequest.IdleTimeout, this, id));
+
+    private void Drop(ulong id)
+    {
+        _cuts.Remove(id, out (NodeCut Cut, TimerHandle Expiry) dropped);
+        node.Loop.CancelTimer(dropped.Expiry);
+        dropped.Cut.ResumeAll();
+        dropped.Cut.Dispose();
+    }
+
+    private IEnumerable<ReplicaActor> Leaders() => node.Replicas.Actors.Where(replica => replica.Role == LineRole.Leader && replica.KeepsState);
+}

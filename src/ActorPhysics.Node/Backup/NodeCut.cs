@@ -1,0 +1,178 @@
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Backup;
+
+internal enum CutStage
+{
+    Capturing,
+    Captured,
+    Confirming,
+    Confirmed,
+}
+
+/// <summary>One node's share of a backup: the captures of the groups that it leads. See docs/design/backup.md. On the loop.</summary>
+internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
+{
+    private const ulong PollTag = 0;
+    private const ulong PauseEndTag = 1;
+    private const int MaxReadsInFlight = 64;
+    private const int MaxChunkBytes = 64 * 1024;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
+
+    // Only the read's certificate matters, so its query is empty.
+    private static readonly byte[] StrongRead =
+        ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Level = ConsistencyLevel.StrongRead });
+
+    private readonly HashSet<ReplicaActor> _paused = [];
+    private readonly Dictionary<GroupId, Captured> _captured = [];
+    private Queue<Captured> _unconfirmed = [];
+    private IOrderAsker? _waiting;
+    private int _readsInFlight;
+
+    public CutStage Stage { get; private set; }
+
+    public void Capture(IOrderAsker asker, IEnumerable<ReplicaActor> leaders, TimeSpan maxPause)
+    {
+        _waiting = asker;
+        foreach (ReplicaActor replica in leaders)
+        {
+            replica.PauseCommands();
+            _paused.Add(replica);
+        }
+
+        node.Loop.SetTimer(node.Loop.Now + maxPause, this, PauseEndTag);
+        CaptureDrained();
+    }
+
+    public void Confirm(IOrderAsker asker)
+    {
+        (_waiting, Stage) = (asker, CutStage.Confirming);
+
+        // Busy groups go first, so that their pause is short however many idle ones there are.
+        _unconfirmed = new Queue<Captured>(_captured.Values.OrderBy(captured => captured.Group.Replica.IsQuiescent));
+        ConfirmNext();
+    }
+
+    public void Read(IOrderAsker asker, GroupId group, long offsetBytes)
+    {
+        if (_captured.TryGetValue(group, out Captured? captured))
+        {
+            captured.Export.Read(asker, offsetBytes);
+        }
+        else
+        {
+            asker.Answer(ResponseOutcome.BadRequest, $"this node has no capture of {group}");
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        if (tag == PauseEndTag)
+        {
+            ResumeAll();
+        }
+        else
+        {
+            CaptureDrained();
+        }
+    }
+
+    /// <summary>Frees the captures. It touches no replica, so it also works after the loop has ended.</summary>
+    public void Dispose()
+    {
+        foreach (Captured captured in _captured.Values)
+        {
+            captured.Export.Dispose();
+        }
+
+        _captured.Clear();
+        _unconfirmed.Clear();
+    }
+
+    private void CaptureDrained()
+    {
+        bool isDraining = false;
+        foreach (ReplicaActor replica in _paused.Where(replica => replica.Role == LineRole.Leader && !_captured.ContainsKey(replica.Group)))
+        {
+            LogIndex applied = replica.Progress.Applied.Index;
+            if (applied == replica.Boundaries.Appended)
+            {
+                var export = new StateExport(replica, node.Loop, Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2));
+                _captured.Add(replica.Group, new Captured(new LedGroup(replica), applied, export));
+            }
+            else
+            {
+                isDraining = true;
+            }
+        }
+
+        if (isDraining)
+        {
+            node.Loop.SetTimer(node.Loop.Now + PollInterval, this, PollTag);
+        }
+        else
+        {
+            Reach(CutStage.Captured);
+        }
+    }
+
+    private void ConfirmNext()
+    {
+        while (_readsInFlight < MaxReadsInFlight && _unconfirmed.TryDequeue(out Captured? next))
+        {
+            _readsInFlight++;
+            node.Requests.Ask(node.Id, next.Group.Replica.Group, RequestKind.Read, StrongRead, ReadTimeout, answer => OnRead(next, answer));
+        }
+
+        if (_readsInFlight == 0)
+        {
+            ResumeAll();
+            Reach(CutStage.Confirmed);
+        }
+    }
+
+    private void OnRead(Captured captured, PeerAnswer answer)
+    {
+        // A read has a proof exactly when it was served, whatever the machine made of the query.
+        ReplicaActor replica = captured.Group.Replica;
+        if (answer.Proof.IsEmpty || answer.Frontier.Index != captured.Index)
+        {
+            _captured.Remove(replica.Group);
+            captured.Export.Dispose();
+        }
+
+        if (_paused.Remove(replica))
+        {
+            replica.ResumeCommands();
+        }
+
+        _readsInFlight--;
+        ConfirmNext();
+    }
+
+    private void Reach(CutStage stage)
+    {
+        Stage = stage;
+        _waiting!.Answer(LedGroup.ManifestOf(node.Options, [.. _captured.Values.Select(captured => captured.Group)]).Encode());
+    }
+
+    public void ResumeAll()
+    {
+        foreach (ReplicaActor replica in _paused)
+        {
+            replica.ResumeCommands();
+        }
+
+        _paused.Clear();
+    }
+
+    private sealed record Captured(LedGroup Group, LogIndex Index, StateExport Export);
+}

@@ -1,0 +1,99 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using ActorPhysics.Actors.Platform;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Hosting.Backup;
+
+/// <summary>An unpacked backup: one file for each group's state, and the manifest under the new cluster's id. Its settings lie beside it.</summary>
+internal sealed class RestoreFolder(string path)
+{
+    private const string ClusterPrefix = "restored-";
+
+    // With a clock that is behind, this leaves room for the membership changes that the old cluster made after the backup.
+    private const ulong GenerationGap = 1000;
+
+    private string SettingsPath => path + ".conf";
+
+    private string ManifestPath => Path.Combine(path, "manifest");
+
+    public static RestoreFolder In(string folder) => new(Path.GetFullPath(Path.Combine(folder, "restore")));
+
+    /// <summary>The generation in a restored cluster's id; null for any other id.</summary>
+    public static ConfigEpoch? GenerationOf(string cluster) =>
+        cluster.StartsWith(ClusterPrefix, StringComparison.Ordinal)
+        && ulong.TryParse(cluster.AsSpan(ClusterPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out ulong generation)
+            ? new ConfigEpoch(generation)
+            : null;
+
+    public string? FindSettings() => File.Exists(SettingsPath) ? SettingsPath
+        : Directory.Exists(path) ? throw new InvalidDataException($"The restore into '{path}' did not finish. Delete that folder and restore again.")
+        : null;
+
+    /// <summary>The settings appear last, and mark the folder as complete.</summary>
+    public void Unpack(string backup)
+    {
+        Directory.CreateDirectory(path);
+        BackupManifest manifest = BackupFile.Read(backup, (group, reader) => Write(StatePath(group.Id), file => reader.CopySection(file)));
+        ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
+            .Append(manifest.TakenAt.UnixMilliseconds)
+            .Append((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+            .Max();
+        manifest = manifest with { Cluster = ClusterPrefix + generation.ToString(CultureInfo.InvariantCulture) };
+        byte[] encoded = manifest.Encode();
+        Write(ManifestPath, file => file.Write([.. SHA256.HashData(encoded), .. encoded]));
+        string settings = Path.Combine(path, "settings");
+        Write(settings, file => file.Write(Encoding.UTF8.GetBytes(SettingsFor(manifest))));
+        FileSync.SyncFolder(path);
+        File.Move(settings, SettingsPath);
+        foreach (string parent in FileSync.ParentsToSync(path))
+        {
+            FileSync.SyncFolder(parent);
+        }
+    }
+
+    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    public BackupManifest ReadManifest()
+    {
+        ReadOnlySpan<byte> bytes = File.ReadAllBytes(ManifestPath);
+        ReadOnlySpan<byte> encoded = bytes[Math.Min(SHA256.HashSizeInBytes, bytes.Length)..];
+        return (bytes.StartsWith(SHA256.HashData(encoded)) ? BackupManifest.Decode(encoded) : null)
+            ?? throw new InvalidDataException($"'{ManifestPath}' is damaged.");
+    }
+
+    public Stream OpenState(GroupId group) => File.OpenRead(StatePath(group));
+
+    private static void Write(string path, Action<Stream> write)
+    {
+        using FileStream file = BackupFile.Create(path);
+        write(file);
+        BackupFile.Sync(file);
+    }
+
+    private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+
+    private string StatePath(GroupId group) => Path.Combine(path, $"{group.Value}.state");
+
+    private string SettingsFor(BackupManifest manifest)
+    {
+        IEnumerable<string> groups = manifest.Groups
+            .Where(group => group.Name.Length > 0)
+            .Select(group => $"    {{ id = {group.Id.Value}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)} }}");
+        return $$"""
+            # Every node of the restored cluster includes this file, and names the founders: group-defaults.members = [1, 2, 3].
+            actorphysics {
+              cluster.id = {{Quote(manifest.Cluster)}}
+              cluster.restore-from = {{Quote(path)}}
+              config.group = {{manifest.ConfigGroup.Value}}
+              groups = [
+            {{string.Join('\n', groups)}}
+              ]
+            }
+
+            """;
+    }
+}

@@ -1,0 +1,122 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Backup;
+
+/// <summary>
+/// Captures a replica's state and serializes it as fast as a client reads it. That takes a thread of its own: on the node's worker a slow client
+/// would hold up snapshots. Used on the loop.
+/// </summary>
+internal sealed class StateExport : IDisposable
+{
+    private const int BufferBytes = 1024 * 1024;
+    private static readonly TimeSpan ReadWait = TimeSpan.FromSeconds(1);
+    private static readonly PipeOptions Buffering = new(
+        pauseWriterThreshold: BufferBytes, resumeWriterThreshold: BufferBytes / 2, minimumSegmentSize: 64 * 1024, useSynchronizationContext: false);
+
+    private readonly Pipe _pipe = new(Buffering);
+    private readonly IEventLoop _loop;
+    private readonly int _maxChunkBytes;
+    private readonly string _name;
+
+    // Null once the serializing thread owns it.
+    private ReplicatedStateCapture? _capture;
+    private long _sentBytes;
+    private bool _isReading;
+    private Task _read = Task.CompletedTask;
+
+    public StateExport(ReplicaActor replica, IEventLoop loop, int maxChunkBytes)
+    {
+        (_loop, _maxChunkBytes, _name) = (loop, maxChunkBytes, replica.Group.ToString());
+        try
+        {
+            _capture = replica.CaptureState();
+        }
+        catch (Exception fault)
+        {
+            // A machine that throws here fails the backup, not the node.
+            _pipe.Writer.Complete(fault);
+        }
+    }
+
+    public void Read(IOrderAsker asker, long offsetBytes)
+    {
+        if (_isReading || offsetBytes != _sentBytes)
+        {
+            asker.Answer(ResponseOutcome.BadRequest, "a state is read once, in order");
+            return;
+        }
+
+        if (_capture is { } capture)
+        {
+            _capture = null;
+            new Thread(() => Serialize(capture)) { IsBackground = true, Name = "backup" }.Start();
+        }
+
+        _isReading = true;
+        _read = AnswerAsync(asker);
+    }
+
+    public void Dispose()
+    {
+        _capture?.Dispose();
+        _capture = null;
+
+        // The serializing thread gets this exception from its next write.
+        _ = _read.ContinueWith(_ => _pipe.Reader.Complete(new ObjectDisposedException(nameof(StateExport))), TaskScheduler.Default);
+    }
+
+    private void Serialize(ReplicatedStateCapture capture)
+    {
+        try
+        {
+            using (capture)
+            {
+                capture.PrepareVerification().Invoke();
+                using var output = new BufferedStream(_pipe.Writer.AsStream(leaveOpen: true), _maxChunkBytes);
+                capture.WriteTo(output);
+            }
+
+            _pipe.Writer.Complete();
+        }
+        catch (Exception fault)
+        {
+            _pipe.Writer.Complete(fault);
+        }
+    }
+
+    private async Task AnswerAsync(IOrderAsker asker)
+    {
+        using var wait = new CancellationTokenSource(ReadWait);
+        try
+        {
+            ReadResult read = await _pipe.Reader.ReadAsync(wait.Token).ConfigureAwait(false);
+            byte[] chunk = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, _maxChunkBytes)).ToArray();
+            _pipe.Reader.AdvanceTo(read.Buffer.GetPosition(chunk.Length));
+            _loop.Post(new Reply(this, chunk.Length, () => asker.Answer(chunk)));
+        }
+        catch (OperationCanceledException) when (wait.IsCancellationRequested)
+        {
+            _loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Overloaded, "the next chunk is not ready")));
+        }
+        catch (Exception fault)
+        {
+            _loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Refused, $"{_name} cannot be backed up: {fault.Message}")));
+        }
+    }
+
+    private sealed class Reply(StateExport export, int bytes, Action answer) : ILoopWork
+    {
+        public void RunOnLoop()
+        {
+            export._isReading = false;
+            export._sentBytes += bytes;
+            answer();
+        }
+    }
+}

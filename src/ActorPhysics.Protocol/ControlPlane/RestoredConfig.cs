@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Sessions;
+
+namespace ActorPhysics.Protocol.ControlPlane;
+
+/// <summary>Turns the config group's state in a backup into that of the restored cluster (docs/design/backup.md).</summary>
+internal static class RestoredConfig
+{
+    private const ulong GroupIdsPerGeneration = 1000;
+
+    /// <summary>The groups that a backup needs. While no space is being deleted, retiring groups own nothing.</summary>
+    public static IEnumerable<GroupRecord> GroupsToKeep(ConfigState state) => state.Groups.Values.Where(group => group.Stage != GroupStage.Retiring);
+
+    /// <summary>Groups that the restored cluster founds have higher ids than this.</summary>
+    public static GroupId LastGroupBefore(ConfigEpoch generation) => new(generation.Value * GroupIdsPerGeneration);
+
+    /// <summary>The first configuration of a restored group.</summary>
+    public static GroupConfiguration InGeneration(GroupConfiguration founding, ConfigEpoch generation) =>
+        GroupConfiguration.Create(founding.Group, founding.Incarnation, generation, founding.Members, founding.Quorums, founding.FailureModel);
+
+    /// <summary>
+    /// Spreads the groups over new nodes, which register themselves when they start. Null, with a reason, when a space's quorums do not fit on them.
+    /// </summary>
+    public static ConfigState? TryPlace(ConfigState state, ImmutableArray<NodeId> nodes, ConfigEpoch generation, out string? refusal)
+    {
+        var seats = new FoundingSeats(nodes.Aggregate(
+            ConfigState.Empty, (known, node) => known.With(new NodeRecord(node, "", "", new ZoneName(""), Weight: 1, Draining: false, AbsentSince: null))));
+        var place = new CommandPlace(new Coordinate(default, generation, default, default), default);
+        ImmutableArray<GroupRecord>.Builder groups = ImmutableArray.CreateBuilder<GroupRecord>();
+        foreach (GroupRecord group in GroupsToKeep(state))
+        {
+            SpaceDescription space = state.Find(group.Charter.Keys!.Space)!.Description;
+            int members = space.Settings.Replicas + space.Settings.Witnesses;
+            ImmutableArray<NodeRecord> chosen = seats.Take(Math.Min(members, nodes.Length));
+            if (FoundingSeats.CharterFor(space, default, group.Group, chosen, group.Charter.Keys, place, out refusal) is not { Founding: var founding })
+            {
+                refusal = $"The space '{space.Name}' needs {members} nodes: {refusal}";
+                return null;
+            }
+
+            groups.Add(new GroupRecord(group.Charter with { Founding = founding }, group.Stage, InGeneration(founding, generation), Move: null));
+        }
+
+        return ConfigState.TryRestore(state.Parts with { Nodes = [], Groups = groups.ToImmutable(), LastGroup = LastGroupBefore(generation) }, out refusal);
+    }
+}

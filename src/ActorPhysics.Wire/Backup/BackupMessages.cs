@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Protobuf;
+using Google.Protobuf;
+
+namespace ActorPhysics.Wire.Backup;
+
+/// <summary>The numbers are those of backup.proto.</summary>
+internal enum BackupStep
+{
+    Describe = 0,
+    Capture = 1,
+    Confirm = 2,
+    Read = 3,
+    KeepAlive = 4,
+    Release = 5,
+}
+
+/// <summary>Message BackupRequest of backup.proto, which describes the fields.</summary>
+internal sealed record BackupRequest(BackupStep Step, ulong Cut, uint PauseMs = 0, long OffsetBytes = 0)
+{
+    public const uint MaxPauseMs = 4000;
+
+    /// <summary>A node drops a cut that nobody has asked about for this long.</summary>
+    public static TimeSpan IdleTimeout => TimeSpan.FromSeconds(30);
+
+    public static BackupRequest? Decode(ReadOnlySpan<byte> bytes) =>
+        GeneratedMessages.TryParse(Protos.BackupRequest.Parser, bytes, out Protos.BackupRequest? message) && Enum.IsDefined((BackupStep)message.Step)
+            ? new BackupRequest((BackupStep)message.Step, message.Cut, Math.Min(message.PauseMs, MaxPauseMs), message.OffsetBytes)
+            : null;
+
+    public byte[] Encode() =>
+        new Protos.BackupRequest { Step = (Protos.BackupRequest.Types.Step)Step, Cut = Cut, PauseMs = PauseMs, OffsetBytes = OffsetBytes }.ToByteArray();
+}
+
+internal sealed record BackupGroup(GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch);
+
+/// <summary>Message BackupManifest of backup.proto, which describes the fields.</summary>
+internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, ImmutableArray<BackupGroup> Groups)
+{
+    public LogTime TakenAt { get; init; }
+    public ImmutableArray<GroupId> Required { get; init; } = [];
+    public string Obstacle { get; init; } = "";
+
+    public BackupSummary Summary => new(Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)TakenAt.UnixMilliseconds), Groups.Length);
+
+    public static BackupManifest? Decode(ReadOnlySpan<byte> bytes) =>
+        GeneratedMessages.TryParse(Protos.BackupManifest.Parser, bytes, out Protos.BackupManifest? message)
+            ? new BackupManifest(message.Cluster, new GroupId(message.ConfigGroup), [.. message.Groups.Select(FromMessage)])
+            {
+                TakenAt = new LogTime(message.TakenAtMs),
+                Required = [.. message.Required.Select(id => new GroupId(id))],
+                Obstacle = message.Obstacle,
+            }
+            : null;
+
+    public byte[] Encode() => new Protos.BackupManifest
+    {
+        Cluster = Cluster,
+        ConfigGroup = ConfigGroup.Value,
+        Groups = { Groups.Select(ToMessage) },
+        TakenAtMs = TakenAt.UnixMilliseconds,
+        Required = { Required.Select(id => id.Value) },
+        Obstacle = Obstacle,
+    }.ToByteArray();
+
+    private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) =>
+        new(new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch));
+
+    private static Protos.BackupManifest.Types.Group ToMessage(BackupGroup group) => new()
+    {
+        Id = group.Id.Value,
+        Name = group.Name,
+        Machine = group.Machine,
+        Incarnation = group.Incarnation.Value,
+        ConfigEpoch = group.ConfigEpoch.Value,
+    };
+}
+
+/// <summary>What a backup holds.</summary>
+/// <param name="Cluster">The id of the cluster that it was taken from.</param>
+/// <param name="TakenAt">The time of the cut, by the clock of the client that took it.</param>
+/// <param name="Groups">How many groups it has.</param>
+public sealed record BackupSummary(string Cluster, DateTimeOffset TakenAt, int Groups);

@@ -1,0 +1,85 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+
+namespace ActorPhysics.Wire.Backup;
+
+/// <summary>
+/// Reads what <see cref="BackupWriter"/> wrote, in bounded memory. Nothing is verified before <see cref="Complete"/> returns. Damage throws
+/// <see cref="InvalidDataException"/>.
+/// </summary>
+/// <param name="name">What errors call the backup.</param>
+internal sealed class BackupReader(Stream input, string name) : IDisposable
+{
+    private const long MaxManifestBytes = 64 * 1024 * 1024;
+
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private readonly byte[] _buffer = new byte[64 * 1024];
+
+    public static bool HasMagic(Stream input)
+    {
+        Span<byte> start = stackalloc byte[BackupWriter.Magic.Length];
+        return start[..input.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)].SequenceEqual(BackupWriter.Magic);
+    }
+
+    public BackupManifest ReadManifest()
+    {
+        if (!HasMagic(input))
+        {
+            throw new InvalidDataException($"'{name}' is not an ActorPhysics backup, or its start is damaged. If it is compressed, unpack it first.");
+        }
+
+        _hash.AppendData(BackupWriter.Magic);
+        if (ReadNumber() is var version and not BackupWriter.Version)
+        {
+            throw new InvalidDataException($"'{name}' is damaged or from a later release: its format is {version}, and this release reads {BackupWriter.Version}.");
+        }
+
+        using var manifest = new MemoryStream();
+        CopySection(manifest, MaxManifestBytes);
+        return BackupManifest.Decode(manifest.ToArray()) ?? throw Damaged("its manifest cannot be read");
+    }
+
+    public void CopySection(Stream output, long maxBytes = long.MaxValue)
+    {
+        while (ReadNumber() is var length and > 0)
+        {
+            maxBytes = length <= maxBytes ? maxBytes - length : throw Damaged("a length is impossible");
+            for (long left = length; left > 0; left -= _buffer.Length)
+            {
+                output.Write(Read((int)Math.Min(left, _buffer.Length)));
+            }
+        }
+    }
+
+    public void Complete()
+    {
+        byte[] expected = _hash.GetCurrentHash();
+        if (!Read(expected.Length).SequenceEqual(expected))
+        {
+            throw Damaged("its checksum does not match");
+        }
+
+        if (input.ReadByte() >= 0)
+        {
+            throw Damaged("there are bytes after its end");
+        }
+    }
+
+    public void Dispose() => _hash.Dispose();
+
+    private uint ReadNumber() => BinaryPrimitives.ReadUInt32LittleEndian(Read(sizeof(uint)));
+
+    private ReadOnlySpan<byte> Read(int count)
+    {
+        Span<byte> bytes = _buffer.AsSpan(0, count);
+        if (input.ReadAtLeast(bytes, count, throwOnEndOfStream: false) < count)
+        {
+            throw Damaged("it ends too early");
+        }
+
+        _hash.AppendData(bytes);
+        return bytes;
+    }
+
+    private InvalidDataException Damaged(string reason) => new($"The backup '{name}' is damaged: {reason}.");
+}
