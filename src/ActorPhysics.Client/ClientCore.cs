@@ -136,7 +136,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
     /// <param name="isInternal">Housekeeping that others wait for is not counted against the caller's bounds.</param>
     /// <exception cref="OverloadedException">The client's bounds are reached.</exception>
     /// <exception cref="ObjectDisposedException">The client is closed.</exception>
-    public ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(PendingRequest request, CancellationToken cancellation, bool isInternal = false)
+    public ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(PendingRequest request, CancellationToken cancellation, bool isInternal = false, string? traceParent = null)
     {
         cancellation.ThrowIfCancellationRequested();
         ValueTask<Reply<ReadOnlyMemory<byte>>> task = request.Task;
@@ -159,6 +159,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
             {
                 _pendingBytes += request.Payload.Length;
                 _clock.WakeBy(request.Deadline);
+                request.StartSpan(traceParent);
                 request.IsBeingSubmitted = true;
                 if (request.Space is null)
                 {

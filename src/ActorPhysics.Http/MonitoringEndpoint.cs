@@ -22,8 +22,8 @@ namespace ActorPhysics.Http;
 /// <summary>Serves <c>/healthz</c>, <c>/readyz</c> and <c>/metrics</c> for a node of either host, at <see cref="HttpSettings.Address"/>.</summary>
 public sealed class MonitoringEndpoint : IAsyncDisposable
 {
-    // Few, because they share the limit of open files with the journal.
-    private const int MaxConnections = 32;
+    // They share the limit of open files with the journal.
+    private static readonly long MaxConnections = Math.Clamp(OpenFileLimit.Limit / 32, 4, 256);
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
 
     private readonly NodeOptions _options;

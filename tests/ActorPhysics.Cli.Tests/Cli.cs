@@ -55,6 +55,8 @@ internal static class Cli
     /// <summary>A child would inherit an ignored SIGHUP from a test run under nohup.</summary>
     public static Process StartWithDefaultSignals(string[] arguments) => Launch("env", ["--default-signal=HUP", Program, .. arguments]);
 
+    public static Process StartWithOpenFiles(int limit, string[] arguments) => Launch("/bin/sh", ["-ec", $"ulimit -n {limit}; exec \"$0\" \"$@\"", Program, .. arguments]);
+
     private static Process Launch(string program, string[] arguments)
     {
         var start = new ProcessStartInfo(program)
@@ -110,6 +112,8 @@ internal sealed class CliProcess : IAsyncDisposable
     public static CliProcess Start(params string[] arguments) => new(Cli.Start(arguments));
 
     public static CliProcess StartWithDefaultSignals(params string[] arguments) => new(Cli.StartWithDefaultSignals(arguments));
+
+    public static CliProcess StartWithOpenFiles(int limit, params string[] arguments) => new(Cli.StartWithOpenFiles(limit, arguments));
 
     /// <summary>Waits for a line that holds <paramref name="part"/>; a process that ends without one has failed.</summary>
     public async Task<string> SaysAsync(string part)

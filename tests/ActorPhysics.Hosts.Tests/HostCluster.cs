@@ -42,6 +42,9 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public Action<int, EffectDeliverers>? Effects { get; init; }
 
+    /// <summary>HOCON from the root that overrides a node's settings when it next starts.</summary>
+    public Func<int, string> Overrides { get; set; } = _ => "";
+
     /// <summary>Deleted with the cluster.</summary>
     public string Folder => _folder.FullName;
 
@@ -68,7 +71,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
                 Nodes = nodes,
                 Machines = Machines,
                 Effects = Effects,
-                NodeConfig = node => SettingsWith($"node.client-address = \"{AddressOf(node)}\""),
+                NodeConfig = node => SettingsWith($"node.client-address = \"{AddressOf(node)}\"") + $"\n{Overrides(node)}",
             });
         }
         else
@@ -94,7 +97,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
             node { id = {{node}}, data-dir = {{JsonSerializer.Serialize(Path.Combine(Folder, $"n{node}"))}} }
             journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
             """);
-        _standalone.Add(node, new Node(NodeOptions.FromText(text, $"n{node}"), machines, NullLoggerFactory.Instance, effects: effects));
+        _standalone.Add(node, new Node(NodeOptions.FromText($"{text}\n{Overrides(node)}", $"n{node}"), machines, NullLoggerFactory.Instance, effects: effects));
         return _standalone[node].StartAsync();
     }
 

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Wire.Journal;
@@ -14,7 +16,7 @@ public sealed class JournalFaultException(JournalFault fault) : Exception($"The 
 /// A replica's stream in the node's journal. Appends that found the disk full are kept and handed over again, in order; a journal that
 /// failed for good stops the replica.
 /// </summary>
-internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, JournalStreamId stream, IEventLoop loop)
+internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, JournalStreamId stream, IEventLoop loop, Histogram<double>? fsyncDuration)
     : IRecordLog, IJournalCallback, ILoopWork, ITimerTarget
 {
     // As the journal counts an append's size.
@@ -31,6 +33,9 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     private JournalFault? _fault;
     private bool _posted;
     private long _answered;
+
+    // One append at a time is timed.
+    private (ulong Through, long Since)? _timed;
 
     // How many appends were handed to the journal, and how many of them it answered, as far as the loop knows.
     private long _handedOver;
@@ -154,6 +159,14 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     private void HandOver(JournalSequence first, JournalRecord[] records)
     {
         _handedOver++;
+        if (fsyncDuration is { Enabled: true })
+        {
+            lock (_news)
+            {
+                _timed ??= (LastOf((first, records)).Value, Stopwatch.GetTimestamp());
+            }
+        }
+
         journal.Append(stream, first, records, new PersistTicket(LastOf((first, records)).Value), this);
     }
 
@@ -164,6 +177,12 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     {
         lock (_news)
         {
+            if (_timed is { } timed && durable >= timed.Through)
+            {
+                _timed = null;
+                fsyncDuration!.Record(Stopwatch.GetElapsedTime(timed.Since).TotalSeconds);
+            }
+
             _answered++;
             _durable = Math.Max(_durable, durable);
             _fault = fault ?? _fault;

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Halting;
@@ -33,7 +34,11 @@ public sealed record ReplicaHost(
     ITransport<LineMessage> Transport,
     IRequestReplies Replies,
     IReplicaObserver Observer,
-    IReplicaClock Clock);
+    IReplicaClock Clock)
+{
+    /// <summary>Takes the seconds from an append until it is durable.</summary>
+    internal Histogram<double>? FsyncDuration { get; init; }
+}
 
 /// <summary>
 /// A replica as an actor: its mailbox is drained in batches, each message becomes an input of the stepper, and the effects of a batch are
@@ -65,7 +70,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         Replica = replica.Self;
         Group = recovered.Replica.Configuration.Group;
         var stream = new JournalStreamId(Group, Replica);
-        _log = new JournalRecordLog(this, host.Journal, stream, settings.Loop);
+        _log = new JournalRecordLog(this, host.Journal, stream, settings.Loop, host.FsyncDuration);
         _timers = new LoopTimers(this, settings.Loop);
         var snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
         var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock);

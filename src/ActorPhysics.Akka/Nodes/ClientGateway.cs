@@ -36,7 +36,7 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
 
     public void Admit(Requester requester)
     {
-        var proxy = new Proxy(requester, _endpoint.Loop, addresses);
+        var proxy = new Proxy(requester, _endpoint.Loop, addresses) { Access = requester.Access };
         _proxies.Add(requester, proxy);
         core.Loop.Post(new Call(() => core.Router.Admit(proxy)));
     }

@@ -294,7 +294,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private PersistentGroup? Find(GroupId group) => (PersistentGroup?)_core?.Replicas.Find(group);
 
     /// <summary>Whether the sender's system is that of the node that the message names: remoting proves who the system is, as far as it is configured to.</summary>
-    private bool IsFrom(NodeId node) => _roster.Find(Sender.Path.Address) == node;
+    private bool IsFrom(NodeId node) => _roster.Find(Sender.Path.Address) == node || _core?.Directory.TryConfirm(node, address => _roster.IsAt(address, Sender.Path.Address)) == true;
 
     /// <summary>
     /// Whether a node reports from where it says to be: it is new, or has moved, and nobody else could tell. It is heard at once, for the config group may need its vote.
@@ -400,7 +400,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         NodeOptions options = _settings.Options;
         var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners };
-        var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log));
+        var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log))
+        {
+            DataFolder = _settings.Journal == PluginDatabase.Journal ? Path.GetDirectoryName(PluginDatabase.Of(Context.System.Settings.Config, PluginDatabase.Journal).FilePath) : null,
+        };
         _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
 
         // Before the replicas: they fence an earlier system of this node, which must go on if the port is its own.

@@ -15,6 +15,8 @@ internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : IN
 
     public void AddPeer(ClusterNodeStatus node) => roster.Learn(node.Node, node.Name, node.Address);
 
+    public bool MayTry(string address) => !roster.Nodes.Any(node => node.Address == address);
+
     public SendResult TrySend(NodeId node, in ClientRequest request)
     {
         if (roster.ActorOf(node) is not { } peer || !roster.IsWorthAsking(node))

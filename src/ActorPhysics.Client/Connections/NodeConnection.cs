@@ -75,6 +75,7 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
             Group = request.Group,
             PatienceMs = (uint)Math.Clamp((request.Deadline - now).TotalMilliseconds, 1, uint.MaxValue),
             Kind = request.Kind,
+            TraceParent = request.TraceParent,
         });
         request.TransmittedAt = now;
         request.Attempts++;

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Text;
 using System.Threading.Tasks.Sources;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Routing;
@@ -24,6 +26,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     private ManualResetValueTaskSourceCore<Reply<ReadOnlyMemory<byte>>> _completion;
     private Reply<ReadOnlyMemory<byte>> _reply;
     private Exception? _failure;
+    private Activity? _span;
 
     public PendingRequest(PendingRequestPool pool, bool inlineContinuations)
     {
@@ -57,6 +60,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>The session that makes the command apply once; null for everything else.</summary>
     public ClientSession? Session;
     public CommandSequence Sequence;
+
+    /// <summary>See <see cref="ClientRequest.TraceParent"/>.</summary>
+    public byte[]? TraceParent;
 
     // How long.
     public MonotonicTime Deadline;
@@ -167,6 +173,20 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>Runs this request's continuation on the thread that completes it. The continuation must not block.</summary>
     public void ContinueInline() => _completion.RunContinuationsAsynchronously = false;
 
+    /// <summary>Starts the span of a write, if anybody listens. It covers all attempts, and ends in <see cref="Complete"/>.</summary>
+    /// <param name="parent">A W3C traceparent; null for the current span.</param>
+    public void StartSpan(string? parent)
+    {
+        if (Telemetry.Source.HasListeners() && Kind == RequestKind.Command && CommandKind is CommandKind.User or CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish)
+        {
+            _ = ActivityContext.TryParse(parent, traceState: null, out ActivityContext context);
+            _span = Telemetry.StartDetached("actorphysics.write", ActivityKind.Client, context)?.SetTag("actorphysics.space", Space?.Name);
+
+            // A parent that is not sampled is passed on too, so that the nodes leave its effects out.
+            TraceParent = (_span?.Id ?? parent ?? Activity.Current?.Id) is { } id ? Encoding.ASCII.GetBytes(id) : null;
+        }
+    }
+
     /// <summary>Notes the outcome, under the gate; <see cref="Complete"/> follows outside it.</summary>
     public void Succeed(in Reply<ReadOnlyMemory<byte>> reply) => _reply = reply;
 
@@ -178,6 +198,11 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     {
         // Not Dispose: that would wait for a cancellation callback which waits for the gate.
         Registration.Unregister();
+        if (_span is not null)
+        {
+            Telemetry.StopDetached(_span, _failure?.Message);
+        }
+
         if (_failure is { } failure)
         {
             _completion.SetException(failure);
@@ -216,6 +241,8 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         _completion.RunContinuationsAsynchronously = !_inlineContinuations;
         _reply = default;
         _failure = null;
+        _span = null;
+        TraceParent = null;
         Kind = default;
         CommandKind = default;
         ReadLevel = default;

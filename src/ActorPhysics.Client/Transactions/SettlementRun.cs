@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Client.Transactions;
@@ -79,7 +81,10 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
     {
         PartAnchor anchor = Handle.Parts[(int)order.Part.Value];
         (CommandKind kind, byte[] payload) = SettlementRequests.Of(Settlement, order, anchor);
-        if (IsPatient && order.Step != SettlementStep.Probe)
+
+        // A part emits its effects when it is finished. In a batch of many transactions that step would leave the trace.
+        bool isTraced = kind == CommandKind.Finish && Telemetry.Source.HasListeners() && Activity.Current is { Recorded: true };
+        if (IsPatient && order.Step != SettlementStep.Probe && !isTraced)
         {
             return await requests.Conclusions.AskAsync(kind, anchor, payload).ConfigureAwait(false);
         }

@@ -99,7 +99,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
             // Whether it was prepared all the same is found out when the outcome is.
             reply = null;
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest)
+        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.NoSuchGroup or ResponseOutcome.BadRequest or ResponseOutcome.NotAuthorized)
         {
             // Nobody has it and nobody will: no sending of it is open. So the part has voted no, and the others can let go of their keys.
             _refusal = refusal;

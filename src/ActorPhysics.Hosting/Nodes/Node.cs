@@ -154,7 +154,7 @@ public sealed class Node : IAsyncDisposable
         _worker = new BackgroundWorker($"{_options.OwnNode.Name}/snapshots");
         var network = new TcpNetwork(endpoint.Peers);
         var replicas = new DiskReplicas(_storage, network, OnJournalFailed);
-        var ports = new NodePorts(_loop, _loop, _worker, network, replicas, _storage.Hosting, _time, _logger);
+        var ports = new NodePorts(_loop, _loop, _worker, network, replicas, _storage.Hosting, _time, _logger) { DataFolder = _options.Node.DataDir };
         _core = new NodeCore(_options, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);
 

@@ -29,7 +29,7 @@ internal sealed class TcpNetwork(PeerConnections peers) : INodeNetwork, ITranspo
 
     public bool IsConnected(NodeId node) => peers.IsConnected(node);
 
-    public void AddPeer(ClusterNodeStatus node) => peers.AddPeer(
+    public void AddPeer(ClusterNodeStatus node) => peers.SetAddress(
         node.Node,
         HostPort.TryParse(node.Address, out HostPort address) && address.Port != 0 ? TcpEndpoint.EndPointOf(address) : throw new TransportConfigurationException("it is not host:port"));
 

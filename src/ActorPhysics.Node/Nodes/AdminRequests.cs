@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Membership;
+using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Journal;
 using ActorPhysics.Wire.Requests;
 
@@ -34,6 +35,10 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
                 break;
             case RequestKind.GroupRecovered when RecoveryCodec.TryDecode(request.Operation, out GroupRecovery? recovered) && recovered.Group == request.Group:
                 recovery.Learn(recovered, reply.Answer);
+                break;
+            case RequestKind.NodeReport when !reply.IsNode && NodeReportCodec.TryDecode(request.Operation, out var report, out _)
+                && requester.MaySpeakFor(report.Node) && node.Directory.IsDuplicate(report.Node, report.Address):
+                reply.Answer(ResponseOutcome.Refused, $"duplicate node id: {report.Node} runs at {node.Directory.TextOf(report.Node)}");
                 break;
             case RequestKind.ReplaceLostReplica:
                 replacer.Accept(reply, request);

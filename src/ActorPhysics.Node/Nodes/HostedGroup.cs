@@ -77,7 +77,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         {
             Mailbox = new MailboxBounds(Node.Options.Limits.MailboxCapacity, PeerReserve: 4096, SignalReserve: 1024),
         };
-        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, new ReplicaObserver(Node, this), Node.Clock);
+        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, new ReplicaObserver(Node, this), Node.Clock) { FsyncDuration = Node.Metrics.FsyncDuration };
         Replies = replies;
         Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
         Node.Control?.Settled(Actor);

@@ -11,6 +11,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Handshake;
@@ -44,7 +45,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Replicas = new ReplicaManager(this);
         Startup = new StagedStart(this);
         Status = new StatusReporter(this);
-        Metrics = new NodeMetrics(options.Metrics, () => Loop.IsCurrent ? Status.Read() : null);
+        Metrics = new NodeMetrics(this);
         Router = new RequestRouter(this);
         Requests = new NodeRequests(this);
         Inbox = new PeerInbox(Replicas, Metrics);
@@ -61,7 +62,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
         var supervisor = new Supervisor(this);
         var carrier = new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
-        Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, carrier), Random);
+        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier);
+        Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
         (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options));
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
@@ -107,6 +109,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public StatusReporter Status { get; }
 
     public NodeMetrics Metrics { get; }
+
+    public WriteTelemetry Writes { get; }
 
     public RequestRouter Router { get; }
 
@@ -185,7 +189,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     {
         if (node != Id && !Ports.Network.IsConnected(node))
         {
-            return Ports.Network.TryIntroduce(node, address, report, patience, answer);
+            return Ports.Network.TryIntroduce(node, Directory.DialAddressOf(node, address), report, patience, answer);
         }
 
         Requests.Ask(node, Options.Config.Group, RequestKind.NodeReport, report, patience, answer);

@@ -89,6 +89,9 @@ internal static partial class NodeLog
     [LoggerMessage(1017, LogLevel.Warning, "Group {Group} was begun anew elsewhere; its replica here is retired, its data is kept: {Recovery}")]
     public static partial void RecoveredElsewhere(ILogger logger, string group, string recovery);
 
+    [LoggerMessage(1090, LogLevel.Error, "Duplicate node id: a process at {Address} claims to be {Node}, which runs at {Known}. It is refused")]
+    public static partial void DuplicateNode(ILogger logger, string node, string address, string known);
+
     [LoggerMessage(1018, LogLevel.Warning, "Node {Node} has not heard yet that group {Group} was begun anew: {Detail}. It is told again until it has")]
     public static partial void RecoveryNotHeard(ILogger logger, string node, string group, string detail);
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
-using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -10,7 +9,12 @@ namespace ActorPhysics.Hosting.Nodes;
 public sealed class NodeMetrics : IDisposable
 {
     /// <summary>The name of the meter to listen to.</summary>
-    public const string MeterName = "ActorPhysics";
+    public const string MeterName = Telemetry.Name;
+
+    private static readonly InstrumentAdvice<double> Seconds = new()
+    {
+        HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+    };
 
     private readonly Meter _meter;
     private readonly Counter<long> _entries;
@@ -18,30 +22,43 @@ public sealed class NodeMetrics : IDisposable
     private readonly Counter<long> _refused;
     private readonly Counter<long> _dropped;
     private readonly Counter<long> _roles;
+    private readonly Counter<long> _elections;
     private readonly bool _perGroup;
 
-    internal NodeMetrics(MetricSettings settings, Func<NodeStatus?> picture)
+    internal NodeMetrics(NodeCore node)
     {
-        _perGroup = settings.PerGroup;
-        _meter = new Meter(MeterName);
+        _perGroup = node.Options.Metrics.PerGroup;
+        _meter = new Meter(MeterName, version: null, [new(Telemetry.NodeTag, node.Options.OwnNode.Name)]);
         _entries = _meter.CreateCounter<long>("actorphysics.entries.applied", "{entry}", "Trunk entries applied to state machines.");
         _commands = _meter.CreateCounter<long>("actorphysics.commands.applied", "{command}", "Client commands applied to state machines.");
         _refused = _meter.CreateCounter<long>("actorphysics.requests.refused", "{request}", "Requests that ended without a result, by reason.");
         _dropped = _meter.CreateCounter<long>("actorphysics.messages.dropped", "{message}", "Messages between replicas that could not be sent or taken in.");
         _roles = _meter.CreateCounter<long>("actorphysics.roles.entered", "{change}", "Roles entered by replicas.");
-        if (settings.Enabled)
+        _elections = _meter.CreateCounter<long>("actorphysics.elections", "{election}", "Elections that replicas of this node started.");
+        if (node.Options.Metrics.Enabled)
         {
-            _meter.CreateObservableGauge("actorphysics.boundary", () => Boundaries(picture()), "{index}", "The frontiers E, D, A, C, T and S of each replica.");
+            CommitDuration = _meter.CreateHistogram("actorphysics.commit.duration", "s", "From a command's arrival until it is committed and applied.", tags: null, Seconds);
+            FsyncDuration = _meter.CreateHistogram("actorphysics.fsync.duration", "s", "From an append to the journal until it is durable.", tags: null, Seconds);
+            new NodeGauges(node).AddTo(_meter);
         }
     }
 
+    internal Histogram<double>? CommitDuration { get; }
+
+    internal Histogram<double>? FsyncDuration { get; }
+
     internal void Applied(string group, int entries, int commands)
     {
-        _entries.Add(entries, Tags(group));
-        _commands.Add(commands, Tags(group));
+        if (_entries.Enabled || _commands.Enabled)
+        {
+            ReadOnlySpan<KeyValuePair<string, object?>> tags = Tags(group);
+            _entries.Add(entries, tags);
+            _commands.Add(commands, tags);
+        }
     }
 
-    internal void RequestRefused(Refusal reason) => _refused.Add(1, new KeyValuePair<string, object?>("reason", reason.ToString()));
+    internal void RequestRefused<TReason>(TReason reason)
+        where TReason : struct, Enum => _refused.Add(1, new KeyValuePair<string, object?>("reason", Enum.GetName(reason)));
 
     internal void MessageDropped() => _dropped.Add(1);
 
@@ -49,28 +66,12 @@ public sealed class NodeMetrics : IDisposable
     {
         ReadOnlySpan<KeyValuePair<string, object?>> tags = [new("role", role.ToString()), .. Tags(group)];
         _roles.Add(1, tags);
+
+        // Adding 0 creates the series on a node that has never stood for election.
+        _elections.Add(role == LineRole.Candidate ? 1 : 0);
     }
 
     public void Dispose() => _meter.Dispose();
 
     private ReadOnlySpan<KeyValuePair<string, object?>> Tags(string group) => _perGroup ? new KeyValuePair<string, object?>[] { new("group", group) } : [];
-
-    private static IEnumerable<Measurement<long>> Boundaries(NodeStatus? status)
-    {
-        foreach (GroupStatus group in status?.Groups ?? [])
-        {
-            foreach (ReplicaStatus replica in group.Replicas.Where(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired }))
-            {
-                yield return Of(group, "E", replica.Appended.Value);
-                yield return Of(group, "D", replica.Durable.Value);
-                yield return Of(group, "A", replica.Applied.Value);
-                yield return Of(group, "C", replica.Committed.Value);
-                yield return Of(group, "T", replica.TrimmedThrough.Value);
-                yield return Of(group, "S", replica.StableRead.Value);
-            }
-        }
-    }
-
-    private static Measurement<long> Of(GroupStatus group, string frontier, ulong index) =>
-        new((long)index, new KeyValuePair<string, object?>("group", group.Name), new KeyValuePair<string, object?>("frontier", frontier));
 }

@@ -20,7 +20,11 @@ internal sealed record NodePorts(
     IReplicaFactory Replicas,
     ReplicaRegistry Registry,
     TimeProvider Time,
-    ILogger Logger);
+    ILogger Logger)
+{
+    /// <summary>Where the node's data lies; null if it is on a database server.</summary>
+    public string? DataFolder { get; init; }
+}
 
 /// <summary>The links to other nodes. Used on the loop.</summary>
 internal interface INodeNetwork
@@ -30,6 +34,9 @@ internal interface INodeNetwork
     /// <summary>Adds a peer, or changes its address.</summary>
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
     void AddPeer(ClusterNodeStatus node);
+
+    /// <summary>Whether a node may be looked for at an address that is perhaps another's. That is harmless if the handshake checks who answers.</summary>
+    bool MayTry(string address) => true;
 
     /// <summary>The host passes the response to <see cref="NodeRequests.OnResponse"/>.</summary>
     SendResult TrySend(NodeId node, in ClientRequest request);

@@ -34,6 +34,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         {
             Refuse(token, new RequestRefusal(ResponseOutcome.Overloaded, "too many requests of this connection are under way"));
         }
+        else if (requester.Access?.Check(request, node.Replicas.Find(request.Group)?.Name) is { } denial)
+        {
+            node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
+            Respond(token, ResponseOutcome.NotAuthorized, denial);
+        }
         else if (AdminRequests.Handles(request.Kind))
         {
             node.Admin.Accept(requester, request, token);
@@ -41,6 +46,10 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         else if (Offer(requester, request, token) is { } refusal)
         {
             Refuse(token, refusal);
+        }
+        else if (request.Kind == RequestKind.Command)
+        {
+            node.Writes.Begin(token, request);
         }
     }
 
@@ -55,8 +64,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         return requester;
     }
 
-    public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof) =>
+    public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
+    {
+        node.Writes.Applied(request, outcome.Place);
         Complete(request)?.Respond(ResponseOutcomes.Answer(new RequestId(request.Request), outcome, frontier), proof);
+    }
 
     public void Served(
         RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof) =>
@@ -65,6 +77,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public void Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail)
     {
         node.Metrics.RequestRefused(refusal);
+        node.Writes.Refused(request, refusal);
         (uint retryAfterMs, string reason) = refusal switch
         {
             Refusal.NotLeader => (leader.Node == default ? NoLeaderRetryMs : 0, "this replica does not lead"),

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Access;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -12,6 +13,9 @@ internal abstract class Requester
 
     /// <summary>Requests accepted and not yet answered.</summary>
     public int Pending { get; set; }
+
+    /// <summary>Null if it may ask for everything.</summary>
+    public AccessPolicy? Access { get; set; }
 
     /// <summary>The requesting node; <c>default</c> for a client.</summary>
     public virtual NodeId Node => default;

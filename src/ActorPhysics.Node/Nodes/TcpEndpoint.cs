@@ -1,4 +1,7 @@
+using System.Globalization;
 using System.Net;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Loops;
@@ -11,9 +14,12 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>A node's TCP port with its event loop and TLS credentials. Clients connect to it, and in the standalone host so do peers.</summary>
 internal sealed class TcpEndpoint
 {
+    private readonly NodeOptions _options;
+
     /// <exception cref="TransportConfigurationException">The transport settings or the certificates cannot be used.</exception>
     public TcpEndpoint(NodeOptions options, LocalNode local, TimeProvider time, ILogger logger)
     {
+        _options = options;
         TlsCredentials? credentials = options.Transport.Tls.Enabled ? new TlsCredentials(options.Transport.Tls.ToOptions(), logger, time) : null;
         var loop = new EventLoopOptions { Name = options.OwnNode.Name };
         Loop = new EventLoop(loop with { Spin = options.Node.LoopSpin ?? loop.Spin }, logger);
@@ -28,8 +34,13 @@ internal sealed class TcpEndpoint
     /// <exception cref="TransportConfigurationException">The address is in use, unknown, or not allowed without TLS.</exception>
     public IPEndPoint Listen(HostPort address, IRequestSink sink)
     {
-        var listener = new Listener(Loop, Peers.Options, Peers.Credentials, new Gatekeeper(Peers.Local, Peers.Options, Peers, new Clients(sink, Peers)), Peers.Logger);
-        listener.Listen(EndPointOf(address) as IPEndPoint ?? Resolve(address));
+        var listener = new Listener(Loop, Peers.Options, Peers.Credentials, new Gatekeeper(Peers.Local, Peers.Options, Peers, new Clients(sink, Peers, _options)), Peers.Logger);
+        foreach (IPEndPoint each in ListenAddresses.Resolve(address, Peers.Logger))
+        {
+            // Port 0 is chosen once for all addresses.
+            listener.Listen(listener.Address is IPEndPoint first ? new IPEndPoint(each.Address, first.Port) : each);
+        }
+
         return (IPEndPoint)listener.Address!;
     }
 
@@ -38,10 +49,6 @@ internal sealed class TcpEndpoint
         IPAddress.TryParse(address.Host, out IPAddress? ip) ? new IPEndPoint(ip, address.Port)
         : address.IsLoopback ? new IPEndPoint(IPAddress.Loopback, address.Port)
         : new DnsEndPoint(address.Host, address.Port);
-
-    private static IPEndPoint Resolve(HostPort address) => Dns.GetHostAddresses(address.Host) is [var first, ..]
-        ? new IPEndPoint(first, address.Port)
-        : throw new TransportConfigurationException($"the host '{address.Host}' has no address");
 
     private static TransportOptions TransportOf(TransportSettings settings) => new()
     {
@@ -55,13 +62,25 @@ internal sealed class TcpEndpoint
         MaxReconnectBackoff = settings.Reconnect.MaxBackoff,
     };
 
-    private sealed class Clients(IRequestSink sink, PeerConnections peers) : IClientHost
+    private sealed class Clients(IRequestSink sink, PeerConnections peers, NodeOptions options) : IClientHost
     {
         public void ClientConnected(Connection connection, Hello hello, ProtocolVersion version)
         {
-            var client = new ClientConnection(connection, sink, peers);
+            var client = new ClientConnection(connection, sink, peers) { Access = AccessPolicy.For(connection.Certificate, options) };
             connection.Handler = client;
             sink.Admit(client);
+        }
+
+        public Goodbye? FindObjection(Connection connection) =>
+            AccessPolicy.For(connection.Certificate, options) is { HasGrants: false } && !connection.Certificate.Names.Any(LooksLikeNode)
+                ? new Goodbye(GoodbyeReason.NotAuthorized, $"The client ({connection.Certificate}) has no role in access.grants.")
+                : null;
+
+        // A node that joins connects as a client, without a role. Its report is checked against its exact name.
+        private bool LooksLikeNode(string name)
+        {
+            string[] around = peers.ExpectedNameOf(new NodeId(ulong.MaxValue)).Split(ulong.MaxValue.ToString(CultureInfo.InvariantCulture));
+            return name.StartsWith(around[0], StringComparison.OrdinalIgnoreCase) && name.EndsWith(around[^1], StringComparison.OrdinalIgnoreCase);
         }
     }
 }

@@ -8,6 +8,9 @@ public interface IClientHost
 {
     /// <summary>Must set <see cref="Connection.Handler"/>.</summary>
     void ClientConnected(Connection connection, Hello hello, ProtocolVersion version);
+
+    /// <summary>Why the client may not connect at all; null if it may.</summary>
+    Goodbye? FindObjection(Connection connection) => null;
 }
 
 /// <summary>
@@ -50,7 +53,7 @@ public sealed class Gatekeeper(LocalNode local, TransportOptions options, PeerCo
             case HandshakeVerdict.Refused refused:
                 connection.Close(CloseReason.Refused(refused.Goodbye));
                 break;
-            case HandshakeVerdict.Accepted when theirs.IsNode && peers.FindObjection(connection, theirs) is { } objection:
+            case HandshakeVerdict.Accepted when (theirs.IsNode ? peers.FindObjection(connection, theirs) : clients.FindObjection(connection)) is { } objection:
                 connection.Close(CloseReason.Refused(objection));
                 break;
             case HandshakeVerdict.Accepted when !theirs.IsNode && connection.ExceededLimit is { } limit:

@@ -11,7 +11,7 @@ namespace ActorPhysics.Hosting.Transport;
 /// <summary>
 /// One peer: being dialled, being greeted, connected, or waiting for the next attempt; the node with the higher id only waits to be called.
 /// </summary>
-internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint[] addresses) : IDialer, IConnectionHandler, ITimerTarget
+internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address) : IDialer, IConnectionHandler, ITimerTarget
 {
     private readonly Backoff _backoff = new(owner.Options.MinReconnectBackoff, owner.Options.MaxReconnectBackoff, () => (double)owner.Random.NextBits() / ulong.MaxValue);
     private int _failedDials;
@@ -23,14 +23,14 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint[] addres
     private TimerHandle _nextAttempt;
     private MonotonicTime _connectedAt;
     private (ProcessRun Last, ProcessRun Previous) _runs;
-    private EndPoint _address = addresses[0];
+    private EndPoint _dialled = address;
     private bool _ended;
 
     /// <summary>The connection over which messages travel; null while there is none.</summary>
     public Connection? Connection { get; private set; }
 
-    /// <summary>Where the peer may be; they are dialled in turn.</summary>
-    public EndPoint[] Addresses { get; set; } = addresses;
+    /// <summary>Where the next attempt goes.</summary>
+    public EndPoint Address { get; set; } = address;
 
     IConnectionHandler IDialer.NewConnectionHandler => this;
 
@@ -168,8 +168,9 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint[] addres
     {
         if (!_ended)
         {
+            _dialled = Address;
             _attempt = DialAttempt.Begin(
-                owner.Loop, _address, owner.Credentials, owner.ExpectedNameOf(node), owner.Options, this, owner.Logger);
+                owner.Loop, _dialled, owner.Credentials, owner.ExpectedNameOf(node), owner.Options, this, owner.Logger);
         }
     }
 
@@ -181,15 +182,13 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint[] addres
         }
     }
 
-    /// <summary>Logs a failed attempt unless it repeats the last, and moves on to the next address.</summary>
+    /// <summary>Logs a failed attempt unless it repeats the last at that address.</summary>
     private void Trouble(string detail)
     {
-        if (detail != _lastTrouble.GetValueOrDefault(_address) && !_ended)
+        if (detail != _lastTrouble.GetValueOrDefault(_dialled) && !_ended)
         {
-            _lastTrouble[_address] = detail;
-            TransportLog.PeerUnreachable(owner.Logger, node, _address, detail);
+            _lastTrouble[_dialled] = detail;
+            TransportLog.PeerUnreachable(owner.Logger, node, _dialled, detail);
         }
-
-        _address = Addresses[(Array.IndexOf(Addresses, _address) + 1) % Addresses.Length];
     }
 }

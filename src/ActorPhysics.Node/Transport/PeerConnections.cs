@@ -51,21 +51,21 @@ public sealed class PeerConnections
     {
         RequirePeer(node, address);
         RemovePeer(node);
-        SetAddresses(node, [address]);
+        SetAddress(node, address);
     }
 
-    /// <summary>Adds a peer, or changes the addresses at which it is dialled in turn. A working connection stays. On the loop.</summary>
-    /// <exception cref="TransportConfigurationException">An address leaves the machine and TLS is off.</exception>
-    internal void SetAddresses(NodeId node, EndPoint[] addresses)
+    /// <summary>Adds a peer, or changes the address of its next dial. A working connection stays. On the loop.</summary>
+    /// <exception cref="TransportConfigurationException">The address leaves the machine and TLS is off.</exception>
+    internal void SetAddress(NodeId node, EndPoint address)
     {
-        Array.ForEach(addresses, address => RequirePeer(node, address));
+        RequirePeer(node, address);
         if (_peers.TryGetValue(node, out Peer? peer))
         {
-            peer.Addresses = addresses;
+            peer.Address = address;
             return;
         }
 
-        peer = new Peer(this, node, addresses);
+        peer = new Peer(this, node, address);
         _peers.Add(node, peer);
         peer.Begin();
     }

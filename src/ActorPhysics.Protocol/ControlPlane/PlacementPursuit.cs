@@ -13,6 +13,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
 {
     // Groups whose last move was given up: the planner would ask for it again at once.
     private readonly SortedDictionary<GroupId, MonotonicTime> _resting = [];
+    private readonly SortedDictionary<NodeId, string> _reportedAddresses = [];
     private MonotonicTime _inOfficeSince;
 
     // Who is there has reported by then.
@@ -22,6 +23,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     {
         _inOfficeSince = desk.Now;
         _resting.Clear();
+        _reportedAddresses.Clear();
     }
 
     public void Rest(GroupId group) => _resting[group] = desk.Now + desk.Policy.PlanEvery * 10;
@@ -31,9 +33,13 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     {
         NodeRecord? known = desk.State.Nodes.GetValueOrDefault(report.Node);
         bool isNews = known is null || known.Name != report.Name || known.Address != report.Address || known.Zone != report.Zone || known.Weight != report.Weight;
+        _reportedAddresses[report.Node] = report.Address;
         if (isNews)
         {
-            desk.Propose(new RegisterNode(report.Node, report.Name, report.Address, report.Zone, report.Weight), report.Node.Value);
+            // An address is registered for one node only. Nodes that exchange theirs would wait for each other, so one steps aside to a placeholder.
+            bool isBlocked = known is not null && desk.State.Nodes.Values.Any(other =>
+                other.Address == report.Address && _reportedAddresses.GetValueOrDefault(other.Node, other.Address) != other.Address);
+            desk.Propose(new RegisterNode(report.Node, report.Name, isBlocked ? $"{report.Node}.invalid:0" : report.Address, report.Zone, report.Weight), report.Node.Value);
         }
 
         if (known?.AbsentSince is not null)

@@ -1,0 +1,88 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Access;
+
+/// <summary>What one client may ask for. A kind of request or command that is not listed here needs the admin role.</summary>
+internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants, GroupId configGroup)
+{
+    /// <summary>Null if no grants are configured, and every client may do everything.</summary>
+    public static AccessPolicy? For(PeerCertificate client, NodeOptions options) => options.Access.Grants.IsDefaultOrEmpty
+        ? null
+        : new AccessPolicy(client, [.. options.Access.Grants.Where(grant => grant.Client == "*" || client.Proves(grant.Client))], options.Config.Group);
+
+    public bool HasGrants => grants.Length > 0;
+
+    /// <summary>Returns why the request is refused, or null.</summary>
+    /// <param name="group">The name of the request's group; null if this node does not host it.</param>
+    public string? Check(in ClientRequest request, string? group) => request.Kind switch
+    {
+        // A node that joins reports as a client. The handler checks that its certificate names that node.
+        RequestKind.NodeReport => null,
+        RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica or RequestKind.RetireGroup => "only nodes send that",
+
+        // Every client needs these two to find leaders and shards.
+        RequestKind.Status => RequireAnywhere(AccessRole.Read),
+        RequestKind.Read when request.Group == configGroup => RequireAnywhere(AccessRole.Read),
+        RequestKind.Read => RequireInGroup(AccessRole.Read, group),
+        RequestKind.Command when CommandView.TryRead(request.Operation, out CommandView command, out _) =>
+            request.Group == configGroup ? CheckConfigCommand(command) : RequireInGroup(RoleFor(command.Kind), group),
+        RequestKind.TransferLeadership or RequestKind.ReadOutbox or RequestKind.Quarantine => RequireInGroup(AccessRole.Admin, group),
+        _ => Require(AccessRole.Admin),
+    };
+
+    private static AccessRole RoleFor(CommandKind kind) => kind switch
+    {
+        // A snapshot read advances the time of an idle group.
+        CommandKind.NoteTime => AccessRole.Read,
+        CommandKind.User or CommandKind.OpenSession or CommandKind.CloseSession or CommandKind.KeepAlive or CommandKind.Execute or CommandKind.Prepare
+            or CommandKind.Finish or CommandKind.Probe or CommandKind.Settle or CommandKind.Conclude => AccessRole.Write,
+        _ => AccessRole.Admin,
+    };
+
+    private string? CheckConfigCommand(in CommandView command) => command.Kind switch
+    {
+        CommandKind.OpenSession or CommandKind.CloseSession or CommandKind.KeepAlive => RequireAnywhere(AccessRole.Admin),
+        CommandKind.User when ConfigCodec.TryRead(command.Payload, out ConfigCommand? order, out _) => order switch
+        {
+            CreateSpace create => Require(AccessRole.Admin, create.Settings.Name),
+            DeleteSpace delete => Require(AccessRole.Admin, delete.Name),
+            SplitShard split => Require(AccessRole.Admin, split.Space),
+            MergeShards merge => Require(AccessRole.Admin, merge.Space),
+            DrainNode or RemoveNode or BeginMove or CancelHandoff => Require(AccessRole.Admin),
+            _ => "only nodes send that",
+        },
+        _ => Require(AccessRole.Admin),
+    };
+
+    // The config group names a shard's group "space/shard"; the name of a configured group has no slash.
+    // For a group that is not hosted here the router answers NoSuchGroup, which sends the client to another node.
+    private string? RequireInGroup(AccessRole role, string? name) =>
+        name is null ? RequireAnywhere(role)
+        : name.LastIndexOf('/') is > 0 and var slash ? Require(role, space: name.AsSpan(0, slash))
+        : Require(role, group: name);
+
+    /// <summary>With neither a space nor a group, the role is needed in the whole cluster.</summary>
+    private string? Require(AccessRole role, ReadOnlySpan<char> space = default, string? group = null)
+    {
+        foreach (AccessGrant grant in grants)
+        {
+            bool covers = grant.Space is not null ? !space.IsEmpty && space.SequenceEqual(grant.Space) : grant.Group is null || grant.Group == group;
+            if (covers && grant.Role >= role)
+            {
+                return null;
+            }
+        }
+
+        return $"{Lacks(role)} in {(group is not null ? $"group '{group}'" : space.IsEmpty ? "the whole cluster" : $"space '{space}'")}";
+    }
+
+    private string? RequireAnywhere(AccessRole role) => Array.Exists(grants, grant => grant.Role >= role) ? null : Lacks(role);
+
+    private string Lacks(AccessRole role) => $"the client ({client}) lacks the role {role.ToString().ToLowerInvariant()}";
+}

@@ -1,0 +1,104 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using System.Text;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Monitoring;
+
+/// <summary>
+/// Times commands from arrival to result, and continues a client's trace through the commit to the deliveries of its effects. It keeps nothing while
+/// nobody listens. Used on the loop.
+/// </summary>
+internal sealed class WriteTelemetry(string node, Histogram<double>? commitDuration, IEffectCarrier carrier) : IEffectCarrier
+{
+    private const int MaxTracesKept = 16 * 1024;
+    private const string PlaceTag = "actorphysics.command";
+
+    private readonly Dictionary<RequestToken, (long Since, Activity? Span)> _open = [];
+
+    // Trace contexts are not replicated. A later leader's deliveries are found by PlaceTag.
+    private readonly Dictionary<CommandPlace, ActivityContext> _traces = [];
+    private readonly Queue<CommandPlace> _oldestFirst = new();
+
+    /// <summary>A replica has taken the command; <see cref="Applied"/> or <see cref="Refused"/> follows.</summary>
+    public void Begin(RequestToken token, in ClientRequest request)
+    {
+        bool isTraced = !request.TraceParent.IsEmpty && Telemetry.Source.HasListeners();
+        if ((isTraced || commitDuration is { Enabled: true }) && !_open.ContainsKey(token))
+        {
+            _open.Add(token, (Stopwatch.GetTimestamp(), isTraced ? StartCommitSpan(request) : null));
+        }
+    }
+
+    public void Applied(RequestToken token, in CommandPlace place)
+    {
+        if (_open.Count == 0 || !_open.Remove(token, out (long Since, Activity? Span) write))
+        {
+            return;
+        }
+
+        commitDuration?.Record(Stopwatch.GetElapsedTime(write.Since).TotalSeconds);
+        if (write.Span is { } span)
+        {
+            Remember(place, span.Context);
+            Telemetry.StopDetached(span.SetTag(PlaceTag, place.ToString()), error: null);
+        }
+    }
+
+    public void Refused(RequestToken token, Refusal refusal)
+    {
+        if (_open.Remove(token, out (long Since, Activity? Span) write) && write.Span is { } span)
+        {
+            Telemetry.StopDetached(span, refusal.ToString());
+        }
+    }
+
+    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
+    {
+        var place = new CommandPlace(delivery.Effect.Id.Origin, delivery.Effect.Id.Command);
+
+        // The loop's thread may have inherited the span in which the node was started.
+        Activity.Current = null;
+        if (Telemetry.Source.StartActivity("actorphysics.effect", ActivityKind.Producer, _traces.GetValueOrDefault(place)) is not { } span)
+        {
+            carrier.Carry(delivery, ended);
+            return;
+        }
+
+        span.SetTag(Telemetry.NodeTag, node)
+            .SetTag(PlaceTag, place.ToString())
+            .SetTag("actorphysics.destination", delivery.Effect.Destination)
+            .SetTag("actorphysics.attempt", (long)delivery.Attempt);
+
+        // The deliverer's task inherits the span as its current one, and HttpClient passes that on as a traceparent header.
+        carrier.Carry(delivery, result =>
+        {
+            Telemetry.StopDetached(span, result.Outcome == DeliveryOutcome.Delivered ? null : result.Reason);
+            ended(result);
+        });
+        Activity.Current = null;
+    }
+
+    private Activity? StartCommitSpan(in ClientRequest request) =>
+        ActivityContext.TryParse(Encoding.ASCII.GetString(request.TraceParent), traceState: null, isRemote: true, out ActivityContext parent)
+            ? Telemetry.StartDetached("actorphysics.commit", ActivityKind.Server, parent)?.SetTag(Telemetry.NodeTag, node)
+            : null;
+
+    private void Remember(in CommandPlace place, ActivityContext trace)
+    {
+        if (_traces.TryAdd(place, trace))
+        {
+            _oldestFirst.Enqueue(place);
+        }
+
+        if (_oldestFirst.Count > MaxTracesKept)
+        {
+            _traces.Remove(_oldestFirst.Dequeue());
+        }
+    }
+}
