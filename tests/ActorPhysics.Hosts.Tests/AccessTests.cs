@@ -131,10 +131,17 @@ public sealed class AccessTests : IDisposable
 
     [Theory]
     [InlineData("access.grants = [ { client = a, role = read } ]", "grants need transport.tls.enabled")]
-    [InlineData("access.grants = [ { client = a, role = read, spaces = orders } ]", "unknown key")]
     [InlineData("http.address = \"0.0.0.0:9100\"", "off loopback")]
     public void Settings_that_would_leave_a_node_open_are_refused(string setting, string reason) =>
         Assert.Contains(reason, Assert.Throws<ConfigurationException>(() => NodeOptions.FromText($"actorphysics.{setting}")).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [BothHosts]
+    public async Task An_unknown_key_in_a_grant_stops_the_start(Host host)
+    {
+        await using var cluster = new HostCluster(host, nodes: 1, $"{TlsSettings()}\naccess.grants = [ {{ client = a, role = read, restricted-to = orders }} ]");
+        Assert.Contains("unknown key", (await Assert.ThrowsAnyAsync<Exception>(() => cluster.StartAsync())).Message, StringComparison.Ordinal);
+    }
 
     private static async Task DeniedAsync(string reason, Task request)
     {

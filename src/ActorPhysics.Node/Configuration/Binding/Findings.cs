@@ -32,7 +32,9 @@ internal sealed class Findings(HoconObject? akkaDefaults = null)
             string? meant = Spelling.Nearest(field.Key, candidates)
                 ?? candidates.FirstOrDefault(name => name.Split('-').Contains(field.Key, StringComparer.Ordinal))
                 ?? MisplacedSettings.HomeOf(field.Key, akkaDefaults ?? OptionsReader.Defaults);
-            if (meant is null && IsAkka)
+
+            // An ignored key under `access` would grant more than was meant.
+            if (meant is null && IsAkka && !IsWithin(path, $"{NodeOptions.SectionName}.access"))
             {
                 Warnings.Add(new ConfigurationError(field.Location, key, $"unknown key, ignored; the keys here are {string.Join(", ", known)}"));
             }
