@@ -3,6 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
@@ -13,6 +16,7 @@ using ActorPhysics.Http;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
+using Akka.Serialization;
 using Microsoft.Extensions.Logging.Abstractions;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -85,6 +89,27 @@ public sealed class TelemetryTests
         }
 
         await HostCluster.UntilAsync(() => Task.FromResult(spans.Count(span => span.OperationName == "actorphysics.commit" && span.TraceId == checkout.TraceId) >= 4));
+    }
+
+    [Fact]
+    public async Task An_actor_message_carries_its_trace_through_the_serializer()
+    {
+        var spans = new ConcurrentQueue<Activity>();
+        using ActivityListener listener = Record(spans);
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
+        {
+            Nodes = 1,
+            Config = "actorphysics.groups = [ { id = 1, name = main, machine = payouts, members = [1] } ]",
+            Machines = (_, machines) => machines.Add("payouts", () => new Payouts()),
+        });
+        using Activity checkout = new Activity("checkout").Start();
+        var write = new StrongWrite("7"u8.ToArray(), CommandLine.Patience);
+        checkout.Stop();
+
+        var serializer = (SerializerWithStringManifest)cluster[1].Serialization.FindSerializerFor(write);
+        (await cluster[1].GetActorPhysics().GroupAsync("main")).Tell(serializer.FromBinary(serializer.ToBinary(write), serializer.Manifest(write)), sender: null);
+
+        await HostCluster.UntilAsync(() => Task.FromResult(spans.Any(span => span.OperationName == "actorphysics.effect" && span.TraceId == checkout.TraceId)));
     }
 
     private static ActivityListener Record(ConcurrentQueue<Activity> spans)

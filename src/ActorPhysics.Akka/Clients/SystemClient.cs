@@ -55,7 +55,7 @@ internal sealed class SystemClient
         OperationReply reply;
         try
         {
-            reply = ReplyOf(await Client.Core.Submit(RequestOf(target, operation), CancellationToken.None).ConfigureAwait(false), operation);
+            reply = ReplyOf(await Client.Core.Submit(RequestOf(target, operation), CancellationToken.None, traceParent: operation.TraceParent).ConfigureAwait(false), operation);
         }
         catch (Exception failure)
         {

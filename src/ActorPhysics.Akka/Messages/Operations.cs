@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Commands;
@@ -14,6 +15,9 @@ namespace ActorPhysics.Akka.Messages;
 public abstract record GroupOperation(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : IPhysicsMessage
 {
     internal bool IsWrite => this is StrongWrite or GroupOrder;
+
+    /// <summary>The span in which the operation was created. Akka.NET does not carry <see cref="Activity.Current"/> from actor to actor.</summary>
+    internal string? TraceParent { get; init; } = Telemetry.Source.HasListeners() ? Activity.Current?.Id : null;
 }
 
 /// <summary>A command: applied once, however often it has to be sent, and acknowledged under a commit certificate.</summary>

@@ -159,6 +159,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         PatienceMs = (ulong)Client.TimeLimit.Finite(operation.Patience).TotalMilliseconds,
         Level = operation is GroupRead read ? (uint)read.Level : 0,
         Kind = operation is GroupOrder order ? (uint)order.Kind : 0,
+        TraceParent = operation.TraceParent ?? "",
     };
 
     private static Protos.SpaceOperation Encode(SpaceOperation space)
@@ -190,9 +191,11 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new System.Runtime.Serialization.SerializationException("the operation on a key is unknown to this version"),
     });
 
-    private static GroupOrder OrderOf(Protos.GroupOperation order) => new((CommandKind)order.Kind, order.Payload.Memory, PatienceOf(order));
+    private static GroupOrder OrderOf(Protos.GroupOperation order) => new((CommandKind)order.Kind, order.Payload.Memory, PatienceOf(order)) { TraceParent = TraceOf(order) };
 
-    private static StrongWrite WriteOf(Protos.GroupOperation write) => new(write.Payload.Memory, PatienceOf(write));
+    private static StrongWrite WriteOf(Protos.GroupOperation write) => new(write.Payload.Memory, PatienceOf(write)) { TraceParent = TraceOf(write) };
+
+    private static string? TraceOf(Protos.GroupOperation operation) => operation.TraceParent.Length > 0 ? operation.TraceParent : null;
 
     private static GroupRead ReadOf(Protos.GroupOperation read) => new(read.Payload.Memory, PatienceOf(read), (ConsistencyLevel)read.Level);
 
