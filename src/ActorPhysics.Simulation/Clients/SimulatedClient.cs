@@ -77,6 +77,7 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         catch (RequestException failure)
         {
             (operation.Outcome, operation.Completed) = (failure.MayHaveTakenEffect ? OperationOutcome.Unknown : OperationOutcome.Fail, Events.Now);
+            operation.Status = failure is SessionExpiredException ? CommandStatus.SessionExpired : default;
             _unknown += failure.MayHaveTakenEffect ? 1 : 0;
             world.Clients.Trace?.Note($"{operation}: {failure.Message}");
         }

@@ -224,7 +224,7 @@ internal sealed class SpaceJudge
             KeyValueSpecification.Instance.Apply(group.Keys.GetValueOrDefault(what.Key, KeyValueState.Empty), what);
         bool came = group.Came.Contains(what.Key);
         group.Keys[what.Key] = step.State;
-        _executed.Add(operation.Number, new Effect(place, step.Result, came ? KeyValueSpecification.Instance.Apply(KeyValueState.Empty, what).Result : null));
+        _executed.Add(operation.Number, new Effect(place, since, step.Result, came ? KeyValueSpecification.Instance.Apply(KeyValueState.Empty, what).Result : null));
     }
 
     private void HandOut(ModelGroup group, HandOut order)
@@ -344,6 +344,9 @@ internal sealed class SpaceJudge
         TimeSpan at = operation.Completed == WorldTime.Never ? _end : operation.Completed.SinceBeginning;
         switch (operation.Outcome)
         {
+            case OperationOutcome.Unknown when operation.Status == CommandStatus.SessionExpired && effect?.At <= at:
+                Add(Symptom.FalseRefusal, InvariantNames.TruthfulRefusal, $"{operation} lost its session, which should have moved with its key; it took effect at {effect.Place}", effect.At);
+                break;
             case OperationOutcome.Fail when executed:
                 Add(Symptom.FalseRefusal, InvariantNames.TruthfulRefusal, $"{operation} and yet it took effect at {effect!.Place}", at);
                 break;
@@ -387,5 +390,5 @@ internal sealed class SpaceJudge
 
     /// <summary>Where and how a command took effect.</summary>
     /// <param name="WithoutParcel">The result if the key had come without its value; null where it did not come from another group.</param>
-    private sealed record Effect(CommandPlace Place, KeyValueSpecification.Result Result, KeyValueSpecification.Result? WithoutParcel);
+    private sealed record Effect(CommandPlace Place, TimeSpan At, KeyValueSpecification.Result Result, KeyValueSpecification.Result? WithoutParcel);
 }
