@@ -60,14 +60,14 @@ public sealed record ClockPlan(TimeSpan Start, int PartsPerMillion, TimeSpan Wal
 /// <summary>The population of clients.</summary>
 /// <param name="Count">How many, each with one operation at a time.</param>
 /// <param name="ThinkTime">Between two operations of a client, exponentially distributed around this.</param>
-/// <param name="AttemptTimeout">An attempt without an answer is given up after this, and the operation tried again elsewhere.</param>
+/// <param name="AttemptTimeout">A request without an answer is sent again after this, and its client looks for another leader.</param>
 /// <param name="OperationDeadline">An operation without an answer is given up after this; its outcome is then unknown.</param>
 /// <param name="ReadsPercent">Of all operations.</param>
 /// <param name="LeaseReadsPercent">Of the reads.</param>
 /// <param name="FollowerReadsPercent">Of the reads.</param>
 /// <param name="MisdirectedPercent">Of all attempts: to any node instead of the one believed to lead.</param>
 /// <param name="MostOperations">Each client ends after so many.</param>
-/// <param name="Watchers">How many of the clients only read, often, and from whoever answered last: two in three at the lease level, or all strongly where nobody asks for leases.</param>
+/// <param name="Watchers">How many of the clients only read, often, and from the leader they know: two in three at the lease level, or all strongly where nobody asks for leases.</param>
 public sealed record ClientPlan(
     int Count,
     TimeSpan ThinkTime,
