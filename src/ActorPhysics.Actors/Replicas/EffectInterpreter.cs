@@ -248,6 +248,7 @@ internal sealed class EffectInterpreter(
             Invariant.Require(_results.Count == entry.CommandCount, "EntryDecodable", (at, entry, _results),
                 static x => $"entry {x.at} holds {x._results.Count} commands and says {x.entry.CommandCount}");
             commands += entry.CommandCount;
+            engine.BlockedReads.Retry(State);
             if (item.Waiting.Count == 0 || item.Waiting[0] == Unanswered)
             {
                 continue;
@@ -289,6 +290,7 @@ internal sealed class EffectInterpreter(
     {
         EntryToApply[] left = [.. apply.Entries.Where(item => item.Entry.Position.Index >= first)];
         Refuse(new RefuseRequests([.. left.SelectMany(item => item.Waiting)], Refusal.OutcomeUnknown, ReplicaId.None));
+        engine.BlockedReads.RefuseAll();
         engine.Step(new ApplyHalted(ports.Clock.Now, first.Previous));
         ports.Observer.Applied(apply.Entries.Count - left.Length, appliedCommands);
     }
@@ -320,7 +322,7 @@ internal sealed class EffectInterpreter(
         var ordinal = EntryOrdinal.First;
         for (int i = 0; i < waiting.Count; i++)
         {
-            ports.Replies.Applied(waiting[i], _results[ordinal], frontier, proof);
+            ports.Replies.Applied(waiting[i], engine.Locks.OnApplied(waiting[i], _results[ordinal]), frontier, proof);
             ordinal = ordinal.Next;
         }
     }
@@ -355,6 +357,18 @@ internal sealed class EffectInterpreter(
                 continue;
             }
 
+            if (outcome == QueryOutcome.KeyLocked && serve.Level == ReadLevel.Lease)
+            {
+                // The lease may end while the read waits. The client falls back to a strong read.
+                ports.Replies.Refused(read.Request, Refusal.NoLease, HintAt(engine.Leader), "a transaction has locked the key");
+                continue;
+            }
+
+            if (outcome == QueryOutcome.KeyLocked && engine.BlockedReads.TryAdd(read, frontier, proof))
+            {
+                continue;
+            }
+
             ports.Replies.Served(read.Request, outcome, _answer.WrittenSpan, read.Level, frontier, lag, proof);
         }
     }
@@ -365,6 +379,7 @@ internal sealed class EffectInterpreter(
         foreach (RequestToken token in refuse.Requests.Where(token => token != Unanswered))
         {
             RequestToken request = intake.TryTakeRead(token, out RequestIntake.PendingRead read) ? read.Request : token;
+            engine.Locks.OnRefused(token);
             ports.Replies.Refused(request, refuse.Refusal, leader, refuse.Detail);
         }
     }

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -49,6 +50,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly ReplicaEngine _engine;
     private readonly JournalRecordLog _log;
     private readonly LoopTimers _timers;
+    private readonly WakeTimer _lockTimer;
     private readonly HaltHandler _halts;
     private readonly QuarantineRequests _quarantines;
     private readonly IReplicaClock _clock;
@@ -72,6 +74,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         var stream = new JournalStreamId(Group, Replica);
         _log = new JournalRecordLog(this, host.Journal, stream, settings.Loop, host.FsyncDuration);
         _timers = new LoopTimers(this, settings.Loop);
+        _lockTimer = new WakeTimer(this, settings.Loop);
         var snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
         var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock);
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
@@ -301,6 +304,11 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
         _halts.Review();
         _load?.SetActive(!IsQuiescent && ConsensusRole is not (LineRole.Starting or LineRole.Retired));
+        if (_engine.Locks.HasWaiters || !_engine.BlockedReads.IsEmpty)
+        {
+            _lockTimer.Start(LockQueue.Tick);
+        }
+
         if (_engine.HasToApply && !_waitsToApply)
         {
             _waitsToApply = true;

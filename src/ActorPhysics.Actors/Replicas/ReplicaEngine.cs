@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -40,10 +41,14 @@ public sealed class ReplicaEngine
         Log = recovered.Log;
         _replica = new LineReplica(self, options, recovered, randomSeed);
         _intake = new RequestIntake(intake);
+        Locks = new LockQueue(this, _intake, ports);
+        BlockedReads = new BlockedReads(ports);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
     }
 
     internal LineReplica Stepper => _replica;
+    internal LockQueue Locks { get; }
+    internal BlockedReads BlockedReads { get; }
 
     public LineStatus Status => _replica.Status;
     public LineRole Role => _replica.RoleKind;
@@ -93,7 +98,8 @@ public sealed class ReplicaEngine
     public void Step(LineInput input) => _replica.Step(input, _effects);
 
     /// <summary>False: overloaded, nothing was taken in, not even a copy: under overload there are many to refuse.</summary>
-    public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) => HasRoom && _intake.TryOfferCommand(request, encodedCommand);
+    public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) => HasRoom
+        && (CommandView.TryRead(encodedCommand, out CommandView command, out _) ? Locks.TryOffer(request, command) : _intake.TryOfferCommand(request, encodedCommand));
 
     /// <summary>Takes a command in only if the machine can decode it, and marks it as validated.</summary>
     /// <param name="invalid">Why the machine cannot take it; null when it was taken, or may be offered again.</param>
@@ -114,7 +120,7 @@ public sealed class ReplicaEngine
         }
 
         bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
-        return invalid is null && _intake.TryOfferCommand(request, command with { IsValidated = isValidated });
+        return invalid is null && Locks.TryOffer(request, command with { IsValidated = isValidated });
     }
 
     private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes)
@@ -159,6 +165,7 @@ public sealed class ReplicaEngine
     /// <summary>The replica ends, and everybody who waits for it is told.</summary>
     public void Abandon()
     {
+        Locks.Clear();
         foreach (RequestToken request in _intake.TakeUntouched())
         {
             _ports.Replies.Refused(request, Refusal.Unavailable, default, "the replica does not take part any more");
@@ -172,6 +179,7 @@ public sealed class ReplicaEngine
 
         _replica.Abandon(_effects);
         Dispatch();
+        BlockedReads.RefuseAll();
     }
 
     /// <summary>Ends a batch: what waits at the door is stepped, and all effects are interpreted until none is left.</summary>
@@ -191,6 +199,12 @@ public sealed class ReplicaEngine
     /// </summary>
     public void Dispatch()
     {
+        Locks.Advance();
+        if (BlockedReads.HasExpired)
+        {
+            BlockedReads.Retry(State);
+        }
+
         if (!_intake.IsEmpty)
         {
             // Whoever needs the next leader waits at the door while leadership is handed over, and is then told who it is. Before, he would have to look for it.

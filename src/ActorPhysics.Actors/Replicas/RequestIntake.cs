@@ -37,6 +37,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     private readonly List<Slot> _slots = [];
     private readonly Stack<int> _free = new();
     private int _waiting;
+    private bool _isSealed;
 
     private sealed class Batch
     {
@@ -63,6 +64,8 @@ internal sealed class RequestIntake(IntakeBounds bounds)
 
     public bool IsHalfFull => _waiting >= bounds.MaximumCommands / 2;
 
+    public bool IsFull => _waiting >= bounds.MaximumCommands;
+
     /// <summary>Commands that wait.</summary>
     public int Commands { get; private set; }
 
@@ -72,7 +75,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     /// <param name="encodedCommand">Copied.</param>
     public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand)
     {
-        if (_waiting >= bounds.MaximumCommands)
+        if (IsFull)
         {
             return false;
         }
@@ -81,16 +84,11 @@ internal sealed class RequestIntake(IntakeBounds bounds)
         return true;
     }
 
-    public bool TryOfferCommand(RequestToken request, in CommandView command)
-    {
-        if (_waiting >= bounds.MaximumCommands)
-        {
-            return false;
-        }
+    /// <summary>The caller checked <see cref="IsFull"/> when the command arrived.</summary>
+    public void Add(RequestToken request, in CommandView command) => Admit(request, command.EncodedBytes).Add(command);
 
-        Admit(request, command.EncodedBytes).Add(command);
-        return true;
-    }
+    /// <summary>The next command begins a new entry.</summary>
+    public void SealBatch() => _isSealed = true;
 
     /// <summary>Counts a command in; the caller adds it to the writer.</summary>
     private CommandBatchWriter Admit(RequestToken request, int encodedBytes)
@@ -108,7 +106,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     public bool TryOfferRead(RequestToken request, ReadOnlySpan<byte> query, ReadLevel level, ConsistencyLevel asked, KeyRange? scope, LogTime? moment)
     {
         // Reads under way count too: they are forgotten only when they are answered.
-        if (_waiting >= bounds.MaximumCommands || _slots.Count - _free.Count >= bounds.MaximumCommands)
+        if (IsFull || _slots.Count - _free.Count >= bounds.MaximumCommands)
         {
             return false;
         }
@@ -222,7 +220,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
 
     private Batch OpenBatch(int bytes)
     {
-        if (_batches is [.., var open] && open.Writer.Count < bounds.MaximumBatchCommands && open.Writer.ByteCount + bytes <= bounds.MaximumBatchBytes)
+        if (!_isSealed && _batches is [.., var open] && open.Writer.Count < bounds.MaximumBatchCommands && open.Writer.ByteCount + bytes <= bounds.MaximumBatchBytes)
         {
             return open;
         }
@@ -235,6 +233,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
         // Batches under load resemble each other.
         batch.Writer.Expect(Math.Max(bytes, _lastBatchBytes));
         _batches.Add(batch);
+        _isSealed = false;
         return batch;
     }
 

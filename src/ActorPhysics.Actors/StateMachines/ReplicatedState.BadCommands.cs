@@ -43,7 +43,7 @@ public sealed partial class ReplicatedState
     private string? DryRunChecks(PartOrder part, TransactionTable? table, out bool isUndecided)
     {
         isUndecided = false;
-        if (table is not null && table.StateOf(part.Id, Time, out _, out _) != PartState.Unknown)
+        if (StateOf(part.Id) != PartState.Unknown)
         {
             // A retry gets the recorded vote.
             return null;
@@ -51,11 +51,10 @@ public sealed partial class ReplicatedState
 
         try
         {
-            var judge = new PartJudge(Definition, _machine, TakeEffects);
-            if (judge.FindKeys(part, out PartKeys keys) is null && keys.Written.Concat(keys.Read).All(key => _keys is null || _keys.Owns(key.Bytes)))
+            if (Judge.FindKeys(part, out PartKeys keys) is null && keys.Written.Concat(keys.Read).All(key => _keys is null || _keys.Owns(key.Bytes)))
             {
                 isUndecided = keys.Written.Concat(keys.Read).Any(key => table?.WriterOf(key.Bytes) is not null);
-                _ = judge.Check(part);
+                _ = Judge.Check(part);
             }
 
             return null;

@@ -11,17 +11,10 @@ namespace ActorPhysics.Client.Transactions;
 /// <summary>Carries commands about transactions to the groups of their parts, wherever those are by now, and settles transactions. Called from many threads.</summary>
 internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime runtime)
 {
-    /// <summary>A transaction is mostly over within a round trip or two: so often its locks are waited for before anybody settles it.</summary>
-    private const int PatientRounds = 4;
-
     /// <summary>A younger transaction waits for an older one, unless nobody seems to look after it any more.</summary>
     private static readonly TimeSpan PatienceWithOlder = TimeSpan.FromSeconds(1);
 
-    /// <summary>Where round trips are slow, this ends the patient rounds early: a waiting transaction holds its other keys, and more queue up behind it.</summary>
-    private static readonly TimeSpan PatienceWithYounger = TimeSpan.FromMilliseconds(50);
-
     private readonly Backoff _pauses = new(TimeSpan.Zero, TimeSpan.Zero, runtime.NextJitter);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<TransactionId, Task> _settling = [];
 
@@ -63,30 +56,41 @@ internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime ru
     {
         byte[] payload = TransactionCodec.Encode(order);
         (TransactionId Id, long Since) holder = default;
-        for (int round = 0; ; round++)
+        int round = 0;
+        while (true)
         {
             Conclusions.Accompany(anchor);
             PartReply reply = await AskAsync(kind, anchor, payload, deadline.Remaining, cancellation).ConfigureAwait(false);
             TransactionAnswer answer = reply.Answer;
-            if (answer.Obstacle is not (TransactionObstacle.Locked or TransactionObstacle.Handoff))
+            bool isBlocked = answer.Obstacle is TransactionObstacle.Locked or TransactionObstacle.Handoff;
+            if (isBlocked || answer.IsContended)
+            {
+                Conclusions.Hurry();
+            }
+
+            if (!isBlocked)
             {
                 return reply;
             }
 
-            Conclusions.Hurry();
-            holder = answer.Holder == holder.Id ? holder : (answer.Holder, Clock.GetTimestamp());
-            TimeSpan held = Clock.GetElapsedTime(holder.Since);
-            bool mayWound = answer.Obstacle == TransactionObstacle.Locked && (order.Id.Transaction.IsOlderThan(answer.Holder)
-                ? round >= PatientRounds || held > PatienceWithYounger
-                : round >= PatientRounds && held > PatienceWithOlder);
-            if (mayWound)
+            bool isNewHolder = answer.Holder != holder.Id;
+            holder = isNewHolder ? (answer.Holder, Clock.GetTimestamp()) : holder;
+            if (answer.Obstacle == TransactionObstacle.Locked && (order.Id.Transaction.IsOlderThan(answer.Holder) || Clock.GetElapsedTime(holder.Since) > PatienceWithOlder))
             {
-                // The key is free some round trips before the settlement ends, so a slow one is not waited out.
-                Task settled = SettleAsync(new TransactionHandle(answer.Holder, answer.HolderParts));
-                await Task.WhenAny(settled, runtime.DelayAsync(PatienceWithYounger, Clock, cancellation)).Unwrap().WaitAsync(deadline.Remaining, Clock, cancellation).ConfigureAwait(false);
+                // Not awaited: the retry must be in the leader's queue when the key becomes free.
+                _ = SettleAsync(new TransactionHandle(answer.Holder, answer.HolderParts));
             }
 
-            await PauseForLockAsync(round, cancellation).ConfigureAwait(false);
+            if (deadline.IsPast)
+            {
+                throw new TimeoutException();
+            }
+
+            round = isNewHolder ? 0 : round + 1;
+            if (round > 0)
+            {
+                await PauseForLockAsync(round - 1, cancellation).ConfigureAwait(false);
+            }
         }
     }
 

@@ -15,6 +15,7 @@ namespace ActorPhysics.Client.Transactions;
 internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests requests, IReadOnlyList<TransactionStep> steps, LogTime start, TimeSpan timeout)
 {
     private readonly TimeLimit _deadline = new(carrier.Clock, timeout);
+    private readonly ushort _ticksAfterStart = (ushort)(carrier.Clock.GetUtcNow().UtcTicks % TimeSpan.TicksPerMillisecond);
     private LogTime _start = start;
     private RequestException? _refusal;
     private bool _needsFreshMaps;
@@ -27,7 +28,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
         _start = now.MillisecondsSince(_start) > TransactionLimits.HorizonMs / 2 || TransactionLimits.IsAhead(_start, now) ? now : _start;
         for (int round = 0; ; round++)
         {
-            var id = new TransactionId(_start, new UInt128(requests.Runtime.NextId(), requests.Runtime.NextId() | 1));
+            var id = new TransactionId(_start, DrawNonce());
             if (await TryReadMapsAsync(cancellation).ConfigureAwait(false) is not { } maps)
             {
                 // Nobody was asked for anything, in this round.
@@ -53,6 +54,9 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
             await requests.PauseForLockAsync(round, CancellationToken.None).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Random bits below the fraction of the millisecond, so that transactions of one millisecond queue in the order in which they began.</summary>
+    private UInt128 DrawNonce() => ((UInt128)_ticksAfterStart << 112) | (new UInt128(requests.Runtime.NextId(), requests.Runtime.NextId() | 1) & (UInt128.MaxValue >> 16));
 
     /// <summary>Executes the only part, or prepares all of them at once. What was heard stands in the run; who did not answer in time is not in it.</summary>
     private async Task BeginAsync(TransactionParts parts, SettlementRun run, CancellationToken cancellation)

@@ -7,7 +7,7 @@ namespace ActorPhysics.Core.Transactions;
 
 /// <summary>
 /// Names a transaction for ever. Its start is its age, which decides who gives way to whom (wound-wait; Rosenkrantz, Stearns and Lewis, "System Level
-/// Concurrency Control for Distributed Database Systems", 1978); the nonce, 128 random bits, tells apart those that began in one millisecond.
+/// Concurrency Control for Distributed Database Systems", 1978); the nonce, mostly random bits, tells apart those that began in one millisecond.
 /// <c>default</c> is no transaction.
 /// </summary>
 /// <param name="Start">When it first began, by the clock of who began it. One that is tried again keeps it, so that it grows old and wins.</param>

@@ -39,6 +39,9 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
     /// <summary>Where the holder's parts are found, its home first.</summary>
     public ImmutableArray<PartAnchor> HolderParts { get; init; } = [];
 
+    /// <summary>Others wait for the part's keys, or it waited itself. The leader adds this to its reply; it is not replicated.</summary>
+    internal bool IsContended { get; init; }
+
     public void WriteTo(IBufferWriter<byte> output) => ProtoEncoding.Append<Encoder, TransactionAnswer>(output, this);
 
     /// <summary>Appends it to the result of a <see cref="Commands.CommandKind.Conclude"/>.</summary>
@@ -77,6 +80,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
         ulong time = 0, logTime = 0;
         uint state = 0, reason = 0, obstacle = 0;
         string detail = "";
+        bool isContended = false;
         TransactionId holder = default;
         var results = new ReadOnlyMemory<byte>[reader.Count(ResultsField)];
         var holderParts = new PartAnchor[reader.Count(HolderPartsField)];
@@ -94,6 +98,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
                 case 7: holder = TransactionFields.ReadId(ref reader); break;
                 case HolderPartsField: holderParts[anchor++] = TransactionFields.ReadAnchor(ref reader); break;
                 case 9: logTime = reader.Fixed64(); break;
+                case 10: isContended = reader.Bool(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -105,6 +110,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
             Reason = (AbortReason)(byte)Math.Min(reason, byte.MaxValue),
             Detail = detail,
             Obstacle = (TransactionObstacle)obstacle,
+            IsContended = isContended,
             Holder = holder,
             HolderParts = ImmutableCollectionsMarshal.AsImmutableArray(holderParts),
         };
@@ -142,6 +148,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
             }
 
             sink.Fixed64(9, message.LogTime.UnixMilliseconds);
+            sink.UInt64(10, message.IsContended ? 1u : 0u);
         }
     }
 }

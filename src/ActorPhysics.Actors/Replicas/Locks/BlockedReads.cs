@@ -1,0 +1,71 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Wire.Buffers;
+
+namespace ActorPhysics.Actors.Replicas.Locks;
+
+/// <summary>
+/// Strong reads that met a write lock. A contended key is free only between two entries, which a client's retry would never hit. The read's
+/// certificate stays good: any state at or after its frontier may answer it.
+/// </summary>
+internal sealed class BlockedReads(ReplicaPorts ports)
+{
+    private const int MaxReads = 1024;
+    private const int MaxQueryBytes = 16 * 1024;
+
+    private readonly Queue<Blocked> _reads = new();
+
+    private sealed record Blocked(RequestIntake.PendingRead Read, Coordinate Frontier, ReadOnlyMemory<byte> Proof, MonotonicTime Deadline);
+
+    public bool IsEmpty => _reads.Count == 0;
+
+    public bool HasExpired => _reads.TryPeek(out Blocked? oldest) && oldest.Deadline <= ports.Clock.Now;
+
+    public bool TryAdd(in RequestIntake.PendingRead read, Coordinate frontier, ReadOnlyMemory<byte> proof)
+    {
+        if (_reads.Count >= MaxReads || read.Query.Length > MaxQueryBytes)
+        {
+            return false;
+        }
+
+        _reads.Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, ports.Clock.Now + LockQueue.MaxWait));
+        return true;
+    }
+
+    /// <summary>Answers the reads whose keys are free or whose time is up.</summary>
+    public void Retry(ReplicatedState state)
+    {
+        if (IsEmpty || state.IsLogOnly)
+        {
+            RefuseAll();
+            return;
+        }
+
+        MonotonicTime now = ports.Clock.Now;
+        using var answer = new PooledBuffer(maxBytes: Array.MaxLength);
+        for (int left = _reads.Count; left > 0; left--)
+        {
+            Blocked blocked = _reads.Dequeue();
+            answer.Clear();
+            QueryOutcome outcome = state.Query(blocked.Read.Query.Span, blocked.Read.Scope, answer, isLinearizable: true);
+            if (outcome == QueryOutcome.KeyLocked && now < blocked.Deadline)
+            {
+                _reads.Enqueue(blocked);
+            }
+            else
+            {
+                ports.Replies.Served(blocked.Read.Request, outcome, answer.WrittenSpan, blocked.Read.Level, blocked.Frontier, knownLagEntries: 0, blocked.Proof);
+            }
+        }
+    }
+
+    public void RefuseAll()
+    {
+        while (_reads.TryDequeue(out Blocked? blocked))
+        {
+            ports.Replies.Refused(blocked.Read.Request, Refusal.Unavailable, default, "the replica no longer serves reads");
+        }
+    }
+}
