@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.Runtime;
@@ -51,6 +52,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly JournalRecordLog _log;
     private readonly LoopTimers _timers;
     private readonly WakeTimer _lockTimer;
+    private readonly Compactor? _compactor;
     private readonly HaltHandler _halts;
     private readonly QuarantineRequests _quarantines;
     private readonly IReplicaClock _clock;
@@ -76,12 +78,13 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _timers = new LoopTimers(this, settings.Loop);
         _lockTimer = new WakeTimer(this, settings.Loop);
         var snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
-        var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock);
+        var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock) { Capacity = replica.Capacity };
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
         _members = recovered.Replica.Configuration;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _quarantines = new QuarantineRequests(Replica, _engine, host);
+        _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica.KeptSnapshots, new WakeTimer(this, settings.Loop)) : null;
     }
 
     public GroupId Group { get; }
@@ -220,12 +223,28 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) =>
         !IsStopped && _engine.TryOfferCommand(request, encodedCommand) && OpenDoor();
 
-    /// <summary>Takes a client's command in if the machine can decode it; otherwise <paramref name="invalid"/> says why it cannot.</summary>
-    internal bool TryOfferCommand(RequestToken request, in CommandView command, out string? invalid)
+    /// <summary>Takes a client's command in if the group can apply it; otherwise <paramref name="rejection"/> says why it cannot.</summary>
+    internal bool TryOfferCommand(RequestToken request, in CommandView command, out Rejection? rejection)
     {
-        invalid = null;
-        return !IsStopped && _engine.TryOfferCommand(request, command, out invalid) && OpenDoor();
+        rejection = null;
+        bool isTaken = !IsStopped && _engine.TryOfferCommand(request, command, out rejection);
+        if (isTaken || rejection is not null)
+        {
+            // A rejection may have woken the group.
+            OpenDoor();
+        }
+
+        return isTaken;
     }
+
+    /// <summary>Adds the replica's size, quota and machine version to a status.</summary>
+    internal GroupStatus Describe(GroupStatus status) => IsStopped ? status : status with
+    {
+        StateBytes = (ulong)Math.Max(0, _engine.StateBytes),
+        QuotaReached = _engine.Admission.QuotaReached ?? "",
+        MachineVersion = KeepsState && _engine.State.IsVersioned ? _engine.State.MachineVersion : 0,
+        SupportedMachineVersion = _engine.State.Definition.Version,
+    };
 
     /// <summary>Takes a client's read in, by copying its query; false when overloaded or stopped, and then nothing was taken.</summary>
     /// <param name="scope">For a query without a key: what the asker believes the group to own.</param>
@@ -295,6 +314,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     protected override void EndOfBatch()
     {
+        _compactor?.Review(Loop.Now);
         _engine.Dispatch();
         if (!ReferenceEquals(_engine.Configurations.Newest, _members))
         {
@@ -322,6 +342,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     {
         _load?.SetActive(false);
         _timers.CancelAll();
+        _compactor?.Stop();
         if (fault is null)
         {
             // After a fault nobody knows what the stepper's own books are worth; who waits then finds out by himself.
@@ -356,6 +377,11 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
         foreach (ReplicaId peer in ReplicasOn(link.Node))
         {
+            if (!link.Connected)
+            {
+                _engine.Admission.Forget(peer);
+            }
+
             _engine.Step(link.Connected ? new PeerConnected(Loop.Now, peer) : new PeerDisconnected(Loop.Now, peer));
         }
     }

@@ -44,11 +44,17 @@ public sealed class ReplicaEngine
         Locks = new LockQueue(this, _intake, ports);
         BlockedReads = new BlockedReads(ports);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
+        Admission = new Admission(this, self, ports);
+        Admission.RefreshReport();
     }
 
     internal LineReplica Stepper => _replica;
     internal LockQueue Locks { get; }
     internal BlockedReads BlockedReads { get; }
+    internal Admission Admission { get; }
+
+    /// <summary>The size of the state as the machine reports it, or else that of its newest snapshot.</summary>
+    internal long StateBytes => (Halt is null ? State.SizeBytes : null) ?? _replica.SnapshotBytes;
 
     public LineStatus Status => _replica.Status;
     public LineRole Role => _replica.RoleKind;
@@ -97,30 +103,41 @@ public sealed class ReplicaEngine
 
     public void Step(LineInput input) => _replica.Step(input, _effects);
 
+    /// <summary>Logs a command of the leader's own, alone in its entry. Nobody is told the outcome, and other roles do nothing.</summary>
+    internal void Propose(CommandKind kind, ReadOnlySpan<byte> payload)
+    {
+        if (Role == LineRole.Leader)
+        {
+            var batch = new CommandBatchWriter();
+            batch.Add(new CommandView { Kind = kind, Payload = payload });
+            Step(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, batch.Take(), [EffectInterpreter.Unanswered]));
+        }
+    }
+
     /// <summary>False: overloaded, nothing was taken in, not even a copy: under overload there are many to refuse.</summary>
     public bool TryOfferCommand(RequestToken request, ReadOnlySpan<byte> encodedCommand) => HasRoom
         && (CommandView.TryRead(encodedCommand, out CommandView command, out _) ? Locks.TryOffer(request, command) : _intake.TryOfferCommand(request, encodedCommand));
 
     /// <summary>Takes a command in only if the machine can decode it, and marks it as validated.</summary>
-    /// <param name="invalid">Why the machine cannot take it; null when it was taken, or may be offered again.</param>
-    internal bool TryOfferCommand(RequestToken request, in CommandView command, out string? invalid)
+    /// <param name="rejection">Null when it was taken, or the replica is overloaded.</param>
+    internal bool TryOfferCommand(RequestToken request, in CommandView command, out Rejection? rejection)
     {
-        invalid = null;
         if (!HasRoom)
         {
+            rejection = _ports.Log.AcceptsCommands ? null : new Rejection("the leader's disk is full, and its journal takes no entries", IsTemporary: true);
             return false;
         }
 
-        invalid = State.Validate(command);
-        if (invalid is null && Role == LineRole.Leader && State.DryRun(command, out bool isUndecided) is { } failure)
+        rejection = State.Validate(command) is { } invalid ? Admission.Undecodable(invalid) : Role == LineRole.Leader ? Admission.Check(command) : null;
+        if (rejection is null && Role == LineRole.Leader && State.DryRun(command, out bool isUndecided) is { } failure)
         {
             // A failure on a state that may lack acknowledged writes proves nothing, so the client is told to retry.
-            invalid = isUndecided || Log.EpochAt(Boundaries.Applied) != Epoch ? null : failure;
+            rejection = isUndecided || Log.EpochAt(Boundaries.Applied) != Epoch ? null : new Rejection(failure);
             return false;
         }
 
         bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
-        return invalid is null && Locks.TryOffer(request, command with { IsValidated = isValidated });
+        return rejection is null && Locks.TryOffer(request, command with { IsValidated = isValidated });
     }
 
     private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes)
@@ -143,6 +160,8 @@ public sealed class ReplicaEngine
     {
         ArgumentNullException.ThrowIfNull(arrived);
         _interpreter.NoteNode(arrived.Message.Envelope.From, from);
+        Admission.Hear(arrived.Message.Envelope.From, arrived.Message.Envelope.Stamp.Host);
+        Admission.RefreshReport();
         Step(arrived);
     }
 
@@ -199,6 +218,7 @@ public sealed class ReplicaEngine
     /// </summary>
     public void Dispatch()
     {
+        Admission.RaiseVersionIfSupported();
         Locks.Advance();
         if (BlockedReads.HasExpired)
         {

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -29,7 +30,11 @@ public sealed record ReplicaPorts(
     IReplicaTimers Timers,
     IRequestReplies Replies,
     IReplicaObserver Observer,
-    IReplicaClock Clock);
+    IReplicaClock Clock)
+{
+    /// <inheritdoc cref="ReplicaSettings.Capacity"/>
+    internal INodeCapacity? Capacity { get; init; }
+}
 
 /// <summary>"Append these records, tell me when they are durable": a write-ahead journal's stream, or <c>PersistAllAsync</c>.</summary>
 public interface IRecordLog

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line;
@@ -20,4 +21,7 @@ public sealed record ReplicaSettings(
 {
     /// <summary>The limits under which release 0.1.0, which did not store them, wrote its log; null if they are <see cref="Sessions"/>.</summary>
     internal SessionLimits? UnrecordedSessions { get; init; }
+
+    /// <summary>Null: no quotas and no early compaction.</summary>
+    internal INodeCapacity? Capacity { get; init; }
 }

@@ -28,6 +28,9 @@ internal sealed class SnapshotDesk(
     private ISnapshotReader? _reader;
     private ISnapshotWriter? _writer;
 
+    // Whether the last use of the reader reached the end of its snapshot.
+    private bool _isReadThrough;
+
     // Whether there is another file by now than the reader's, which is closed by who reads next: to close it may fail, and the new file is sound all the same.
     private bool _isReplaced;
 
@@ -141,6 +144,7 @@ internal sealed class SnapshotDesk(
                     filled += read;
                 }
 
+                Desk._isReadThrough = (long)order.OffsetBytes + filled >= reader.LengthBytes;
                 if (filled < bytes.Length)
                 {
                     bytes = [];
@@ -211,6 +215,7 @@ internal sealed class SnapshotDesk(
             ISnapshotReader reader = Desk.OpenForReading(order.Snapshot) ?? throw new InvalidDataException("the snapshot just received cannot be opened");
             using var input = new SnapshotInput(reader);
             ReplicatedState state = ReplicatedState.Restore(Desk.Machine, input, out _);
+            Desk._isReadThrough = true;
             return new PreparedMail(proof, order.Snapshot, state);
         }
 
@@ -301,5 +306,14 @@ internal sealed class SnapshotDesk(
 
     private void DeleteSnapshot(LogPosition position) => store.Delete(NameOf(position));
 
-    private void KeepNewest() => store.KeepNewest(stream.Group, stream.Replica, kept);
+    private void KeepNewest()
+    {
+        store.KeepNewest(stream.Group, stream.Replica, kept);
+        if (_reader is { } reader && _isReadThrough)
+        {
+            // A deleted file keeps its disk space while it is open.
+            _reader = null;
+            reader.Dispose();
+        }
+    }
 }

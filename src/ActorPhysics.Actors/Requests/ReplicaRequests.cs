@@ -79,9 +79,9 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             return Bad(refusal ?? "the kind of command is unknown to this version");
         }
 
-        if (command.Kind == CommandKind.Quarantine)
+        if (command.Kind is CommandKind.Quarantine or CommandKind.RaiseVersion)
         {
-            return Bad("only the leader writes quarantine orders to the log");
+            return Bad("only the leader writes quarantine orders and machine versions to the log");
         }
 
         if (!isNode && IsForNodes(command))
@@ -90,10 +90,11 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         }
 
         // Only the leader refuses: it may run a newer machine than this replica does.
-        bool isTaken = replica.TryOfferCommand(token, command, out string? invalid);
-        return invalid is null ? Answer(replica, isTaken)
-            : replica.Role == LineRole.Leader ? Bad(invalid) with { Result = Encoding.UTF8.GetBytes(invalid) }
-            : LeaderKnownTo(replica);
+        bool isTaken = replica.TryOfferCommand(token, command, out Rejection? rejection);
+        return rejection is null ? Answer(replica, isTaken)
+            : replica.Role != LineRole.Leader ? LeaderKnownTo(replica)
+            : rejection.IsTemporary ? new RequestRefusal(ResponseOutcome.Unavailable, rejection.Reason)
+            : Bad(rejection.Reason) with { Result = Encoding.UTF8.GetBytes(rejection.Reason) };
     }
 
     /// <summary>Keys change their group, and groups go, by the config group's word only, and how effects ended the group's leader tells: all of it comes from nodes.</summary>

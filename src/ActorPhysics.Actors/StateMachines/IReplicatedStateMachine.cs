@@ -16,8 +16,8 @@ namespace ActorPhysics.Actors.StateMachines;
 /// (invariant <c>StateMachineTotal</c>): nobody can tell how much of the state had changed, nor whether other replicas failed at the same
 /// place. The log is kept, so a mended build applies the same command again from the last snapshot; or an operator quarantines it
 /// (docs/operations/halted-replicas.md).</item>
-/// <item>What counts as a command may only grow, and a build that understands a new one runs on every replica before the first is sent:
-/// otherwise old replicas halt until they are upgraded. Without <see cref="IPayloadValidator"/> they refuse what new ones apply, and diverge.</item>
+/// <item>What counts as a command may only grow, and a build that understands a new one runs on every replica before the first is logged
+/// (<see cref="IVersioned{TCommand,TQuery}"/>): otherwise old replicas halt until they are upgraded. Without <see cref="IPayloadValidator"/> they refuse what new ones apply, and diverge.</item>
 /// <item>Calls come one at a time. The spans and writers are the caller's: none is kept after the call returns.</item>
 /// </list>
 /// </summary>
@@ -88,6 +88,14 @@ public interface IStateCapture : IDisposable
 /// <param name="Time">The entry's time; it never goes back along the log.</param>
 public readonly record struct ApplyContext(Coordinate Coordinate, EntryOrdinal Ordinal, LogTime Time)
 {
+    private readonly int _versionsAfterFirst;
+
+    /// <summary>
+    /// The version that every replica of the group supports at this place of the log. Changed behaviour must depend on it, so that old entries replay as they
+    /// did. Always 1 unless the machine is <see cref="IVersioned{TCommand,TQuery}"/>.
+    /// </summary>
+    public int MachineVersion { get => _versionsAfterFirst + 1; init => _versionsAfterFirst = value - 1; }
+
     /// <summary>Where <see cref="Emit"/> puts effects; null where nothing takes effect, as when a transaction only asks what a command would result in.</summary>
     public EffectBuffer? Effects { get; init; }
 

@@ -9,9 +9,11 @@ namespace ActorPhysics.Actors.StateMachines;
 internal sealed class PartitionedTypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
     StateMachine<TCommand, TResult, TQuery, TAnswer> machine,
     IPartitioned<TCommand, TQuery> partitioned,
-    StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator
+    StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IMachineWrapper
 {
     private readonly TypedStateMachine<TCommand, TResult, TQuery, TAnswer> _whole = new(machine, codecs);
+
+    public MachineTraits Traits => _whole.Traits;
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) => _whole.Apply(context, command, result);
 

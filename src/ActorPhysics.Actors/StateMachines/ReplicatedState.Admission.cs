@@ -2,6 +2,8 @@ using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -9,8 +11,42 @@ namespace ActorPhysics.Actors.StateMachines;
 public sealed partial class ReplicatedState
 {
     private PartJudge? _judge;
+    private MachineTraits? _traits;
 
     private PartJudge Judge => _judge ??= new PartJudge(Definition, _machine, TakeEffects);
+
+    private MachineTraits Traits => _traits ??= MachineTraits.Of(_machine);
+
+    /// <summary>The machine's own estimate, plus the ranges in transit; null if it gives none.</summary>
+    internal long? SizeBytes => Traits.Quota?.SizeBytes + (_keys?.TransitBytes ?? 0);
+
+    /// <summary>Whether a plain command or a part may make the state larger. A retry that only fetches its recorded outcome does not.</summary>
+    internal bool MayGrow(in CommandView command)
+    {
+        if (command.Kind == CommandKind.User)
+        {
+            return !_sessions.HasOutcome(command.Session, command.Sequence) && MayGrow(command.Payload);
+        }
+
+        return TransactionCodec.TryDecode(command.Payload, out PartOrder? part) && StateOf(part.Id) == PartState.Unknown && part.Commands.Any(step => MayGrow(step.Span));
+    }
+
+    // A command for another shard must get its redirect.
+    private bool MayGrow(ReadOnlySpan<byte> command) =>
+        (_keys is null || (Judge.TryGetKey(command, out ReadOnlySpan<byte> key) && _keys.Owns(key))) && (Traits.Quota?.MayGrow(command) ?? true);
+
+    /// <summary>The machine version that a plain command or a part needs.</summary>
+    internal int VersionOf(in CommandView command)
+    {
+        if (Traits.Versions is not { } versions)
+        {
+            return 1;
+        }
+
+        return command.Kind != CommandKind.User && TransactionCodec.TryDecode(command.Payload, out PartOrder? part)
+            ? part.Commands.Select(step => versions.VersionOfCommand(step.Span)).Concat(part.Checks.Select(check => versions.VersionOfQuery(check.Query.Span))).Append(1).Max()
+            : versions.VersionOfCommand(command.Payload);
+    }
 
     internal PartState StateOf(TransactionPartId part) => Transactions?.StateOf(part, Time, out _, out _) ?? PartState.Unknown;
 

@@ -80,7 +80,7 @@ public sealed partial class ReplicatedState
         _keys = keys;
         _parts = parts;
         _past = new RecentPast(machine);
-        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, TakeEffects) : null;
+        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts.Version, TakeEffects) : null;
     }
 
     /// <summary>What a witness has instead of a state: how far its log has been passed.</summary>
@@ -196,7 +196,7 @@ public sealed partial class ReplicatedState
         while (reader.TryRead(out CommandView command))
         {
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
-            var context = new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted };
+            var context = new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted, MachineVersion = MachineVersion };
             if (quarantined.Contains(reader.Ordinal))
             {
                 RefuseQuarantined(context, command, results);
@@ -276,6 +276,9 @@ public sealed partial class ReplicatedState
                 break;
             case CommandKind.NoteTime or CommandKind.Quarantine:
                 results.Add(CommandStatus.Applied, place, repeated: false, start);
+                break;
+            case CommandKind.RaiseVersion:
+                results.Add(RaiseVersion(command.Payload), place, repeated: false, start);
                 break;
             case CommandKind.Outbox:
                 results.Add(ObeyOutboxOrder(context, command, results), place, repeated: false, start);
@@ -392,6 +395,7 @@ public sealed partial class ReplicatedState
 
         if (!ReferenceEquals(before, _keys.Ownership))
         {
+            RequireSupportedVersion();
             _past.BeginAnew(_sessions.Time);
         }
 
@@ -426,7 +430,7 @@ public sealed partial class ReplicatedState
         }
     }
 
-    private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, TakeEffects);
+    private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts.Version, TakeEffects);
 
     private CommandStatus ObeyOutboxOrder(in ApplyContext context, in CommandView command, AppliedBatch results)
     {

@@ -7,9 +7,11 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>Runs a typed machine at the level of bytes: decodes, applies, encodes. A command that does not decode never reaches the machine.</summary>
 internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
     StateMachine<TCommand, TResult, TQuery, TAnswer> machine, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs)
-    : ITransactionalStateMachine, IPayloadValidator
+    : ITransactionalStateMachine, IPayloadValidator, IMachineWrapper
 {
     private readonly ITransactional<TCommand, TResult, TQuery, TAnswer>? _transactional = machine as ITransactional<TCommand, TResult, TQuery, TAnswer>;
+
+    public MachineTraits Traits => MachineTraits.OfTyped(machine, codecs.Command, codecs.Query);
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

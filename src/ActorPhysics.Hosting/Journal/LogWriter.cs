@@ -172,7 +172,7 @@ internal sealed class LogWriter
     private void Append(in LogCommand command, StreamLog stream, IReadOnlyList<JournalRecord> records)
     {
         long size = SizeOf(records) + (stream.IsLost ? RecordFormat.HeaderBytes : 0);
-        bool hasRoom = records.Count == 0 || (Fault is null && _shelf.DiskFull is null && MakeRoom(size, isEssential: false));
+        bool hasRoom = records.Count == 0 || (Fault is null && (_shelf.DiskFull is null || _options.UsesAllocatedRoom) && MakeRoom(size, isEssential: false));
         JournalFault? refusal = Fault;
         if (refusal is null && command.Sequence != stream.Next)
         {

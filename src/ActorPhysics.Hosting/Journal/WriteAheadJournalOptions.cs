@@ -38,6 +38,11 @@ public sealed record WriteAheadJournalOptions
     /// <summary>How often a full disk is looked at again.</summary>
     public TimeSpan DiskFullRetry { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// Whether appends go on into segments that are allocated already while the disk is full. For a node whose quota stops growth, so that the room goes to deletes.
+    /// </summary>
+    internal bool UsesAllocatedRoom { get; init; }
+
     internal uint SegmentPages => (uint)(SegmentBytes / PageFormat.SizeBytes);
 
     internal int EffectiveMaxAppendBytes => Math.Min(MaxAppendBytes, (int)(SegmentPages / 2 * PageFormat.ContentBytes));

@@ -47,6 +47,8 @@ public sealed record NodeOptions
 
     public required LimitSettings Limits { get; init; }
 
+    public QuotaSettings Quota { get; init; } = new();
+
     public required MetricSettings Metrics { get; init; }
 
     public HttpSettings Http { get; init; } = new();

@@ -10,6 +10,15 @@ namespace ActorPhysics.Protocol.Identity;
 internal readonly record struct SenderStamp(uint Nonce, RecordNumber Recovered, RecordNumber Durable, Lineage Lineage, SettingsHash Settings)
 {
     public bool IsPresent => Nonce != 0;
+
+    public HostReport Host { get; init; }
+}
+
+/// <summary>What the sender's node can take. The protocol only carries it; the leader uses it to admit commands.</summary>
+/// <param name="MachineVersion">The highest version of the state machine that it supports; 0 when it does not say.</param>
+internal readonly record struct HostReport(int MachineVersion, bool LacksMemory, bool LacksDisk)
+{
+    public bool HasRoom => !LacksMemory && !LacksDisk;
 }
 
 /// <summary>Hashes of the settings on which the replicas of a group must agree. A hash of 0 matches any other.</summary>

@@ -100,6 +100,14 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Whether the replica is halted at an entry that it has provably never applied, in this run or an earlier one.</summary>
     internal bool NeverAppliedNext => _applier.IsHalted && _state.NeverAppliedFrom == _state.Boundaries.Applied.Next;
 
+    /// <summary>Sent with every message.</summary>
+    internal HostReport Host { get => _state.Host; set => _state.Host = value; }
+
+    internal bool IsCapturing => _retainer.IsCapturing;
+
+    /// <summary>The size of the newest snapshot; 0 before the first.</summary>
+    internal long SnapshotBytes => (long)(_state.Snapshot?.Header.LengthBytes ?? 0);
+
     Applier IRoleSwitch.Applier => _applier;
 
     /// <summary>Whether a command that comes behind these would be refused, because too much is uncommitted: who asks first need not take it in.</summary>
@@ -183,6 +191,9 @@ public sealed partial class LineReplica : IRoleSwitch
                 break;
             case SnapshotCaptured captured:
                 _retainer.OnCaptured(captured, _role?.RetainsFrom);
+                break;
+            case SnapshotRequested:
+                _retainer.Request();
                 break;
             case SnapshotCaptureFailed:
                 _retainer.OnCaptureFailed();

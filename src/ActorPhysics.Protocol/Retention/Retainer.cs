@@ -24,6 +24,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
     private bool _capturing;
     private bool _hastened;
     private bool _unreadable;
+    private bool _requested;
     private LogPosition _previousSnapshot = state.Snapshot?.Position ?? default;
 
     // The checkpoint of the last trim: once it is durable, older records may go.
@@ -44,9 +45,17 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         }
     }
 
+    public bool IsCapturing => _capturing || _requested;
+
+    public void Request()
+    {
+        _requested = true;
+        Capture();
+    }
+
     private void CaptureIfDue()
     {
-        if (_unreadable || IsDue(times: 1))
+        if (_unreadable || _requested || IsDue(times: 1))
         {
             Capture();
         }
@@ -81,6 +90,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         }
 
         bool isAwaited = _unreadable;
+        _requested = false;
         (_capturing, _unreadable) = (true, false);
         _appliedBytes = 0;
         _appliedEntries = 0;
@@ -196,6 +206,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         _capturing = _capturing,
         _hastened = _hastened,
         _unreadable = _unreadable,
+        _requested = _requested,
         _previousSnapshot = _previousSnapshot,
         _checkpoint = _checkpoint,
     };
@@ -207,6 +218,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         digest.Add(_capturing);
         digest.Add(_hastened);
         digest.Add(_unreadable);
+        digest.Add(_requested);
         digest.Add(_previousSnapshot);
         digest.Add(_checkpoint?.Trimmed);
         digest.Add(state.Journal.Awaited(_checkpoint?.Record ?? default));

@@ -159,6 +159,9 @@ public sealed class SessionTable
         return SessionAdmission.Execute;
     }
 
+    /// <summary>Whether the command is a retry whose first outcome is kept. Changes nothing.</summary>
+    internal bool HasOutcome(SessionId session, CommandSequence sequence) => _byId.TryGetValue(session, out LinkedListNode<Session>? node) && node.Value.Find(sequence) >= 0;
+
     /// <summary>Keeps the outcome of the command that <see cref="Admit"/> let through last.</summary>
     /// <exception cref="InvariantViolationException">Nothing was let through, or the sequence has an outcome already.</exception>
     public void Record(CommandSequence sequence, CommandStatus status, CommandPlace appliedAt, ReadOnlySpan<byte> result)

@@ -56,4 +56,7 @@ public enum CommandKind : uint
 
     /// <summary>A step in the quarantine of an earlier command: message QuarantineOrder of quarantine.proto. The leader writes it, alone in its entry.</summary>
     Quarantine = 16,
+
+    /// <summary>Raises the machine version to the payload, a little-endian i32. The leader writes it once every member supports that version.</summary>
+    RaiseVersion = 17,
 }

@@ -24,6 +24,9 @@ internal sealed class SenderStampCodec : IProtoEncoder<SenderStamp>
         sink.UInt64(5, (uint)message.Lineage.Stage);
         sink.UInt64(6, message.Settings.Machine);
         sink.UInt64(7, message.Settings.Founding);
+        sink.UInt64(8, (uint)message.Host.MachineVersion);
+        sink.UInt64(9, message.Host.LacksMemory ? 1u : 0u);
+        sink.UInt64(10, message.Host.LacksDisk ? 1u : 0u);
     }
 
     public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
@@ -33,6 +36,7 @@ internal sealed class SenderStampCodec : IProtoEncoder<SenderStamp>
     {
         uint nonce = 0, stage = 0, machine = 0, founding = 0;
         ulong recovered = 0, durable = 0, lineage = 0;
+        HostReport host = default;
         ProtoReader fields = reader.Message();
         while (fields.Next(out int field))
         {
@@ -59,6 +63,15 @@ internal sealed class SenderStampCodec : IProtoEncoder<SenderStamp>
                 case 7:
                     founding = fields.UInt32();
                     break;
+                case 8:
+                    host = host with { MachineVersion = (int)Math.Min(fields.UInt32(), int.MaxValue) };
+                    break;
+                case 9:
+                    host = host with { LacksMemory = fields.Bool() };
+                    break;
+                case 10:
+                    host = host with { LacksDisk = fields.Bool() };
+                    break;
                 default:
                     fields.Skip();
                     break;
@@ -67,6 +80,7 @@ internal sealed class SenderStampCodec : IProtoEncoder<SenderStamp>
 
         reader.Absorb(fields);
         return new SenderStamp(
-            nonce, new RecordNumber(recovered), new RecordNumber(durable), new Lineage(lineage, (LineageStage)stage), new SettingsHash(machine, founding));
+            nonce, new RecordNumber(recovered), new RecordNumber(durable), new Lineage(lineage, (LineageStage)stage), new SettingsHash(machine, founding))
+        { Host = host };
     }
 }

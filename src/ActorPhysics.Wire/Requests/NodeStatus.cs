@@ -84,6 +84,18 @@ public sealed record GroupStatus(
     /// <summary>Of the newest snapshot and the entries kept, on this node: what a new replica is sent, at most.</summary>
     public ulong SizeBytes { get; init; }
 
+    /// <summary>The size that counts against <c>quota.max-state-bytes</c>.</summary>
+    public ulong StateBytes { get; init; }
+
+    /// <summary>The quota that is reached, in words; empty while there is room.</summary>
+    public string QuotaReached { get; init; } = "";
+
+    /// <summary>The machine version in force; 0 when the node does not say, or the machine is not versioned.</summary>
+    public int MachineVersion { get; init; }
+
+    /// <summary>The highest machine version that this node supports; 0 when it does not say.</summary>
+    public int SupportedMachineVersion { get; init; }
+
     /// <summary>Transactions that are not over in the group, as the node's own replica has applied them; the oldest hundred.</summary>
     public ImmutableArray<TransactionStatus> Transactions { get; init; } = [];
 }
@@ -192,6 +204,10 @@ internal static class StatusMapping
             HighestReplicaHere = status.HighestReplicaHere.Value,
             Ownership = status.Ownership is { } ownership ? HandoffMapping.ToMessage(ownership) : null,
             SizeBytes = status.SizeBytes,
+            StateBytes = status.StateBytes,
+            QuotaReached = status.QuotaReached,
+            MachineVersion = status.MachineVersion,
+            SupportedMachineVersion = status.SupportedMachineVersion,
         };
         message.Replicas.AddRange(status.Replicas.Select(ToMessage));
         message.Transactions.AddRange(status.Transactions.Select(TransactionMapping.ToMessage));
@@ -214,6 +230,10 @@ internal static class StatusMapping
         HighestReplicaHere = new ReplicaId(message.HighestReplicaHere),
         Ownership = HandoffMapping.TryFromMessage(message.Ownership, out KeyOwnership? ownership, out _) ? ownership : null,
         SizeBytes = message.SizeBytes,
+        StateBytes = message.StateBytes,
+        QuotaReached = message.QuotaReached,
+        MachineVersion = message.MachineVersion,
+        SupportedMachineVersion = message.SupportedMachineVersion,
         Transactions = [.. message.Transactions.Select(TransactionMapping.FromMessage)],
     };
 

@@ -26,9 +26,7 @@ internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, R
         engine.Dispatch();
         if (engine.Role == LineRole.Leader && ToLog(mail.Order) is { } order)
         {
-            var batch = new CommandBatchWriter();
-            batch.Add(new CommandView { Kind = CommandKind.Quarantine, Payload = order.Encode() });
-            engine.Step(new WriteRequested(host.Clock.Now, host.Clock.WallTime, batch.Take(), [EffectInterpreter.Unanswered]));
+            engine.Propose(CommandKind.Quarantine, order.Encode());
         }
 
         host.Replies.Served(mail.Request, QueryOutcome.Answered, ReportOn(mail.Order.Entry).Encode(), ConsistencyLevel.None, frontier: default, knownLagEntries: 0, proof: default);

@@ -64,7 +64,10 @@ internal sealed class CowTree<TValue>
     }
 
     /// <summary>Adds or replaces. Full nodes on the way down are split, so that a split below always finds room above.</summary>
-    public void Set(ReadOnlySpan<byte> key, TValue value)
+    public void Set(ReadOnlySpan<byte> key, TValue value) => Exchange(key, value, out _);
+
+    /// <summary>As <see cref="Set"/>; true when it replaced a value.</summary>
+    public bool Exchange(ReadOnlySpan<byte> key, TValue value, out TValue former)
     {
         CowNode<TValue> node = _root = Own(_root);
         if (node.IsFull)
@@ -89,12 +92,15 @@ internal sealed class CowTree<TValue>
         int place = leaf.Find(key);
         if (place >= 0)
         {
+            former = leaf.Values[place];
             leaf.Values[place] = value;
-            return;
+            return true;
         }
 
         leaf.Insert(~place, new CowKey(key.ToArray()), value);
         Count++;
+        former = default!;
+        return false;
     }
 
     /// <summary>Removes; false when the key was absent, and then no node is copied. Nodes at their minimum are filled on the way down.</summary>

@@ -12,14 +12,24 @@ namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 /// share the tree, so they cost nothing until keys change.
 /// <para>A key that came from another group keeps the version that it had there: versions of one key rise within a group, not across groups.</para>
 /// </summary>
-internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator
+internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>
 {
     private const int LongestNumberBytes = 20;
+    private const int MaxDetachedBytes = 4 * 1024 * 1024;
 
-    private readonly KvPageReader _pages = new();
+    private KvPageReader _pages = new();
     private CowTree<KvValue> _tree = new();
+    private long _bytes;
+
+    // The size of the snapshot in which values may still lie.
+    private long _restoredBytes;
 
     public static StateMachineDefinition Definition { get; } = new("kv", 1, () => new KvMachine()) { VerifiesSnapshots = false };
+
+    public long? SizeBytes => _bytes;
+
+    public bool MayGrow(ReadOnlySpan<byte> command) =>
+        KvRequest.TryRead(command, out KvRequest request, out _) && !request.IsReadOnly && request.Operation != KvOperation.Delete;
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
@@ -41,7 +51,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
                 Add(request, version, result);
                 break;
             case KvOperation.Delete:
-                bool deleted = _tree.Remove(request.Key);
+                bool deleted = Remove(request.Key);
                 KvResults.Write(result, deleted ? KvOutcome.Deleted : KvOutcome.NotFound, default);
                 break;
             default:
@@ -74,9 +84,14 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
 
     public IStateCapture Capture() => new KvCapture(_tree.Capture());
 
-    public void Restore(Stream snapshot) => _tree = new KvReader(snapshot).Read();
+    public void Restore(Stream snapshot)
+    {
+        var reader = new KvReader(snapshot);
+        _tree = reader.Read();
+        _bytes = _restoredBytes = reader.EntryBytes;
+    }
 
-    public IReplicatedStateMachine Fork() => new KvMachine { _tree = _tree.Fork() };
+    public IReplicatedStateMachine Fork() => new KvMachine { _tree = _tree.Fork(), _bytes = _bytes };
 
     public bool TryRemember(ReadOnlySpan<byte> key, out object? held)
     {
@@ -88,11 +103,11 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
     {
         if (held is KvValue value)
         {
-            _tree.Set(key, value);
+            Set(key, value);
         }
         else
         {
-            _tree.Remove(key);
+            Remove(key);
         }
     }
 
@@ -126,7 +141,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         var part = new CowTree<KvValue>();
         if (range == KeyRange.All)
         {
-            (part, _tree) = (_tree, part);
+            (part, _tree, _bytes) = (_tree, part, 0);
             return new KvCapture(part.Capture());
         }
 
@@ -148,7 +163,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         CowTreeCursor<KvValue> taken = part.Scan(default);
         while (taken.MoveNext())
         {
-            _tree.Remove(taken.Key);
+            Remove(taken.Key);
         }
 
         return new KvCapture(part.Capture());
@@ -156,17 +171,17 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
 
     public void Absorb(Stream part)
     {
-        CowTree<KvValue> added = new KvReader(part).Read();
         if (_tree.Count == 0)
         {
-            _tree = added;
+            Restore(part);
             return;
         }
 
+        CowTree<KvValue> added = new KvReader(part).Read();
         int together = _tree.Count + added.Count;
         for (CowTreeCursor<KvValue> cursor = added.Scan(default); cursor.MoveNext();)
         {
-            _tree.Set(cursor.Key, cursor.Value);
+            Set(cursor.Key, cursor.Value);
         }
 
         if (_tree.Count != together)
@@ -201,6 +216,40 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         return met;
     }
 
+    private void Set(ReadOnlySpan<byte> key, KvValue value) =>
+        _bytes += value.EntryBytes(key.Length) - (_tree.Exchange(key, value, out KvValue former) ? former.EntryBytes(key.Length) : 0);
+
+    private bool Remove(ReadOnlySpan<byte> key)
+    {
+        if (!_tree.TryGet(key, out KvValue former))
+        {
+            return false;
+        }
+
+        _tree.Remove(key);
+        _bytes -= former.EntryBytes(key.Length);
+        if (_bytes < Math.Min(_restoredBytes / 2, MaxDetachedBytes))
+        {
+            DetachFromSnapshot();
+        }
+
+        return true;
+    }
+
+    /// <summary>Copies the few values that are left. One of them would keep the whole snapshot open, and its disk space taken.</summary>
+    private void DetachFromSnapshot()
+    {
+        var copy = new CowTree<KvValue>();
+        for (CowTreeCursor<KvValue> cursor = _tree.Scan(default); cursor.MoveNext();)
+        {
+            KvValue value = cursor.Value;
+            value.Load(_pages);
+            copy.Set(cursor.Key, value);
+        }
+
+        (_tree, _pages, _restoredBytes) = (copy, new KvPageReader(), 0);
+    }
+
     private void Put(in KvRequest request, ValueVersion version, IBufferWriter<byte> result)
     {
         if (request.IfAbsent && _tree.TryGet(request.Key, out KvValue present))
@@ -209,7 +258,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
             return;
         }
 
-        _tree.Set(request.Key, new KvValue(request.Value.ToArray(), version));
+        Set(request.Key, new KvValue(request.Value.ToArray(), version));
         KvResults.Write(result, KvOutcome.Stored, version);
     }
 
@@ -219,7 +268,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         bool matches = request.ExpectsValue ? found && request.Expected.SequenceEqual(_pages.BytesOf(present)) : !found;
         if (matches)
         {
-            _tree.Set(request.Key, new KvValue(request.Value.ToArray(), version));
+            Set(request.Key, new KvValue(request.Value.ToArray(), version));
             KvResults.Write(result, KvOutcome.Stored, version);
         }
         else if (found)
@@ -245,7 +294,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
             byte[] text = new byte[LongestNumberBytes];
             Utf8Formatter.TryFormat((long)sum, text, out int bytes);
             byte[] written = text[..bytes];
-            _tree.Set(request.Key, new KvValue(written, version));
+            Set(request.Key, new KvValue(written, version));
             KvResults.Write(result, KvOutcome.Stored, version, written);
         }
         else if (found)

@@ -8,7 +8,13 @@ namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 /// <summary>A leaf's entries one after the other, as a <see cref="KvCapture"/> has them.</summary>
 internal abstract class KvPage(int bytes) : IPackedEntries<KvValue>
 {
+    // Where each entry begins, and the end of the last. Set when values are left in the page; every thread computes the same.
+    private volatile int[] _starts = [];
+
     public int Bytes { get; } = bytes;
+
+    /// <summary>The size of an entry whose value was left in the page, without reading it.</summary>
+    public int EntryBytesAt(int place) => _starts[Array.BinarySearch(_starts, place) + 1] - place;
 
     public abstract CowLeaf<KvValue> Unpack(ulong generation, int entries);
 
@@ -23,6 +29,7 @@ internal abstract class KvPage(int bytes) : IPackedEntries<KvValue>
     {
         var leaf = new CowLeaf<KvValue>(generation);
         byte[] keys = new byte[KeyBytesOf(packed, entries)];
+        int[] starts = new int[entries + 1];
         int position = 0;
         int start = 0;
         for (int i = 0; i < entries; i++)
@@ -34,8 +41,10 @@ internal abstract class KvPage(int bytes) : IPackedEntries<KvValue>
                 i, new CowKey(keys, start, head.KeyBytes), keeper is null ? new KvValue(head.ValueIn(entry).ToArray(), head.Version) : new KvValue(keeper, position, head.Version));
             start += head.KeyBytes;
             position += head.EntryBytes;
+            starts[i + 1] = position;
         }
 
+        keeper?._starts = starts;
         return leaf;
     }
 

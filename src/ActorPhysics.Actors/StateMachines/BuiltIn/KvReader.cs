@@ -30,6 +30,9 @@ internal sealed class KvReader(Stream input)
     private int _leafStart;
     private int _firstLeaf;
 
+    /// <summary>The size of the entries that were read.</summary>
+    public long EntryBytes { get; private set; }
+
     /// <exception cref="InvalidDataException">The bytes are no captured map.</exception>
     public CowTree<KvValue> Read()
     {
@@ -62,6 +65,7 @@ internal sealed class KvReader(Stream input)
             }
 
             int bytes = _position - _leafStart;
+            EntryBytes += bytes;
             KvPage page = _kept is null
                 ? new KvPageInMemory(_block, _leafStart, bytes)
                 : new KvPageInSnapshot(_kept, _blockStart + _leafStart, _block.AsSpan(_leafStart, bytes));

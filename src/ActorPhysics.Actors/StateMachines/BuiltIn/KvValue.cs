@@ -26,6 +26,13 @@ internal struct KvValue
     /// <summary>Where in the page the entry begins.</summary>
     public int PlaceInPage { get; }
 
+    /// <summary>What the entry takes in a snapshot.</summary>
+    public readonly int EntryBytes(int keyBytes)
+    {
+        object? held = Held;
+        return held is KvPage page ? page.EntryBytesAt(PlaceInPage) : KvEntryHead.SizeBytes + keyBytes + ((byte[])held!).Length;
+    }
+
     /// <summary>Has the bytes at hand from now on. Others may read the same value meanwhile: they see it with the page or with the bytes.</summary>
     public void Load(KvPageReader reader)
     {

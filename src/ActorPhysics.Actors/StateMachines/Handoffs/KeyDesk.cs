@@ -52,6 +52,8 @@ internal sealed class KeyDesk
 
     public KeyOwnership Ownership { get; private set; }
 
+    public long TransitBytes => (_outgoing?.LengthBytes ?? 0) + (_incoming?.LengthBytes ?? 0);
+
     /// <summary>Where the owned range may be divided; null when there is no such point.</summary>
     public KeyPoint? Middle => Ownership.Owned is not { } owned ? null
         : Ownership.Kind == ShardingKind.Hash ? (owned.MiddleOfHashes() is { } hash ? KeyPoint.At(hash) : null)
@@ -147,8 +149,11 @@ internal sealed class KeyDesk
         }
 
         sessions.Share(order.Version);
+
+        // The seal covers the header, and a replay by a later build must compute the same seal.
+        int machineVersion = MachineTraits.Of(_machine).Versions is null ? _definition.Version : _parts.Version.Current;
         var header = new ParcelHeader(
-            order.Id, order.Space, Ownership.Kind, order.Range, order.Version, order.Taker, self, _definition.Name, _definition.Version);
+            order.Id, order.Space, Ownership.Kind, order.Range, order.Version, order.Taker, self, _definition.Name, machineVersion);
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         using IStateCapture part = _machine.Partition(order.Range, Ownership.Kind);
         using CapturedParts parts = _parts.Partition(order.Range, Ownership.Kind);

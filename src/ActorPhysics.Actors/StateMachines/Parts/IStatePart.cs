@@ -10,6 +10,7 @@ internal enum StatePartTag : uint
     None = 0,
     Transactions = 1,
     Outbox = 2,
+    MachineVersion = 3,
 }
 
 /// <summary>

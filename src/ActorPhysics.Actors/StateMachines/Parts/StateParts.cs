@@ -26,7 +26,8 @@ internal sealed class StateParts
     {
         var transactions = new TransactionsPart();
         var outbox = new OutboxPart();
-        return new StateParts(transactions, outbox) { Transactions = transactions, Outbox = outbox };
+        var version = new VersionPart(transactions);
+        return new StateParts(transactions, outbox, version) { Transactions = transactions, Outbox = outbox, Version = version };
     }
 
     /// <summary>Transactions that the group takes part in.</summary>
@@ -34,6 +35,8 @@ internal sealed class StateParts
 
     /// <summary>Effects that the group owes to the outside world.</summary>
     public OutboxPart Outbox { get; private init; } = new();
+
+    public VersionPart Version { get; private init; } = new(new TransactionsPart());
 
     public CapturedParts Capture() => new([.. _parts.Where(part => !part.IsEmpty).Select(part => new CapturedPart(part.Tag, part.Capture()))]);
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.StateMachines.Past;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
@@ -19,7 +20,7 @@ namespace ActorPhysics.Actors.StateMachines.Transactions;
 /// every replica alike. See docs/design/transactions.md.
 /// </summary>
 internal sealed class TransactionDesk(
-    StateMachineDefinition definition, IReplicatedStateMachine machine, TransactionTable table, RecentPast past, EffectsTaker takeEffects)
+    StateMachineDefinition definition, IReplicatedStateMachine machine, TransactionTable table, RecentPast past, VersionPart versions, EffectsTaker takeEffects)
 {
     private readonly PartJudge _judge = new(definition, machine, takeEffects);
 
@@ -249,8 +250,9 @@ internal sealed class TransactionDesk(
     private FinishedPart Commit(PreparedPart part, LogTime now, LogTime time, EffectBuffer? effects)
     {
         past.Move(now, time);
-        past.Amend(time, then => _judge.Apply(then, new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time), part.Commands, out _));
-        var context = new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time) { Effects = effects };
+        var voted = new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time) { MachineVersion = versions.VersionOf(part.Id) };
+        past.Amend(time, then => _judge.Apply(then, voted, part.Commands, out _));
+        ApplyContext context = voted with { Effects = effects };
         PartComplaint? complaint = _judge.Apply(context, part.Commands, out ImmutableArray<ReadOnlyMemory<byte>> results);
         bool isAsPromised = complaint is null && results.Zip(part.Results).All(pair => pair.First.Span.SequenceEqual(pair.Second.Span));
         Invariant.Require(isAsPromised, "TransactionAtomicity", (part, complaint), static x =>

@@ -73,6 +73,9 @@ internal sealed class ApplyHalted(MonotonicTime now, LogIndex through) : LineInp
 /// <summary>The state machine is ready for the entry at which it halted.</summary>
 internal sealed class ApplyResumed(MonotonicTime now) : LineInput(now);
 
+/// <summary>The host wants a snapshot before one is due.</summary>
+internal sealed class SnapshotRequested(MonotonicTime now) : LineInput(now);
+
 /// <summary>A batch of client commands, encoded; its requests are answered when the entry is applied, or refused.</summary>
 public sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemory<byte> commands, IReadOnlyList<RequestToken> requests) : LineInput(now)
 {

@@ -1,0 +1,165 @@
+using System.Buffers.Binary;
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Wire.Commands;
+
+namespace ActorPhysics.Actors.Replicas;
+
+/// <summary>Why a leader did not log a command.</summary>
+/// <param name="Reason">For the client.</param>
+/// <param name="IsTemporary">The client should retry until its deadline.</param>
+internal sealed record Rejection(string Reason, bool IsTemporary = false);
+
+/// <summary>
+/// Keeps out of the log what the members cannot take: growth beyond a quota, and commands of a machine version that some of them lack. Only the leader
+/// decides, so settings may differ between nodes. Whatever ends a transaction, a handoff or an effect always passes.
+/// </summary>
+internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPorts ports)
+{
+    private static readonly TimeSpan RaiseRetry = TimeSpan.FromSeconds(1);
+
+    // The last report of each peer that is connected.
+    private readonly Dictionary<ReplicaId, HostReport> _peers = [];
+    private bool _isAnyPeerShort;
+    private MonotonicTime _nextRaise;
+
+    /// <summary>The quota that stops growth; null while there is room.</summary>
+    public string? QuotaReached
+    {
+        get
+        {
+            // The config group is exempt, because adding nodes and deleting spaces are ways out.
+            if (ports.Capacity is not { } capacity || engine.State.Machine is ConfigMachine)
+            {
+                return null;
+            }
+
+            CapacityReading reading = capacity.Reading;
+            return reading.DiskShortage ?? reading.MemoryShortage
+                ?? (engine.StateBytes >= capacity.MaxStateBytes ? $"the group's state has {engine.StateBytes} bytes, and quota.max-state-bytes is {capacity.MaxStateBytes}"
+                    : _isAnyPeerShort && engine.Role == LineRole.Leader ? QuorumShortage()
+                    : null);
+        }
+    }
+
+    private IEnumerable<Member> MembersWithState => engine.Configurations.Newest.Members.Where(member => member.Role != MemberRole.Witness);
+
+    public void Hear(ReplicaId peer, HostReport report)
+    {
+        if (!_peers.TryGetValue(peer, out HostReport known) || known != report)
+        {
+            _peers[peer] = report;
+            _isAnyPeerShort = _peers.Values.Any(each => !each.HasRoom);
+        }
+    }
+
+    /// <summary>The peer may come back with another build.</summary>
+    public void Forget(ReplicaId peer) => _peers.Remove(peer);
+
+    /// <summary>Updates what this replica tells its peers.</summary>
+    public void RefreshReport()
+    {
+        CapacityReading reading = ports.Capacity?.Reading ?? CapacityReading.Ample;
+        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, reading.MemoryShortage is not null, reading.DiskShortage is not null);
+    }
+
+    /// <summary>Logs a higher machine version once every member has reported it.</summary>
+    public void RaiseVersionIfSupported()
+    {
+        if (!engine.State.AwaitsRaise || engine.Role != LineRole.Leader || engine.Halt is not null || ports.Clock.Now < _nextRaise)
+        {
+            return;
+        }
+
+        int supported = MembersWithState.Select(VersionOn).Append(engine.State.Definition.Version).Min();
+        if (supported > engine.State.MachineVersion)
+        {
+            _nextRaise = ports.Clock.Now + RaiseRetry;
+            Span<byte> payload = stackalloc byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32LittleEndian(payload, supported);
+            engine.Propose(CommandKind.RaiseVersion, payload);
+        }
+    }
+
+    /// <summary>A command that this build cannot decode may be one of a version that is being rolled out.</summary>
+    public Rejection Undecodable(string reason) => MembersWithState.Any(member => VersionOn(member) > engine.State.Definition.Version)
+        ? new Rejection($"state machine '{engine.State.Definition.Name}' is being upgraded, and the leader's version cannot decode the command: {reason}", IsTemporary: true)
+        : new Rejection(reason);
+
+    /// <summary>On the leader, for a command that it can decode. Null: it may be logged.</summary>
+    public Rejection? Check(in CommandView command)
+    {
+        try
+        {
+            return command.Kind == CommandKind.HandOut ? CheckHandOut()
+                : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command)
+                : null;
+        }
+        catch (Exception fault) when (fault is not Core.InvariantViolationException)
+        {
+            return new Rejection(CommandValidation.Shorten($"Classifying the command failed: {fault.GetType().Name}: {fault.Message}")!);
+        }
+    }
+
+    /// <summary>Every replica packs the range itself, and different versions may pack different bytes.</summary>
+    private Rejection? CheckHandOut() => MembersWithState.Select(VersionOn).Any(version => version != 0 && version != engine.State.Definition.Version)
+        ? new Rejection($"keys do not move while members run different versions of state machine '{engine.State.Definition.Name}'", IsTemporary: true)
+        : null;
+
+    private Rejection? CheckVersion(in CommandView command) =>
+        engine.State.AwaitsRaise && engine.State.VersionOf(command) is var needed && needed > engine.State.MachineVersion ? WaitFor(needed) : null;
+
+    private Rejection WaitFor(int version)
+    {
+        WakeGroup();
+        string nodes = string.Join(", ", MembersWithState.Where(member => VersionOn(member) < version).Select(member => member.Node));
+        string cause = nodes.Length > 0 ? $"is not running on {nodes}" : "is about to take effect";
+        return new Rejection($"the command needs version {version} of state machine '{engine.State.Definition.Name}', which {cause}", IsTemporary: true);
+    }
+
+    private Rejection? CheckQuota(in CommandView command)
+    {
+        if (QuotaReached is not { } quota || !engine.State.MayGrow(command))
+        {
+            return null;
+        }
+
+        WakeGroup();
+
+        // A new leader may not have applied the first attempt of this command yet, or the deletes that made room.
+        return new Rejection($"Quota reached: {quota}. Reads and deletes still work.", IsTemporary: engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch);
+    }
+
+    /// <summary>Members of a quiescent group send no reports, and do not compact.</summary>
+    private void WakeGroup()
+    {
+        if (engine.IsQuiescent)
+        {
+            engine.Propose(CommandKind.NoteTime, []);
+        }
+    }
+
+    /// <summary>A minority without room counts as a failed minority: it does not stop the group.</summary>
+    private string? QuorumShortage()
+    {
+        GroupConfiguration configuration = engine.Configurations.Newest;
+        ReplicaId[] withRoom = [self, .. _peers.Where(peer => peer.Value.HasRoom).Select(peer => peer.Key)];
+        if (configuration.Quorums.IsCommitQuorum(configuration.Quorums.SetOf(withRoom)))
+        {
+            return null;
+        }
+
+        string shortages = string.Join(", ", configuration.Members
+            .Where(member => !_peers.GetValueOrDefault(member.Replica).HasRoom)
+            .Select(member => $"{member.Node} is low on {(_peers[member.Replica].LacksDisk ? "disk space (quota.min-free-disk-bytes)" : "memory (quota.max-memory-bytes)")}"));
+        return shortages.Length > 0 ? shortages : null;
+    }
+
+    private int VersionOn(Member member) => member.Replica == self ? engine.State.Definition.Version : _peers.GetValueOrDefault(member.Replica).MachineVersion;
+}

@@ -1,0 +1,35 @@
+using ActorPhysics.Wire.Machines;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>A wrapper that knows which optional interfaces the machine inside it implements.</summary>
+internal interface IMachineWrapper
+{
+    MachineTraits Traits { get; }
+}
+
+/// <summary>A machine's optional interfaces at the level of bytes; null for one that it does not implement.</summary>
+internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Versions)
+{
+    public static MachineTraits Of(IReplicatedStateMachine machine) => (machine as IMachineWrapper)?.Traits
+        ?? new(machine as IQuotaAware<ReadOnlySpan<byte>>, machine as IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>);
+
+    public static MachineTraits OfTyped<TCommand, TQuery>(object machine, ICommandCodec<TCommand> commands, ICommandCodec<TQuery> queries) => new(
+        machine is IQuotaAware<TCommand> quota ? new TypedQuota<TCommand>(quota, commands) : null,
+        machine is IVersioned<TCommand, TQuery> versions ? new TypedVersions<TCommand, TQuery>(versions, commands, queries) : null);
+
+    private sealed class TypedQuota<TCommand>(IQuotaAware<TCommand> machine, ICommandCodec<TCommand> codec) : IQuotaAware<ReadOnlySpan<byte>>
+    {
+        public long? SizeBytes => machine.SizeBytes;
+
+        public bool MayGrow(ReadOnlySpan<byte> command) => codec.TryDecode(command, out TCommand? decoded, out _) && machine.MayGrow(decoded);
+    }
+
+    private sealed class TypedVersions<TCommand, TQuery>(IVersioned<TCommand, TQuery> machine, ICommandCodec<TCommand> commands, ICommandCodec<TQuery> queries)
+        : IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>
+    {
+        public int VersionOfCommand(ReadOnlySpan<byte> command) => commands.TryDecode(command, out TCommand? decoded, out _) ? machine.VersionOfCommand(decoded) : 1;
+
+        public int VersionOfQuery(ReadOnlySpan<byte> query) => queries.TryDecode(query, out TQuery? decoded, out _) ? machine.VersionOfQuery(decoded) : 1;
+    }
+}

@@ -1,0 +1,105 @@
+using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Hosting.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Capacity;
+
+/// <summary>Compares the node's heap and free disk space with its quotas, on a timer that runs faster the closer they get.</summary>
+internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
+{
+    private const long Mebibyte = 1024 * 1024;
+
+    // The rest is for entries in flight, snapshots being written and the collector itself.
+    private const double DefaultHeapShare = 0.6;
+    private const long FastestGrowthBytesPerMs = Mebibyte;
+    private const long MinPauseMs = 20;
+    private const long MaxPauseMs = 1000;
+
+    private readonly string? _folder;
+    private readonly long _maxMemoryBytes;
+    private readonly long _minFreeDiskBytes;
+    private readonly HeapMeter _heap;
+    private readonly ILogger _logger;
+    private readonly ITimer _timer;
+    private volatile CapacityReading _reading = CapacityReading.Ample;
+    private long _reservedBytes;
+
+    /// <param name="folder">Where the node's data is; null when that is not on this machine.</param>
+    public CapacityMonitor(NodeOptions options, string? folder, ILogger logger)
+    {
+        QuotaSettings quota = options.Quota;
+        MaxStateBytes = quota.MaxStateBytes ?? long.MaxValue;
+        _maxMemoryBytes = quota.MaxMemoryBytes ?? (long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * DefaultHeapShare);
+        _minFreeDiskBytes = quota.MinFreeDiskBytes ?? Math.Max(options.Journal.SegmentBytes, options.Journal.DiskReserveBytes);
+        _folder = _minFreeDiskBytes == 0 ? null : folder;
+        _heap = new HeapMeter(_maxMemoryBytes);
+        _logger = logger;
+        _timer = TimeProvider.System.CreateTimer(_ => Measure(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        Measure();
+    }
+
+    public CapacityReading Reading => _reading;
+
+    public long MaxStateBytes { get; }
+
+    public void ReserveDisk(long deltaBytes) => Interlocked.Add(ref _reservedBytes, deltaBytes);
+
+    public void Released(long bytes) => _heap.Released(bytes);
+
+    public void Dispose() => _timer.Dispose();
+
+    private void Measure()
+    {
+        long pauseMs = MinPauseMs;
+        try
+        {
+            long live = _heap.MeasureLiveBytes(), free = FreeDiskBytes(), reserved = Interlocked.Read(ref _reservedBytes);
+            long diskRoom = free - reserved - _minFreeDiskBytes;
+            Publish(new CapacityReading(
+                live < _maxMemoryBytes ? null : $"the node uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {_maxMemoryBytes / Mebibyte} MiB",
+                diskRoom > 0 ? null : $"the disk has {free / Mebibyte} MiB free, snapshots need {reserved / Mebibyte} MiB, and quota.min-free-disk-bytes is {_minFreeDiskBytes / Mebibyte} MiB",
+                IsTight: live >= _maxMemoryBytes / 3 * 2 || diskRoom < _minFreeDiskBytes,
+                free));
+            pauseMs = Math.Clamp(Math.Min(_maxMemoryBytes - GC.GetTotalMemory(forceFullCollection: false), diskRoom) / FastestGrowthBytesPerMs, MinPauseMs, MaxPauseMs);
+        }
+        catch (OutOfMemoryException)
+        {
+            // On a timer's thread this would end the process. The last reading stands.
+        }
+
+        _timer.Change(TimeSpan.FromMilliseconds(pauseMs), Timeout.InfiniteTimeSpan);
+    }
+
+    private void Publish(CapacityReading reading)
+    {
+        string? before = _reading.DiskShortage ?? _reading.MemoryShortage, now = reading.DiskShortage ?? reading.MemoryShortage;
+        _reading = reading;
+        if (before is null && now is not null)
+        {
+            LogQuotaReached(_logger, now);
+        }
+        else if (before is not null && now is null)
+        {
+            LogRoomAgain(_logger);
+        }
+    }
+
+    /// <summary>A disk that cannot be measured sets no limit.</summary>
+    private long FreeDiskBytes()
+    {
+        try
+        {
+            return _folder is not null && new DriveInfo(Path.GetFullPath(_folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : long.MaxValue;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return long.MaxValue;
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Quota reached: {Shortage}. The groups that this node leads refuse growth.")]
+    private static partial void LogQuotaReached(ILogger logger, string shortage);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "The node is within its quotas again.")]
+    private static partial void LogRoomAgain(ILogger logger);
+}
