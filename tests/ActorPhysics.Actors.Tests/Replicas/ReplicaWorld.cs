@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Tests.Runtime;
@@ -27,7 +28,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
 {
     /// <param name="machine">Of the group; null for <c>kv</c>.</param>
     /// <param name="keys">What a group of a space begins with.</param>
-    public ReplicaWorld(int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null)
+    public ReplicaWorld(int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null)
     {
         ReplicaId[] replicas = [.. Enumerable.Range(1, voters).Select(id => new ReplicaId((ulong)id))];
         Configuration = GroupConfiguration.Create(
@@ -37,7 +38,8 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         Supervisor = new Supervisor(Failures);
         var settings = new ReplicaSettings(
             replicas[0], machine ?? (StateMachineRegistry.WithBuiltIns().TryGet("kv", out StateMachineDefinition? kv) ? kv : throw new InvalidOperationException()),
-            SessionLimits.Default, options ?? new LineOptions(), IntakeBounds.Default, KeptSnapshots: 2);
+            SessionLimits.Default, options ?? new LineOptions(), IntakeBounds.Default, KeptSnapshots: 2)
+        { Capacity = capacity };
         var recovered = new RecoveredState(RecoveredReplica.Fresh(Configuration), new ReplicatedState(settings.Machine, Configuration.Group, settings.Sessions, keys), []);
         Journal.Replay(new JournalStreamId(Configuration.Group, replicas[0]));
         Actor = new ReplicaActor(
@@ -58,6 +60,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
     public ReplicaActor Actor { get; }
     public List<LineMessage> Sent { get; } = [];
     public List<(RequestToken Request, CommandStatus Status)> AppliedRequests { get; } = [];
+    public Dictionary<ulong, byte[]> Results { get; } = [];
     public List<string> SnapshotFaults { get; } = [];
 
     /// <summary>Why no snapshot can be written.</summary>
@@ -87,6 +90,14 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
     }
 
     public List<(RequestToken Request, GroupConfiguration Configuration)> ChangedMemberships { get; } = [];
+
+    /// <summary>Lets a sole voter commit and apply what it was offered.</summary>
+    public void Commit()
+    {
+        Loop.RunUntilIdle();
+        MakeDurable();
+        MakeDurable();
+    }
 
     public void Elect()
     {
@@ -118,11 +129,18 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         return true;
     }
 
-    public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof) => AppliedRequests.Add((request, outcome.Status));
+    public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
+    {
+        AppliedRequests.Add((request, outcome.Status));
+        Results[request.Request] = outcome.Result.ToArray();
+    }
 
     public void Served(
-        RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof) =>
+        RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof)
+    {
         ServedReads.Add(request);
+        Results[request.Request] = answer.ToArray();
+    }
 
     public void Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail) => RefusedRequests.Add((request, refusal));
 

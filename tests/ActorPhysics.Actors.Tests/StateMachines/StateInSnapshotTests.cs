@@ -39,6 +39,25 @@ public sealed class StateInSnapshotTests
 
         Assert.Equal(original.ComputeHash(), restored.ComputeHash());
         Assert.Equal(original.Digest, restored.Digest);
+        Assert.Equal(Restored(new HeldSnapshot(BytesOf(original))).SizeBytes, restored.SizeBytes);
+        Assert.Equal(original.SizeBytes, restored.SizeBytes);
+    }
+
+    [Fact]
+    public void It_lets_go_of_the_snapshot_when_most_keys_are_deleted()
+    {
+        ReplicatedState original = Filled(new Random(5), 3_000, 1_000);
+        var snapshot = new HeldSnapshot(BytesOf(original));
+        ReplicatedState restored = Restored(snapshot);
+        for (int key = 0; key < 2_000; key++)
+        {
+            Apply(original, KvCommands.Delete(NameOf(key)));
+            Apply(restored, KvCommands.Delete(NameOf(key)));
+        }
+
+        snapshot.IsGone = true;
+
+        Assert.Equal(original.ComputeHash(), restored.ComputeHash());
     }
 
     [Fact]

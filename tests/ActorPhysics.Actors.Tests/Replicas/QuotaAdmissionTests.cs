@@ -1,0 +1,89 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+
+namespace ActorPhysics.Actors.Tests.Replicas;
+
+public sealed class QuotaAdmissionTests
+{
+    private static readonly byte[] Put = KvCommands.Put("k", "v"u8);
+    private static readonly CapacityReading Full = CapacityReading.Ample with { DiskShortage = "no room" };
+
+    private readonly ScriptedCapacity _capacity = new();
+    private readonly ReplicaWorld _world;
+
+    public QuotaAdmissionTests()
+    {
+        _world = new ReplicaWorld(voters: 1, capacity: _capacity);
+        _world.Elect();
+    }
+
+    [Fact]
+    public void The_retry_of_an_applied_command_gets_its_first_result()
+    {
+        Assert.True(SessionOpened.TryRead(Apply(new CommandView { Kind = CommandKind.OpenSession, Session = new SessionId(5) }), out SessionOpened opened));
+        var put = new CommandView { Session = opened.Session, Sequence = new CommandSequence(1), Payload = Put };
+        byte[] first = Apply(put);
+        _capacity.Reading = Full;
+
+        Assert.Equal(first, Apply(put));
+        AssertRefused(put with { Sequence = new CommandSequence(2) });
+        Assert.Equal(KvOutcome.Deleted, KvResult.OutcomeOf(Apply(put with { Sequence = new CommandSequence(3), Payload = KvCommands.Delete("k") })));
+    }
+
+    [Fact]
+    public void A_prepared_transaction_repeats_its_vote_and_commits()
+    {
+        var prepare = new CommandView { Kind = CommandKind.Prepare, Payload = TestParts.Prepare(1, Put) };
+        Apply(prepare);
+        _capacity.Reading = Full;
+
+        Assert.Equal(PartState.Prepared, TestParts.Answer(Apply(prepare)).State);
+        Assert.Equal(PartState.Committed, TestParts.Answer(Apply(new CommandView { Kind = CommandKind.Finish, Payload = TestParts.Commit(1) })).State);
+        AssertRefused(prepare with { Payload = TestParts.Prepare(2, Put) });
+        Assert.Equal(PartState.Prepared, TestParts.Answer(Apply(prepare with { Payload = TestParts.Prepare(3, KvCommands.Delete("k")) })).State);
+    }
+
+    [Fact]
+    public void A_replica_reserves_disk_for_three_snapshots_until_it_stops()
+    {
+        Apply(new CommandView { Payload = KvCommands.Put("k", new byte[979]) });
+        Assert.Equal(3_000, _capacity.ReservedBytes);
+
+        _world.Actor.Stop();
+        _world.Loop.RunUntilIdle();
+
+        Assert.Equal(0, _capacity.ReservedBytes);
+    }
+
+    private byte[] Apply(in CommandView command)
+    {
+        _world.Results.Clear();
+        Assert.True(_world.Actor.TryOfferCommand(new RequestToken(1, 1), command, out _));
+        _world.Commit();
+        return _world.Results[1];
+    }
+
+    private void AssertRefused(in CommandView command)
+    {
+        Assert.False(_world.Actor.TryOfferCommand(new RequestToken(1, 1), command, out Rejection? rejection));
+        Assert.Equal(new Rejection("Quota reached: no room. Reads and deletes still work."), rejection);
+    }
+
+    private sealed class ScriptedCapacity : INodeCapacity
+    {
+        public CapacityReading Reading { get; set; } = CapacityReading.Ample;
+        public long MaxStateBytes => long.MaxValue;
+        public long ReservedBytes { get; private set; }
+
+        public void ReserveDisk(long deltaBytes) => ReservedBytes += deltaBytes;
+
+        public void Released(long bytes)
+        {
+        }
+    }
+}

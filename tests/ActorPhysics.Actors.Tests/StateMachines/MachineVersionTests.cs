@@ -1,0 +1,77 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Tests.Replicas;
+using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Commands;
+
+namespace ActorPhysics.Actors.Tests.StateMachines;
+
+public sealed class MachineVersionTests
+{
+    private static readonly byte[] Command = "0"u8.ToArray();
+
+    [Fact]
+    public void A_transaction_commits_under_the_version_that_it_voted_with_also_after_a_restart()
+    {
+        ShardReplica replica = Replica(version: 3, KeyRange.All);
+        Raise(replica, 2);
+        replica.Apply(CommandKind.Prepare, TestParts.Prepare(1, Command));
+        Raise(replica, 3);
+        replica.Restart();
+
+        var commit = TestParts.Answer(replica.Apply(CommandKind.Finish, TestParts.Commit(1)).Result);
+
+        Assert.Equal((PartState.Committed, (byte)'2'), (commit.State, commit.Results[0].Span[0]));
+        Assert.Equal("3", replica.Apply(CommandKind.User, Command).Text);
+    }
+
+    [Fact]
+    public void Builds_of_different_versions_agree_until_the_raise_which_stops_the_older()
+    {
+        ShardReplica older = Replica(version: 1, KeyRange.All), newer = Replica(version: 2, KeyRange.All);
+        foreach (ShardReplica replica in (ShardReplica[])[older, newer])
+        {
+            Assert.Equal("1", replica.Apply(CommandKind.User, Command).Text);
+            replica.Give(1, ShardReplica.Range("a", null), Replica(version: 2, range: null), version: 2);
+        }
+
+        Assert.Equal(older.State.Digest, newer.State.Digest);
+        Assert.Contains("upgrade it", Assert.Throws<InvariantViolationException>(() => Raise(older, 2)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_version_moves_with_the_keys_and_never_falls()
+    {
+        ShardReplica giver = Replica(version: 3, KeyRange.All), taker = Replica(version: 3, range: null);
+        Raise(giver, 3);
+
+        giver.Give(1, ShardReplica.Range("a", null), taker, version: 2);
+        Raise(taker, 2);
+
+        Assert.Equal("3", taker.Apply(CommandKind.User, Command).Text);
+    }
+
+    private static void Raise(ShardReplica replica, byte version) => replica.Apply(CommandKind.RaiseVersion, [version, 0, 0, 0]);
+
+    private static ShardReplica Replica(int version, KeyRange? range)
+    {
+        Assert.True(new StateMachineRegistry().Add("echo", () => new VersionEcho(), version: version).TryGet("echo", out StateMachineDefinition? definition));
+        return new ShardReplica(definition, new GroupId(range is null ? 2UL : 1UL), ShardReplica.Keys(range));
+    }
+
+    private sealed class VersionEcho : StateMachine<int, int>, IVersioned<int, NoQuery>, IPartitioned<int, NoQuery>
+    {
+        public override int Apply(in ApplyContext context, int command) => context.MachineVersion;
+        public override IStateCapture Capture() => StateCapture.Json(0);
+        public override void Restore(Stream snapshot) => StateCapture.ReadJson<int>(snapshot);
+        public int VersionOfCommand(int command) => 1;
+        public SpaceKey? KeyOfCommand(int command) => SpaceKey.OfText("k");
+        public SpaceKey? KeyOfQuery(NoQuery query) => null;
+        public IStateCapture Partition(KeyRange range, ShardingKind kind) => Capture();
+        public void Absorb(Stream part) => Restore(part);
+        public SpaceKey? MiddleKey(KeyRange range) => null;
+    }
+}
