@@ -1,0 +1,3 @@
+using ActorPhysics.Compatibility.Tests.Upgrade;
+
+await LoadedNode.RunAsync(args[0], args[1], machines => machines.Add("tally", () => new Tally()));

@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using Akka.Actor;
+using Akka.Configuration;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorPhysics.Compatibility.Tests.Upgrade;
+
+/// <summary>
+/// A child process with one node, and a client that increments the counters of two groups in one transaction, again and again. It answers each line of its
+/// input with one line. Compiles against the release too.
+/// </summary>
+internal static class LoadedNode
+{
+    private const int CommitsPerStep = 10;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+
+    public static async Task RunAsync(string host, string settings, Action<StateMachineRegistry> register)
+    {
+        TextWriter answers = Console.Out;
+        Console.SetOut(Console.Error);
+        (TransactionClient client, Func<Task> stopNode) = await (host == "akka" ? StartAkkaAsync(settings, register) : StartStandaloneAsync(settings, register));
+        using var stopping = new CancellationTokenSource();
+        var outcomes = new ConcurrentQueue<string>();
+        Task load = AddAsync(_ => !stopping.IsCancellationRequested);
+        while (await Console.In.ReadLineAsync() is { } line)
+        {
+            switch (line)
+            {
+                case "progress":
+                    await AddAsync(done => done < CommitsPerStep);
+                    await answers.WriteLineAsync("ok");
+                    break;
+                case "outcomes":
+                    await stopping.CancelAsync();
+                    await load;
+                    await client.CloseAsync(Patience);
+                    await answers.WriteLineAsync(string.Join(';', outcomes));
+                    break;
+                default:
+                    await answers.WriteLineAsync(await ExecuteAsync(client, "version", TimeSpan.Parse(line, CultureInfo.InvariantCulture)));
+                    break;
+            }
+        }
+
+        await stopNode().WaitAsync(Patience);
+        Environment.Exit(0);
+
+        async Task AddAsync(Func<int, bool> goesOn)
+        {
+            for (int done = 0; goesOn(done); done++)
+            {
+                outcomes.Enqueue(await ExecuteAsync(client, "add", Patience));
+            }
+        }
+    }
+
+    /// <returns>Both results, or the fate of a transaction that did not commit.</returns>
+    private static async Task<string> ExecuteAsync(TransactionClient client, string command, TimeSpan timeout)
+    {
+        byte[] json = Encoding.UTF8.GetBytes($"\"{command}\"");
+        TransactionOutcome outcome = await client.ExecuteAsync([TransactionStep.Do(new GroupId(1), json), TransactionStep.Do(new GroupId(2), json)], timeout);
+        outcome = outcome.Fate == TransactionFate.Unknown ? await client.AskAsync(outcome.Handle, Patience) : outcome;
+        return outcome.IsCommitted ? string.Join(' ', outcome.Results.Select(result => Encoding.UTF8.GetString(result.Span))) : outcome.Fate.ToString();
+    }
+
+    private static async Task<(TransactionClient, Func<Task>)> StartAkkaAsync(string settings, Action<StateMachineRegistry> register)
+    {
+        var system = ActorSystem.Create("shop", BootstrapSetup.Create().WithConfig(ConfigurationFactory.ParseString(settings)).WithActorPhysics(register));
+        await system.GetActorPhysics().Started.WaitAsync(Patience);
+        return (system.GetActorPhysics().Transactions, system.Terminate);
+    }
+
+    private static async Task<(TransactionClient, Func<Task>)> StartStandaloneAsync(string settings, Action<StateMachineRegistry> register)
+    {
+        var machines = StateMachineRegistry.WithBuiltIns();
+        register(machines);
+        var options = NodeOptions.FromText(settings);
+        var node = new Node(options, machines, NullLoggerFactory.Instance);
+        await node.StartAsync();
+        ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(
+            new ClientOptions { Nodes = [.. options.Cluster.Nodes.Select(each => NodeAddress.Parse(each.Address.ToString()))], ConnectTimeout = Patience });
+        return (client.Transactions, () => node.StopAsync());
+    }
+}
