@@ -12,6 +12,10 @@ internal sealed class SqliteSync(Func<DbException, bool> isIoError)
     /// <summary>A longer write-ahead log is due for a checkpoint, after which SQLite cuts it back to this length.</summary>
     private const long LogLimitBytes = 4_200_000;
 
+    private const long MinFreePages = 1024;
+    private const long ShrinkEveryMs = 1000;
+    private const long MaxShrinkMs = 100;
+
     // Automatic checkpoints remain, at a much larger size, for an application that shares the connection pool.
     private const string Pragmas = """
         PRAGMA fullfsync = ON; PRAGMA synchronous = FULL; PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 65536;
@@ -20,12 +24,19 @@ internal sealed class SqliteSync(Func<DbException, bool> isIoError)
     private readonly Lock _gate = new();
     private volatile string? _file;
     private volatile Exception? _failure;
+    private long _nextShrinkMs;
 
     /// <summary>Call after opening a connection, also a pooled one.</summary>
     /// <exception cref="FsyncException">An fsync failed, now or earlier.</exception>
     public void Prepare(DbConnection connection)
     {
         ThrowIfFailed();
+        if (_file is null && Query(connection, "PRAGMA page_count") is 0L)
+        {
+            // Only a new database can be made able to shrink.
+            Execute(connection, "PRAGMA auto_vacuum = INCREMENTAL");
+        }
+
         Execute(connection, Pragmas);
 
         // The limit is set last, so it also marks a pooled connection as prepared.
@@ -42,14 +53,18 @@ internal sealed class SqliteSync(Func<DbException, bool> isIoError)
     /// <exception cref="FsyncException">An fsync failed, now or earlier.</exception>
     public void CheckpointIfDue(DbConnection connection)
     {
-        if (new FileInfo(_file + "-wal") is { Exists: true, Length: > LogLimitBytes })
+        bool isLogLong = new FileInfo(_file + "-wal") is { Exists: true, Length: > LogLimitBytes };
+        if (isLogLong || IsShrinkDue)
         {
             lock (_gate)
             {
                 ThrowIfFailed();
                 try
                 {
-                    Execute(connection, "PRAGMA wal_checkpoint(PASSIVE)");
+                    if (isLogLong || (IsShrinkDue && TryShrink(connection)))
+                    {
+                        Execute(connection, "PRAGMA wal_checkpoint(PASSIVE)");
+                    }
                 }
                 catch (DbException fault)
                 {
@@ -60,6 +75,33 @@ internal sealed class SqliteSync(Func<DbException, bool> isIoError)
         }
 
         ThrowIfFailed();
+    }
+
+    private bool IsShrinkDue => Environment.TickCount64 >= Volatile.Read(ref _nextShrinkMs);
+
+    /// <summary>Drops free pages when they are three quarters of the file; fewer are soon used again. The next checkpoint shortens the file.</summary>
+    private bool TryShrink(DbConnection connection)
+    {
+        long began = Environment.TickCount64;
+        Volatile.Write(ref _nextShrinkMs, began + ShrinkEveryMs);
+        if (Query(connection, "SELECT freelist_count FROM pragma_freelist_count, pragma_page_count, pragma_auto_vacuum WHERE auto_vacuum = 2 AND freelist_count * 4 >= page_count * 3")
+            is not long free || free < MinFreePages)
+        {
+            return false;
+        }
+
+        do
+        {
+            // Each row of the result is one page.
+            using DbCommand command = connection.CreateCommand();
+            command.CommandText = "PRAGMA incremental_vacuum(4096)";
+            using DbDataReader pages = command.ExecuteReader();
+            while (pages.Read())
+            {
+            }
+        }
+        while (Environment.TickCount64 - began < MaxShrinkMs && Query(connection, "PRAGMA freelist_count") is > 0L);
+        return true;
     }
 
     private void PrepareFiles(DbConnection connection)

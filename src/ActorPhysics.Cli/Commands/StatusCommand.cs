@@ -67,6 +67,10 @@ internal static class StatusCommand
                 ["t"] = item.Replica.TrimmedThrough.Value,
                 ["s"] = item.Replica.StableRead.Value,
                 ["lagEntries"] = LagOf(group, item.Replica),
+                ["stateBytes"] = item.Group.StateBytes,
+                ["quotaReached"] = item.Group.QuotaReached.Length == 0 ? null : item.Group.QuotaReached,
+                ["machineVersion"] = item.Group.MachineVersion == 0 ? null : item.Group.MachineVersion,
+                ["supportedMachineVersion"] = item.Group.SupportedMachineVersion == 0 ? null : item.Group.SupportedMachineVersion,
                 ["stateHash"] = item.Replica.StateHash?.ToString(),
                 ["stoppedBecause"] = item.Replica.StoppedBecause.Length == 0 ? null : item.Replica.StoppedBecause,
             }),
@@ -93,6 +97,18 @@ internal static class StatusCommand
             }
 
             Tables.Print(table);
+            foreach ((GroupStatus status, ReplicaStatus replica) in group)
+            {
+                if (status.QuotaReached.Length > 0)
+                {
+                    Console.WriteLine($"{replica.Node} has reached a quota: {status.QuotaReached}");
+                }
+
+                if (status.MachineVersion > 0 && status.MachineVersion < status.SupportedMachineVersion)
+                {
+                    Console.WriteLine($"{replica.Node} supports machine version {status.SupportedMachineVersion}; version {status.MachineVersion} is in force until all members do");
+                }
+            }
         }
 
         foreach (NodeReport report in reports.Where(report => report.Status is { } status && status.GroupsStarted < status.GroupsToStart))

@@ -157,5 +157,6 @@ internal sealed class NodeStorage : IDisposable
         ReserveBytes = settings.DiskReserveBytes,
         SpinIterations = settings.SpinIterations ?? WriteAheadJournalOptions.DefaultSpinIterations,
         DiskFullRetry = settings.DiskFullRetry,
+        UsesAllocatedRoom = true,
     };
 }

@@ -35,12 +35,13 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
         _heap = new HeapMeter(_maxMemoryBytes);
         _logger = logger;
         _timer = TimeProvider.System.CreateTimer(_ => Measure(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        Measure();
     }
 
     public CapacityReading Reading => _reading;
 
     public long MaxStateBytes { get; }
+
+    public void Start() => Measure();
 
     public void ReserveDisk(long deltaBytes) => Interlocked.Add(ref _reservedBytes, deltaBytes);
 

@@ -9,6 +9,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
@@ -41,6 +42,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         StartupChecks.Run(options, machines, ports.Logger);
         Clock = new NodeClock(ports.Time);
         Origins = new GroupOrigins(options, ports.Registry);
+        Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Logger);
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
         Startup = new StagedStart(this);
@@ -98,6 +100,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public IReplicaClock Clock { get; }
 
+    public CapacityMonitor Capacity { get; }
+
     public GroupOrigins Origins { get; }
 
     public NodeDirectory Directory { get; }
@@ -145,6 +149,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     /// <exception cref="TransportConfigurationException">An address in the settings cannot be used.</exception>
     public void Start(MonotonicTime? since)
     {
+        Capacity.Start();
         Directory.Open();
         Startup.Begin(since);
         Reporter?.Start();
@@ -182,6 +187,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public void Dispose()
     {
         Backups.Dispose();
+        Capacity.Dispose();
         Metrics.Dispose();
     }
 

@@ -54,7 +54,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     /// <summary>Callable from any thread.</summary>
     /// <exception cref="NodeStartException">The group cannot run with this node's settings and machines.</exception>
     public HostedGroup Create(GroupOrigin group, ReplicaId replica) =>
-        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Machines, replica));
+        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Machines, replica) with { Capacity = node.Capacity });
 
     /// <summary>Adds a loaded replica, without starting it.</summary>
     public void Add(HostedGroup group)

@@ -81,7 +81,7 @@ internal sealed class StatusReporter(NodeCore node)
 
         replicas.AddRange(retired.Where(replica => replica.Replica != status.Replica));
         NodeId leader = actor.NodeOf(status.Leader);
-        return new GroupStatus(
+        return actor.Describe(new GroupStatus(
             status.Group, status.Incarnation, group.Name, status.ConfigEpoch, status.LeaderEpoch, status.Leader,
             leader, node.Directory.TextOf(leader, requester), replicas.ToImmutable())
         {
@@ -91,7 +91,7 @@ internal sealed class StatusReporter(NodeCore node)
             Ownership = actor.Ownership,
             SizeBytes = (ulong)status.SizeBytes,
             Transactions = actor.Transactions is { IsEmpty: false } transactions ? StatusOf(transactions) : [],
-        };
+        });
     }
 
     private static ImmutableArray<TransactionStatus> StatusOf(TransactionTable transactions)

@@ -250,6 +250,26 @@ public sealed class WriteAheadSegmentTests
     }
 
     [Fact]
+    public void A_node_appends_into_its_allocated_segment_while_the_disk_is_full()
+    {
+        _disk.CapacityBytes = WriteAheadHarness.Options.SegmentBytes + (WriteAheadHarness.Options.ReserveBytes / 2);
+        int appended = 0;
+        using (WriteAheadJournal journal = Open(_disk, WriteAheadHarness.Options with { UsesAllocatedRoom = true }))
+        {
+            Eventually(() => journal.Fault?.Kind == JournalFaultKind.DiskFull, "Nobody noticed that the reserve is missing.");
+            var user = new StreamUser(journal, Id(1));
+            while (user.AppendAndWait(Long(3000, appended)) is null)
+            {
+                appended++;
+            }
+        }
+
+        _disk.CapacityBytes = long.MaxValue;
+        Assert.NotEqual(0, appended);
+        Assert.Equal(appended, Read(_disk, 1)[0].Records.Count);
+    }
+
+    [Fact]
     [Trait("Pitfall", "32")]
     public void The_reserve_is_handed_out_also_when_the_log_itself_met_the_full_disk()
     {
