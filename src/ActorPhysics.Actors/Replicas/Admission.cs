@@ -7,6 +7,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Actors.Replicas;
@@ -22,12 +23,13 @@ internal sealed record Rejection(string Reason, bool IsTemporary = false);
 /// </summary>
 internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPorts ports)
 {
-    private static readonly TimeSpan RaiseRetry = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     // The last report of each peer that is connected.
     private readonly Dictionary<ReplicaId, HostReport> _peers = [];
     private bool _isAnyPeerShort;
     private MonotonicTime _nextRaise;
+    private MonotonicTime _nextHandover;
 
     /// <summary>The quota that stops growth; null while there is room.</summary>
     public string? QuotaReached
@@ -49,6 +51,8 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     }
 
     private IEnumerable<Member> MembersWithState => engine.Configurations.Newest.Members.Where(member => member.Role != MemberRole.Witness);
+
+    private IEnumerable<ReplicaId> PeersWithRoom => _peers.Where(peer => peer.Value.HasRoom).Select(peer => peer.Key);
 
     public void Hear(ReplicaId peer, HostReport report)
     {
@@ -80,7 +84,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         int supported = MembersWithState.Select(VersionOn).Append(engine.State.Definition.Version).Min();
         if (supported > engine.State.MachineVersion)
         {
-            _nextRaise = ports.Clock.Now + RaiseRetry;
+            _nextRaise = ports.Clock.Now + RetryPause;
             Span<byte> payload = stackalloc byte[sizeof(int)];
             BinaryPrimitives.WriteInt32LittleEndian(payload, supported);
             engine.Propose(CommandKind.RaiseVersion, payload);
@@ -133,8 +137,30 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         WakeGroup();
 
         // A new leader may not have applied the first attempt of this command yet, or the deletes that made room.
-        return new Rejection($"Quota reached: {quota}. Reads and deletes still work.", IsTemporary: engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch);
+        bool isTemporary = engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch || TryHandOver();
+        return new Rejection($"Quota reached: {quota}. Reads and deletes still work.", isTemporary);
     }
+
+    /// <summary>One full disk must not stop the group. A follower outlives a full disk but not a full heap, so lack of memory is no reason.</summary>
+    private bool TryHandOver()
+    {
+        GroupConfiguration configuration = engine.Configurations.Newest;
+        ReplicaId successor = PeersWithRoom.FirstOrDefault(configuration.MayLead);
+        if (ports.Capacity?.Reading.DiskShortage is null || successor.IsNone || !IsQuorum([.. PeersWithRoom]))
+        {
+            return false;
+        }
+
+        if (ports.Clock.Now >= _nextHandover)
+        {
+            _nextHandover = ports.Clock.Now + RetryPause;
+            engine.Step(new TransferRequested(ports.Clock.Now, EffectInterpreter.Unanswered, successor));
+        }
+
+        return true;
+    }
+
+    private bool IsQuorum(ReadOnlySpan<ReplicaId> replicas) => engine.Configurations.Newest.Quorums.IsCommitQuorum(engine.Configurations.Newest.Quorums.SetOf(replicas));
 
     /// <summary>Members of a quiescent group send no reports, and do not compact.</summary>
     private void WakeGroup()
@@ -148,14 +174,12 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     /// <summary>A minority without room counts as a failed minority: it does not stop the group.</summary>
     private string? QuorumShortage()
     {
-        GroupConfiguration configuration = engine.Configurations.Newest;
-        ReplicaId[] withRoom = [self, .. _peers.Where(peer => peer.Value.HasRoom).Select(peer => peer.Key)];
-        if (configuration.Quorums.IsCommitQuorum(configuration.Quorums.SetOf(withRoom)))
+        if (IsQuorum([self, .. PeersWithRoom]))
         {
             return null;
         }
 
-        string shortages = string.Join(", ", configuration.Members
+        string shortages = string.Join(", ", engine.Configurations.Newest.Members
             .Where(member => !_peers.GetValueOrDefault(member.Replica).HasRoom)
             .Select(member => $"{member.Node} is low on {(_peers[member.Replica].LacksDisk ? "disk space (quota.min-free-disk-bytes)" : "memory (quota.max-memory-bytes)")}"));
         return shortages.Length > 0 ? shortages : null;

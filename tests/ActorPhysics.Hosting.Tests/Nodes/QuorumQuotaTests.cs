@@ -1,4 +1,5 @@
 using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
@@ -7,17 +8,19 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 public sealed class QuorumQuotaTests
 {
     [Fact]
-    public async Task A_follower_without_room_stops_growth_only_while_the_quorum_needs_it()
+    public async Task A_member_without_room_stops_growth_only_while_the_quorum_needs_it()
     {
         await using var cluster = new TestCluster();
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
-        await cluster.StartEditedAsync(3, "quota.min-free-disk-bytes = 1000000 GiB, protocol.election-timeout { min = 50 s, max = 60 s }");
-        var kv = new KvClient(await cluster.ConnectAsync(), TestCluster.FirstGroup);
+        await cluster.StartEditedAsync(3, "quota.min-free-disk-bytes = 1000000 GiB");
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var kv = new KvClient(client, TestCluster.FirstGroup);
+        await TestCluster.UntilAsync(async () => await Record.ExceptionAsync(async () => await client.TransferLeadershipAsync(TestCluster.FirstGroup, new NodeId(3))) is null);
         await TestCluster.UntilAsync(async () => await TryPutAsync() is null);
 
-        int follower = 3 - await cluster.LeaderAsync();
+        int follower = await cluster.LeaderAsync() == 1 ? 2 : 1;
         await cluster.KillAsync(follower);
-        await TestCluster.UntilAsync(async () => (await TryPutAsync())?.Message.Contains("n3 is low on disk", StringComparison.Ordinal) == true);
+        await TestCluster.UntilAsync(async () => (await TryPutAsync())?.Message.Contains("quota.min-free-disk-bytes", StringComparison.Ordinal) == true);
         Assert.Equal(KvOutcome.Deleted, (await kv.DeleteAsync("key")).Result.Outcome);
 
         await cluster.StartAsync(follower);
