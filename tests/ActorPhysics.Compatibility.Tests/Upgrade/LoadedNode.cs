@@ -20,7 +20,7 @@ namespace ActorPhysics.Compatibility.Tests.Upgrade;
 /// </summary>
 internal static class LoadedNode
 {
-    private const int CommitsPerStep = 10;
+    private const int CommitsPerStep = 3;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
@@ -31,13 +31,18 @@ internal static class LoadedNode
         (TransactionClient client, Func<Task> stopNode) = await (host == "akka" ? StartAkkaAsync(settings, register) : StartStandaloneAsync(settings, register));
         using var stopping = new CancellationTokenSource();
         var outcomes = new ConcurrentQueue<string>();
-        Task load = AddAsync(_ => !stopping.IsCancellationRequested);
+        using var ended = new SemaphoreSlim(0);
+        Task load = AddAsync();
         while (await Console.In.ReadLineAsync() is { } line)
         {
             switch (line)
             {
                 case "progress":
-                    await AddAsync(done => done < CommitsPerStep);
+                    for (int goal = outcomes.Count + CommitsPerStep; outcomes.Count < goal;)
+                    {
+                        await await Task.WhenAny(load, ended.WaitAsync(stopping.Token));
+                    }
+
                     await answers.WriteLineAsync("ok");
                     break;
                 case "outcomes":
@@ -55,11 +60,12 @@ internal static class LoadedNode
         await stopNode().WaitAsync(Patience);
         Environment.Exit(0);
 
-        async Task AddAsync(Func<int, bool> goesOn)
+        async Task AddAsync()
         {
-            for (int done = 0; goesOn(done); done++)
+            while (!stopping.IsCancellationRequested)
             {
                 outcomes.Enqueue(await ExecuteAsync(client, "add", Patience));
+                ended.Release();
             }
         }
     }
