@@ -364,7 +364,8 @@ internal sealed class EffectInterpreter(
                 continue;
             }
 
-            if (outcome == QueryOutcome.KeyLocked && engine.BlockedReads.TryAdd(read, frontier, proof))
+            // No lock ends while a backup pauses the log, and the backup itself waits for a read.
+            if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0 && engine.BlockedReads.TryAdd(read, frontier, proof))
             {
                 continue;
             }

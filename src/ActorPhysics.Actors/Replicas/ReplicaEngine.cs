@@ -106,7 +106,8 @@ public sealed class ReplicaEngine
     /// <summary>Logs a command of the leader's own, alone in its entry. Nobody is told the outcome, and other roles do nothing.</summary>
     internal void Propose(CommandKind kind, ReadOnlySpan<byte> payload)
     {
-        if (Role == LineRole.Leader)
+        // An entry would spoil a backup's cut.
+        if (Role == LineRole.Leader && !(IsPaused && kind == CommandKind.NoteTime))
         {
             var batch = new CommandBatchWriter();
             batch.Add(new CommandView { Kind = kind, Payload = payload });
