@@ -11,10 +11,11 @@ public interface IPhysicsMessage;
 
 /// <summary>A message between replicas on its way out. It arrives as a <see cref="LineParcel"/>: only its receiver knows the group that can read it.</summary>
 /// <param name="From">The node that sends it.</param>
-internal sealed record LineSending(NodeId From, LineMessage Message) : IPhysicsMessage;
+/// <param name="LoadDelay">How far that node is behind.</param>
+internal sealed record LineSending(NodeId From, LineMessage Message, TimeSpan? LoadDelay = null) : IPhysicsMessage;
 
 /// <summary>An encoded message between replicas: a claim, until the receiving replica has examined it.</summary>
-internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byte> Body) : IPhysicsMessage;
+internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byte> Body, TimeSpan? LoadDelay = null) : IPhysicsMessage;
 
 /// <summary>A request of client.proto, to a replica or to a node.</summary>
 /// <param name="From">The node that asks; <c>default</c> when it asks for a client.</param>

@@ -59,8 +59,8 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     private static IMessage MessageOf(object obj) => obj switch
     {
-        LineSending line => new Protos.LineParcel { FromNode = line.From.Value, Group = line.Message.Envelope.Group.Value, Body = Wrap(LineMessageCodec.ToBody(line.Message)) },
-        LineParcel line => new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body) },
+        LineSending line => Encode(new LineParcel(line.From, line.Message.Envelope.Group, LineMessageCodec.ToBody(line.Message), line.LoadDelay)),
+        LineParcel line => Encode(line),
         NodeRequest request => new Protos.NodeRequest { FromNode = request.From.Value, Group = request.Group.Value, Request = Wrap(request.Request), Cluster = request.Cluster },
         NodeResponse response => new Protos.NodeResponse { Response = Wrap(response.Response), Proof = Wrap(response.Proof) },
         RequestBatch batch => Encode(batch),
@@ -84,7 +84,8 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
-        "line.1" => Read(Protos.LineParcel.Parser, bytes, static line => new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory)),
+        "line.1" => Read(Protos.LineParcel.Parser, bytes, static line =>
+            new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory, line.HasLoadDelayMs ? TimeSpan.FromMilliseconds(line.LoadDelayMs) : null)),
         "request.1" => Read(Protos.NodeRequest.Parser, bytes, static request =>
             new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory, request.Cluster)),
         "response.1" => Read(Protos.NodeResponse.Parser, bytes, static response => new NodeResponse(response.Response.Memory, response.Proof.Memory)),
@@ -115,6 +116,17 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     internal static T Read<TMessage, T>(MessageParser<TMessage> parser, byte[] bytes, Func<TMessage, T> convert)
         where TMessage : IMessage<TMessage> => convert(parser.ParseFrom(bytes));
+
+    private static Protos.LineParcel Encode(LineParcel line)
+    {
+        var encoded = new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body) };
+        if (line.LoadDelay is { } delay)
+        {
+            encoded.LoadDelayMs = (uint)delay.TotalMilliseconds;
+        }
+
+        return encoded;
+    }
 
     private static Protos.RequestBatch Encode(RequestBatch batch)
     {

@@ -352,6 +352,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private void Accept(LineParcel parcel)
     {
         Note(parcel.From, isUp: true);
+        _roster.Load.RecordPeerDelay(_loop.Now, parcel.LoadDelay);
         if (_core?.Inbox.FrameArrived(parcel.From, parcel.Body.Span) is { } objection)
         {
             _log.Warning("{0}: {1} sent a malformed message: {2}", _settings.Node, parcel.From, objection);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
@@ -40,6 +41,8 @@ internal sealed class NodeRoster : INodeDirectory
     public IActorRef Door { get; }
 
     public FrameLimit Frame { get; }
+
+    public NodeLoad Load { get; } = new();
 
     /// <summary>This very actor system: its address, and what tells it from an earlier or another one there.</summary>
     public string SystemName { get; }

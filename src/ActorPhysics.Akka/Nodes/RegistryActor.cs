@@ -38,7 +38,7 @@ internal sealed class RegistryActor : UntypedPersistentActor
     /// <param name="system">Unique to this actor system.</param>
     public RegistryActor(PhysicsSettings settings, ulong former, string system)
     {
-        PersistenceId = $"actorphysics/{settings.Cluster}/{settings.Node}/book";
+        PersistenceId = IdOf(settings.Cluster, settings.Node);
         (_former, _system) = (former, system);
         (JournalPluginId, SnapshotPluginId) = (settings.Journal, settings.SnapshotStore);
     }
@@ -46,6 +46,8 @@ internal sealed class RegistryActor : UntypedPersistentActor
     public override string PersistenceId { get; }
 
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None);
+
+    public static string IdOf(string cluster, NodeId node) => $"actorphysics/{cluster}/{node}/book";
 
     protected override void OnRecover(object message)
     {

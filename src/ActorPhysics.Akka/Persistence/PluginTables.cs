@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using Akka.Actor;
 using Akka.Configuration;
@@ -60,7 +61,7 @@ internal sealed class PluginTables
     private bool JournalUsesOwn(TableInspector tables, string own, string former)
     {
         // Every release writes this id before any replica starts, and never deletes it. The index finds it, however large the application's table is.
-        string marker = $"{ClusterPrefix}{new NodeId((ulong)Config.GetLong("actorphysics.node.id"))}/book";
+        string marker = RegistryActor.IdOf(Config.GetString("actorphysics.cluster.id"), new NodeId((ulong)Config.GetLong("actorphysics.node.id")));
         if (tables.HasId(own, marker))
         {
             return tables.IsReadable(former) && tables.HasId(former, marker)

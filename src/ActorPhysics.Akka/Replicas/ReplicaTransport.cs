@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
@@ -12,8 +13,10 @@ namespace ActorPhysics.Akka.Replicas;
 /// journal has shown, after it was made, that no later incarnation of the replica has begun: that one may have promised its vote to somebody else. All
 /// others are as good as messages delayed by the network, whenever they were made: what they say was durable before any later incarnation read it back.
 /// </summary>
-internal sealed class ReplicaTransport(NodeRoster roster, JournalFence fence) : ITransport<LineMessage>
+internal sealed class ReplicaTransport(NodeRoster roster, JournalFence fence) : ITransport<LineMessage>, ILoadAwareTransport
 {
+    public NodeLoad Load => roster.Load;
+
     public bool IsConnected(NodeId node) => roster.IsUp(node);
 
     public bool TrySend(NodeId node, LineMessage message)
@@ -23,7 +26,7 @@ internal sealed class ReplicaTransport(NodeRoster roster, JournalFence fence) : 
             return false;
         }
 
-        var sending = new LineSending(roster.Self, message);
+        var sending = new LineSending(roster.Self, message, Load.Delay);
         if (IsAboutNow(message))
         {
             fence.Ask(() => peer.Tell(sending, roster.Door), static () => { /* Lost, as if by the network. */ });
