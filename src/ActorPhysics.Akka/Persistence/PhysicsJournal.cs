@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Data.Common;
+using ActorPhysics.Akka.Configuration;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -15,12 +16,15 @@ namespace ActorPhysics.Akka.Persistence;
 /// </summary>
 internal sealed class PhysicsJournal : SqlWriteJournal
 {
-    private const int MaxBatchEvents = 64;
+    private const int MaxBatchEvents = 100;
     private const int MaxBatchBytes = 64 * 1024;
 
     // Each read holds a connection, and a server allows far fewer of those than a node has replicas.
     private const int MaxReads = 8;
 
+    private static readonly TimeSpan DefaultDatabaseTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly TimeSpan _databaseTimeout;
     private readonly PluginStart _start;
     private readonly IActorRef _self = Context.Self;
     private readonly Queue<Write> _waiting = new();
@@ -43,6 +47,11 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         string provider = start.Config.GetString("provider-name");
         _recognizesConflicts = provider == ProviderName.SQLiteMS || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);
         _freeWriters = provider == ProviderName.SQLiteMS ? 1 : start.Config.GetInt("parallelism");
+
+        // A call-timeout that the application chose says how slow its database may be.
+        const string CallTimeout = "circuit-breaker.call-timeout";
+        TimeSpan configured = start.Config.GetTimeSpan(CallTimeout);
+        _databaseTimeout = configured == PhysicsSettings.Reference.GetTimeSpan($"{PluginDatabase.Journal}.{CallTimeout}") ? DefaultDatabaseTimeout : configured;
     }
 
     public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
@@ -53,7 +62,7 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         try
         {
             var read = new TaskCompletionSource<Task<long>>();
-            Post(() => read.SetResult(base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, cancellationToken)));
+            Post(() => read.SetResult(CallAsync(timeout => base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, timeout))));
             return await read.Task.Unwrap().WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         finally
@@ -106,6 +115,20 @@ internal sealed class PhysicsJournal : SqlWriteJournal
     /// <summary>Runs the action within the actor: neither this class nor its base is thread-safe.</summary>
     private void Post(Action action) => _self.Tell(new Posted(action), ActorRefs.NoSender);
 
+    /// <summary>Limits the time at the database. Time in the queues does not count: replicas that failed for it would add their recovery to the load.</summary>
+    private async Task<T> CallAsync<T>(Func<CancellationToken, Task<T>> call)
+    {
+        using var timeout = new CancellationTokenSource(_databaseTimeout);
+        try
+        {
+            return await call(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw new TimeoutException($"the database did not answer within {_databaseTimeout}");
+        }
+    }
+
     private void Flush()
     {
         _isFlushPosted = false;
@@ -149,8 +172,7 @@ internal sealed class PhysicsJournal : SqlWriteJournal
     {
         try
         {
-            CancellationToken oldest = batch[0].Cancellation;
-            IImmutableList<Exception> rejections = await base.WriteMessagesAsync(batch.SelectMany(write => write.Messages), oldest).WaitAsync(oldest).ConfigureAwait(false);
+            IImmutableList<Exception> rejections = await CallAsync(timeout => base.WriteMessagesAsync(batch.SelectMany(write => write.Messages), timeout)).ConfigureAwait(false);
             Post(() => Finish(batch, rejections, failure: null));
         }
         catch (Exception failure)
