@@ -159,6 +159,7 @@ public sealed class CheckCommandTests : IDisposable
             """));
 
         Assert.Equal(1, result.ExitCode);
+        Assert.Contains("process writer", result.Output, StringComparison.Ordinal);
         Assert.Contains("G1a", result.Output, StringComparison.Ordinal);
     }
 

@@ -26,10 +26,12 @@ public sealed class TransactionHistory
     private readonly ImmutableArray<ValueToken> _elementTokens;
     private readonly ImmutableArray<int> _elementKeys;
     private readonly ImmutableArray<int> _writers;
+    private readonly ImmutableSortedDictionary<long, string> _processNames;
 
     internal TransactionHistory(TransactionHistoryBuilder.Columns columns)
     {
         _rows = columns.Rows;
+        _processNames = columns.ProcessNames;
         _operations = columns.Operations;
         _names = columns.Names;
         _keyTokens = columns.KeyTokens;
@@ -106,7 +108,7 @@ public sealed class TransactionHistory
     {
         var text = new StringBuilder();
         string outcome = _rows[transaction].Outcome.ToString().ToLowerInvariant();
-        text.Append(FormattableString.Invariant($"{Name(transaction)} (process {Process(transaction)}, {outcome}): "));
+        text.Append(FormattableString.Invariant($"{Name(transaction)} (process {_processNames.GetValueOrDefault(Process(transaction)) ?? (object)Process(transaction)}, {outcome}): "));
         ReadOnlySpan<MicroOperation> operations = Operations(transaction);
         for (int i = 0; i < operations.Length; i++)
         {

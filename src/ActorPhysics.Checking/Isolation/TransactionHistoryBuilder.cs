@@ -20,6 +20,7 @@ public sealed class TransactionHistoryBuilder
     private readonly List<TransactionHistory.Row> _rows = [];
     private readonly List<MicroOperation> _operations = [];
     private readonly List<string> _names = [];
+    private readonly SortedDictionary<long, string> _processNames = [];
     private readonly Dictionary<string, int> _nameNumbers = new(StringComparer.Ordinal);
     private readonly Dictionary<ValueToken, int> _keys = [];
     private readonly List<ValueToken> _keyTokens = [];
@@ -118,8 +119,12 @@ public sealed class TransactionHistoryBuilder
 
         FindWriters();
         return new TransactionHistory(new Columns(
+            _processNames.ToImmutableSortedDictionary(),
             [.. _rows], [.. _operations], [.. _names], [.. _keyTokens], [.. _elementTokens], [.. _elementKeys], [.. _writers], _versions, _writtenTwice, HeldBytes));
     }
+
+    /// <summary>Has reports show a process by name instead of by number.</summary>
+    internal void NameProcess(long process, string name) => _processNames[process] = name;
 
     private void AddWrite(MicroOperationKind kind, ValueToken key, ValueToken value)
     {
@@ -194,6 +199,7 @@ public sealed class TransactionHistoryBuilder
     }
 
     internal sealed record Columns(
+        ImmutableSortedDictionary<long, string> ProcessNames,
         ImmutableArray<TransactionHistory.Row> Rows,
         ImmutableArray<MicroOperation> Operations,
         ImmutableArray<string> Names,

@@ -28,6 +28,11 @@ public static class TransactionParser
         var tokens = new List<ValueToken>();
         foreach (Operation operation in operations)
         {
+            if (operation.Process.Name is { } name)
+            {
+                builder.NameProcess(operation.Process.Number, name);
+            }
+
             builder.Begin(operation.Process.Number, operation.Invoked.Number, operation.InvocationIndex.Number);
             string? reason = Add(builder, operation, objects, tokens);
             if (reason is not null)
