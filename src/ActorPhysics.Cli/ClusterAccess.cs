@@ -23,12 +23,12 @@ internal sealed class ClusterAccess
 
     public Option<string?> Space { get; } = new("--space", "-s")
     {
-        Description = "The name of a space, instead of a group: the key decides which of its groups is asked.",
+        Description = "Use this space instead of a group. The key selects the shard.",
     };
 
     public Option<double> TimeoutSeconds { get; } = new("--timeout")
     {
-        Description = "How long to try, in seconds.",
+        Description = "Timeout of each request, including retries, in seconds.",
         DefaultValueFactory = _ => 10,
     };
 

@@ -52,8 +52,8 @@ internal static class Cli
 
     public static Process Start(params string[] arguments) => Launch(Program, arguments);
 
-    /// <summary>A child would inherit an ignored SIGHUP from a test run under nohup.</summary>
-    public static Process StartWithDefaultSignals(string[] arguments) => Launch("env", ["--default-signal=HUP", Program, .. arguments]);
+    /// <summary>Starts the program through <c>env</c>, with one option or variable.</summary>
+    public static Process StartWithEnv(string setting, string[] arguments) => Launch("env", [setting, Program, .. arguments]);
 
     public static Process StartWithOpenFiles(int limit, string[] arguments) => Launch("/bin/sh", ["-ec", $"ulimit -n {limit}; exec \"$0\" \"$@\"", Program, .. arguments]);
 
@@ -111,7 +111,7 @@ internal sealed class CliProcess : IAsyncDisposable
 
     public static CliProcess Start(params string[] arguments) => new(Cli.Start(arguments));
 
-    public static CliProcess StartWithDefaultSignals(params string[] arguments) => new(Cli.StartWithDefaultSignals(arguments));
+    public static CliProcess StartWithEnv(string setting, params string[] arguments) => new(Cli.StartWithEnv(setting, arguments));
 
     public static CliProcess StartWithOpenFiles(int limit, params string[] arguments) => new(Cli.StartWithOpenFiles(limit, arguments));
 

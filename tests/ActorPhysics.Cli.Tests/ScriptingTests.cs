@@ -78,7 +78,9 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
     public async Task A_hang_up_stops_a_node_gracefully()
     {
         await using var single = new NodeProcesses(count: 1);
-        await using CliProcess node = CliProcess.StartWithDefaultSignals("node", "--config", single.ConfigOf(1));
+
+        // The node would inherit an ignored SIGHUP from a test run under nohup.
+        await using CliProcess node = CliProcess.StartWithEnv("--default-signal=HUP", "node", "--config", single.ConfigOf(1));
         await node.SaysAsync("serves at");
 
         Assert.Equal(0, await node.HangUpAsync());

@@ -40,7 +40,7 @@ public sealed class Node : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(machines);
         ArgumentNullException.ThrowIfNull(loggers);
-        _options = options;
+        _options = CommandLimit.FitDefault(options);
         _machines = machines;
         _logger = loggers.CreateLogger("ActorPhysics.Node");
         _time = time ?? TimeProvider.System;

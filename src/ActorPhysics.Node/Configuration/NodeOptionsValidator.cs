@@ -13,7 +13,7 @@ namespace ActorPhysics.Hosting.Configuration;
 internal sealed class NodeOptionsValidator(NodeOptions options, Findings findings)
 {
     // What a frame or a record needs beside the bytes it carries: coordinates, sessions, lengths.
-    private const int OverheadBytes = 64 * 1024;
+    public const int OverheadBytes = 64 * 1024;
 
     private const string Root = NodeOptions.SectionName;
     private const string Nodes = $"{Root}.cluster.nodes";

@@ -28,6 +28,17 @@ public sealed class TransactionCodecTests
         }
     }
 
+    [Theory]
+    [InlineData(1023U, true)]
+    [InlineData(1024U, false)]
+    public void A_transaction_has_at_most_1024_parts(uint part, bool isAccepted)
+    {
+        PartOrder order = SomeOrder(new RandomValues(1));
+        byte[] bytes = TransactionCodec.Encode(order with { Id = new TransactionPartId(order.Id.Transaction, new PartNumber(part)) });
+
+        Assert.Equal(isAccepted, TransactionCodec.TryDecode(bytes, out PartOrder? _));
+    }
+
     [Fact]
     public void Answer_is_read_as_it_was_written_and_as_the_schema_has_it()
     {

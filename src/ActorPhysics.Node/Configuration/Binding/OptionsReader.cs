@@ -44,6 +44,7 @@ internal static class OptionsReader
         var options = (NodeOptions?)new OptionsBinder(findings, emptyTextIsEmptyList).Bind(typeof(NodeOptions), NodeOptions.SectionName, section, Defaults, section.Location);
         if (options is not null)
         {
+            options = CommandLimit.FitDefault(options);
             new NodeOptionsValidator(options, findings).Validate();
         }
 

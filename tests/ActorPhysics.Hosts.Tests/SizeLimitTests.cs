@@ -1,0 +1,25 @@
+using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosts.Tests;
+
+public sealed class SizeLimitTests
+{
+    [Theory]
+    [BothHosts]
+    public async Task The_largest_value_is_replicated_and_an_oversized_command_is_refused(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 2).StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var kv = new KvClient(client, new GroupId(1));
+        string key = new('k', KvLimits.MaxKeyBytes);
+
+        await kv.PutAsync(key, new byte[KvLimits.MaxValueBytes]);
+        var refusal = await Assert.ThrowsAsync<RequestRefusedException>(async () => await client.WriteAsync(kv.Group, new byte[2112 * 1024]));
+
+        Assert.Equal(ResponseOutcome.TooLarge, refusal.Outcome);
+        Assert.Equal(KvLimits.MaxValueBytes, (await kv.GetAsync(key)).Result.Value?.Length);
+    }
+}
