@@ -80,8 +80,11 @@ internal static partial class TransferCsv
             { Length: > MaxCellLength } => throw row.Error($"'{name}' is longer than {MaxCellLength} characters"),
             var cell => cell,
         })];
-        return new Transfer(cells[3], cells[0], cells[1], CentsOf(row, cells[AmountColumn], pointIsDecimal), MayComeAgain: true);
+        return new Transfer(cells[3], AccountOf(cells[0]), AccountOf(cells[1]), CentsOf(row, cells[AmountColumn], pointIsDecimal), MayComeAgain: true);
     }
+
+    /// <summary>A column that is formatted as numbers saves account 7 as 7.0 or 7,00.</summary>
+    private static string AccountOf(string cell) => cell.Split('.', ',') is [{ Length: > 0 } whole, "0" or "00"] && whole.All(char.IsAsciiDigit) ? whole : cell;
 
     private static long CentsOf(SpreadsheetRow row, string text, bool pointIsDecimal)
     {

@@ -6,7 +6,7 @@ public sealed class TransferCsvTests
 {
     [Theory]
     [InlineData("7,8,1234.50,Café €")]
-    [InlineData("from,payee,sum,note\n7,8,1234.500,Café €\n")]
+    [InlineData("from,payee,sum,note\n7.0,8.00,1234.500,Café €\n")]
     [InlineData("\"7\", \"8\",\"1,234.50\",\"Café €\"")]
     [InlineData("\uFEFFFROM;To; Amount ;Reference\r\n;;;\r\n7;8;1.234,5;Café €\r\n\r\n")]
     [InlineData("Payments, week 3, east, final\n\nreference;note;amount;to;from\nCafé €;a, b;1 234,50;8;7")]
