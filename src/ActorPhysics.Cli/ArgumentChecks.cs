@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Text.Unicode;
 
@@ -10,10 +11,16 @@ internal static class ArgumentChecks
     // Fits in a TimeSpan, as seconds or as minutes.
     private const double MaxNumber = 1e10;
 
-    public static IReadOnlyList<string> ErrorsOf(ParseResult parsed) =>
+    public static IReadOnlyList<string> ErrorsOf(ParseResult parsed, string[] arguments) =>
         parsed.Errors.Count > 0 ? [.. parsed.Errors.Select(error => error.Message)]
+        : IsAccidentalHelp(parsed, arguments) ? ["a key or value looks like an option; put -- before it"]
+        : parsed.Action is HelpAction ? []
         : HasInvalidText(parsed) ? ["an argument is not valid UTF-8; pass binary values with --stdin"]
         : [.. NumberErrors(parsed)];
+
+    /// <summary>The parser reads <c>put key -hello</c> as a request for help, which would succeed without storing anything.</summary>
+    private static bool IsAccidentalHelp(ParseResult parsed, string[] arguments) =>
+        parsed.Action is HelpAction && ResponseFiles.DataOf(parsed).Any() && !arguments.Any(argument => argument is "--help" or "-h" or "-?");
 
     private static IEnumerable<string> NumberErrors(ParseResult parsed)
     {
@@ -30,9 +37,9 @@ internal static class ArgumentChecks
                 {
                     yield return $"{given.Option.Name}: '{text}' is out of range; the maximum is 1e10";
                 }
-                else if (given.Option.Name == "--timeout" && number <= 0)
+                else if ((given.Option.Name, number) is ("--timeout", <= 0) or ("--seconds", < 0))
                 {
-                    yield return "--timeout must be greater than 0";
+                    yield return $"{given.Option.Name} must be greater than 0";
                 }
             }
         }

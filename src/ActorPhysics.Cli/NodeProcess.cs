@@ -21,6 +21,9 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
 
     public NodeHost Host { get; init; }
 
+    /// <summary>Sends the node's output to standard error, leaving standard output to a report.</summary>
+    public bool WritesToError { get; init; }
+
     /// <summary>The process that runs now; null while none does.</summary>
     public Process? Running { get; private set; }
 
@@ -32,7 +35,13 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
             long started = Stopwatch.GetTimestamp();
             using Process process = Start();
             Running = process;
-            Console.WriteLine($"{Name}: process {process.Id}");
+            (WritesToError ? Console.Error : Console.Out).WriteLine($"{Name}: process {process.Id}");
+            if (WritesToError)
+            {
+                process.OutputDataReceived += (_, line) => Console.Error.Write(line.Data is null ? "" : line.Data + Environment.NewLine);
+                process.BeginOutputReadLine();
+            }
+
             int? code = await WaitAsync(process, stop).ConfigureAwait(false);
             Running = null;
             if (code is null || stop.IsCancellationRequested)
@@ -80,7 +89,7 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
     private Process Start()
     {
         string self = Environment.ProcessPath ?? throw new InvalidOperationException("the path of this program is unknown");
-        var start = new ProcessStartInfo(self) { RedirectStandardInput = true, UseShellExecute = false };
+        var start = new ProcessStartInfo(self) { RedirectStandardInput = true, RedirectStandardOutput = WritesToError, UseShellExecute = false };
         if (Path.GetFileNameWithoutExtension(self).Equals("dotnet", StringComparison.OrdinalIgnoreCase))
         {
             start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, $"{typeof(NodeProcess).Assembly.GetName().Name}.dll"));

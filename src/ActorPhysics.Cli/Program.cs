@@ -77,7 +77,7 @@ Task<int> RunAsync()
 
     // The command's name may have come from a response file.
     int usage = UsageCodeOf(parsed.CommandResult.Command.Name);
-    return ArgumentChecks.ErrorsOf(parsed) is { Count: > 0 } errors
+    return ArgumentChecks.ErrorsOf(parsed, args) is { Count: > 0 } errors
         ? Task.FromResult(Failures.ReportUsage(errors, usage))
         : Failures.GuardAsync(() => parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false }), usage);
 }

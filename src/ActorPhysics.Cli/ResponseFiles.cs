@@ -39,7 +39,7 @@ internal static class ResponseFiles
 
     public static bool NamesFile(string argument) => argument.StartsWith('@') && File.Exists(argument[1..]);
 
-    private static IEnumerable<string> DataOf(ParseResult parsed) => parsed.CommandResult.Children
+    public static IEnumerable<string> DataOf(ParseResult parsed) => parsed.CommandResult.Children
         .Where(result => result is ArgumentResult { Argument: DataArgument })
         .SelectMany(result => result.Tokens.Select(token => token.Value));
 

@@ -11,6 +11,7 @@ public sealed class ErrorTests
     [InlineData("frobnicate")]
     [InlineData("put", "key-without-value")]
     [InlineData("node")]
+    [InlineData("put", "k", "-hello")]
     [InlineData("put", "k", "v", "--stdin")]
     [InlineData("get", "k", "--timeout", "1e20")]
     [InlineData("members", "1", "--wait", "NaN", "remove", "n2")]

@@ -53,7 +53,7 @@ internal sealed class IdleRun(IdlePlan plan, Action<string> tell)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         LogLevel level = plan.Verbose ? LogLevel.Information : LogLevel.Warning;
-        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart: false, level))];
+        NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart: false, level) { WritesToError = true })];
         Task<int>[] running = [.. processes.Select(process => process.RunAsync(stop.Token))];
         try
         {

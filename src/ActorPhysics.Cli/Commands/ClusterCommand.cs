@@ -15,11 +15,11 @@ internal static class ClusterCommand
     public static Command Create()
     {
         var nodes = new Option<int>("--nodes") { Description = "How many nodes.", DefaultValueFactory = _ => 3 };
-        var data = new Option<string>("--data") { Description = "Where the nodes' data folders are.", DefaultValueFactory = _ => "data" };
+        var data = new Option<string>("--data") { Description = "The parent folder of the nodes' data folders.", DefaultValueFactory = _ => "data" };
         var basePort = new Option<int>("--base-port") { Description = "The first node's port; the others follow.", DefaultValueFactory = _ => 7101 };
         var config = new Option<string?>("--config") { Description = "A HOCON file that the nodes' configurations include, to change settings." };
-        var restart = new Option<bool>("--restart") { Description = "Start a node again when its process dies.", DefaultValueFactory = _ => true };
-        var spaces = new Option<bool>("--spaces") { Description = "Have a config group, so that there can be spaces.", DefaultValueFactory = _ => true };
+        var restart = new Option<bool>("--restart") { Description = "Restart a node when its process dies.", DefaultValueFactory = _ => true };
+        var spaces = new Option<bool>("--spaces") { Description = "Run a config group, which spaces need.", DefaultValueFactory = _ => true };
         var httpPort = new Option<int?>("--http-port") { Description = "Serve /healthz, /readyz and /metrics: the first node's port; the others follow." };
         Option<LogFormat> format = NodeLogging.FormatOption();
         var host = new Option<NodeHost?>("--host") { Description = "Standalone nodes or Akka.NET actor systems. By default what --data holds, else standalone." };

@@ -17,7 +17,7 @@ internal static class NodeCommand
     {
         var config = new Option<string>("--config", "-c") { Description = "The node's HOCON file.", Required = true };
         var untilInputEnds = new Option<bool>("--until-input-ends") { Description = "Stop when standard input ends: for a parent process." };
-        var verbosity = new Option<LogLevel>("--log-level") { Description = "The least level that is logged.", DefaultValueFactory = _ => LogLevel.Information };
+        var verbosity = new Option<LogLevel>("--log-level") { Description = "The minimum log level.", DefaultValueFactory = _ => LogLevel.Information };
         Option<LogFormat> format = NodeLogging.FormatOption();
         var host = new Option<NodeHost>("--host") { Description = "A standalone node (the default) or an Akka.NET actor system." };
         var command = new Command(Name, "Run one node. Example: actorphysics node --config hocon/local-1.conf") { config, untilInputEnds, verbosity, format, host };
