@@ -62,7 +62,7 @@ public sealed class MembersCommandTests
         await RefusedAsync(cluster, 1, "remove it first", "replace", "n1", "--with", "n1");
         await RefusedAsync(cluster, 1, "already", "add", "n1", "--learner");
         await RefusedAsync(cluster, 2, "no node 'n9'", "add", "n9");
-        await RefusedAsync(cluster, 2, "either a learner or a witness", "add", "n4", "--learner", "--witness");
+        await RefusedAsync(cluster, 2, "cannot be combined", "add", "n4", "--learner", "--witness");
         await RefusedAsync(cluster, 2, "--with", "replace", "n1");
 
         CliResult stranger = await cluster.RunAsync("members", "77", "list");

@@ -84,7 +84,7 @@ public sealed class SpacesCommandTests
         Assert.NotEqual(0, (await cluster.RunAsync([.. flexible, "1"])).ExitCode);
         Assert.Equal(2, (await cluster.RunAsync("spaces", "create", "fast", "--election", "2")).ExitCode);
         await RefusedAsync(cluster, 1, "no space named 'nowhere'", "put", "a", "b", "--space", "nowhere");
-        await RefusedAsync(cluster, 2, "either a shard is named or --into", "split", "names");
+        await RefusedAsync(cluster, 2, "give either a shard or --into", "split", "names");
         await RefusedAsync(cluster, 2, "no node 'n9'", "drain", "n9");
         await RefusedAsync(cluster, 2, "members 1 replace", "move", "1", "--from", "n1", "--to", "n2");
         await DoneAsync(cluster, "split", "names", "1", "--at", "c");
