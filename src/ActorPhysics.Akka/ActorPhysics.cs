@@ -8,19 +8,21 @@ using Akka.Remote.Transport.DotNetty;
 
 namespace ActorPhysics.Akka;
 
-/// <summary>The state machines of a system's groups and who carries out their effects; part of the <see cref="ActorSystemSetup"/> that the system is created with.</summary>
+/// <summary>The state machines and effect deliverers of an actor system, as part of its <see cref="ActorSystemSetup"/>.</summary>
 public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers? effects = null) : Setup
 {
     public StateMachineRegistry Machines { get; } = machines;
 
-    /// <summary>They go before those that the settings name.</summary>
+    /// <summary>These override destinations of the same name in the settings.</summary>
     public EffectDeliverers Effects { get; } = effects ?? new EffectDeliverers();
 
     /// <summary>Registers what needs the system's services, just before the node starts.</summary>
     internal Action<PhysicsSetup, ActorSystem>? Complete { get; init; }
 }
 
-/// <summary>Finds the <see cref="PhysicsNode"/> of an actor system. Named in <c>akka.extensions</c> it begins with the system, else when it is first asked for.</summary>
+/// <summary>
+/// The extension id of <see cref="PhysicsNode"/>. The node starts with the system if <c>akka.extensions</c> lists this type, otherwise on first use.
+/// </summary>
 public sealed class ActorPhysics : ExtensionIdProvider<PhysicsNode>
 {
     public static new PhysicsNode Get(ActorSystem system)
@@ -39,10 +41,10 @@ public sealed class ActorPhysics : ExtensionIdProvider<PhysicsNode>
 /// <summary>ActorPhysics for a system that is created without Akka.Hosting.</summary>
 public static class PhysicsSetupExtensions
 {
-    /// <summary>Adds the state machines of ActorPhysics to what a system is created with.</summary>
-    /// <param name="setup">What it is created with so far. A configuration that is added after this call does not get our defaults for remoting and downing.</param>
+    /// <summary>Adds ActorPhysics to an actor system's setup.</summary>
+    /// <param name="setup">The setup so far. Configuration added after this call does not get the defaults for remoting and downing.</param>
     /// <param name="machines">Registers the machines of the groups.</param>
-    /// <param name="effects">Registers who carries out the effects that the machines emit, by destination; null: only those whom the settings name.</param>
+    /// <param name="effects">Registers effect deliverers, in addition to the destinations in the settings.</param>
     public static ActorSystemSetup WithActorPhysics(this ActorSystemSetup setup, Action<StateMachineRegistry> machines, Action<EffectDeliverers>? effects = null)
     {
         ArgumentNullException.ThrowIfNull(setup);
@@ -60,10 +62,10 @@ public static class PhysicsSetupExtensions
         return DatabaseSetup.AddTo(setup).And(new PhysicsSetup(registry, deliverers));
     }
 
-    /// <summary>As the other one, for a setup that holds nothing but a configuration.</summary>
+    /// <summary>Adds ActorPhysics to a bootstrap setup.</summary>
     public static ActorSystemSetup WithActorPhysics(this BootstrapSetup setup, Action<StateMachineRegistry> machines, Action<EffectDeliverers>? effects = null) =>
         ActorSystemSetup.Create(setup).WithActorPhysics(machines, effects);
 
-    /// <summary>The system's <see cref="PhysicsNode"/>; it begins when it is first asked for.</summary>
+    /// <summary>Returns the system's <see cref="PhysicsNode"/>, and starts it on first use.</summary>
     public static PhysicsNode GetActorPhysics(this ActorSystem system) => ActorPhysics.Get(system);
 }

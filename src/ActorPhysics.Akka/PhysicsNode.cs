@@ -24,8 +24,8 @@ using Akka.Cluster.Sharding;
 namespace ActorPhysics.Akka;
 
 /// <summary>
-/// ActorPhysics inside an actor system: the replicas that live here, and the way to every group of the cluster. There is one per system;
-/// <see cref="ActorPhysics.Get"/> finds it.
+/// The ActorPhysics node of an actor system. It hosts the local replicas and reaches every group of the cluster. Get it with
+/// <see cref="PhysicsSetupExtensions.GetActorPhysics"/>.
 /// </summary>
 public sealed class PhysicsNode : IExtension
 {
@@ -70,10 +70,10 @@ public sealed class PhysicsNode : IExtension
     /// </summary>
     public ActorPhysicsClient Client => _client.Client;
 
-    /// <summary>Transactions over any keys of any groups and spaces, as every client has them.</summary>
+    /// <summary>Runs transactions across groups and spaces.</summary>
     public TransactionClient Transactions { get; }
 
-    /// <summary>Ends when the journal has been found fit and the groups of the settings have been read back from it.</summary>
+    /// <summary>Completes when the journal has passed its checks and the configured groups are recovered.</summary>
     /// <exception cref="Persistence.JournalUnfitException">The journal cannot keep replicas.</exception>
     /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured, or the settings contradict the stored data.</exception>
     public Task Started => _started.Task;
@@ -81,16 +81,16 @@ public sealed class PhysicsNode : IExtension
     /// <summary>The actor that takes <see cref="StrongWrite"/> and <see cref="GroupRead"/> for a group and answers with <see cref="OperationReply"/>.</summary>
     public Task<IActorRef> GroupAsync(GroupId group) => Task.FromResult(ActorOnce($"group-{group.Value}", () => GroupActor.PropsOf(_client, group)));
 
-    /// <summary>As the other one, for a group that the settings name.</summary>
-    /// <exception cref="PhysicsConfigurationException">They do not.</exception>
+    /// <summary>Returns the actor of a configured group, by name.</summary>
+    /// <exception cref="PhysicsConfigurationException">The settings have no such group.</exception>
     public Task<IActorRef> GroupAsync(string name) => GroupAsync(SettingOf(name).Id);
 
     /// <summary>An actor like that of <see cref="GroupAsync(GroupId)"/>, for the application to place and supervise.</summary>
     public Task<Props> GroupPropsAsync(GroupId group) => Task.FromResult(GroupActor.PropsOf(_client, group));
 
     /// <summary>
-    /// The actor of this node that takes <see cref="SpaceOperation"/>s for a space and answers with <see cref="OperationReply"/>. It knows the shard map, and
-    /// needs no cluster to be whole.
+    /// Returns a local actor that routes <see cref="SpaceOperation"/>s by the shard map and replies with <see cref="OperationReply"/>. It does not
+    /// depend on Cluster Sharding.
     /// </summary>
     public Task<IActorRef> SpaceAsync(string space) => Task.FromResult(ActorOnce($"space-{space}", () => SpaceProps(space)));
 
@@ -98,10 +98,10 @@ public sealed class PhysicsNode : IExtension
     public Props SpaceProps(string space) => SpaceActor.PropsOf(_client, space);
 
     /// <summary>
-    /// As <see cref="SpaceAsync"/>, by way of Akka's Cluster Sharding: the groups of the space are entities, spread over the cluster by the shard map. A second
-    /// instance of an entity, as a split cluster makes, does no harm, for who may write is decided by the group itself.
+    /// Starts a shard region for <see cref="SpaceOperation"/>s, with one entity per group. A duplicate entity in a split cluster is harmless, because
+    /// the group itself orders the writes.
     /// </summary>
-    /// <param name="patience">How long the shard map is waited for: the space may be about to be founded.</param>
+    /// <param name="patience">How long to wait for the space to exist.</param>
     /// <exception cref="AskTimeoutException">There is no such space.</exception>
     public Task<IActorRef> ShardRegionAsync(string space, TimeSpan patience) => ShardRegionAsync(space, patience, ClusterSharding.Get(_system).Settings);
 
@@ -133,7 +133,7 @@ public sealed class PhysicsNode : IExtension
         return new TransactionClient(new RegionTransactionCarrier(Client, space, region));
     }
 
-    /// <summary>A space, addressed in its machine's types.</summary>
+    /// <summary>Returns a typed reference to a space.</summary>
     /// <param name="keyOfCommand">The key of a command; it must agree with what the machine itself finds.</param>
     /// <param name="keyOfQuery">The key of a query, likewise.</param>
     /// <param name="codecs">Those that the machine was registered with; JSON unless said otherwise.</param>
@@ -141,13 +141,13 @@ public sealed class PhysicsNode : IExtension
         string space, Func<TCommand, SpaceKey> keyOfCommand, Func<TQuery, SpaceKey> keyOfQuery, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
         new(await SpaceAsync(space).ConfigureAwait(false), space, keyOfCommand, keyOfQuery, codecs);
 
-    /// <summary>A group of the settings, addressed in its machine's types.</summary>
+    /// <summary>Returns a typed reference to a configured group.</summary>
     /// <param name="codecs">Those that the machine was registered with; JSON unless said otherwise.</param>
     public async Task<MachineRef<TCommand, TResult, TQuery, TAnswer>> MachineAsync<TCommand, TResult, TQuery, TAnswer>(
         string group, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
         new(await GroupAsync(group).ConfigureAwait(false), codecs);
 
-    /// <summary>What a group of the settings owes to the outside world, and what was given up.</summary>
+    /// <summary>Returns the outbox of a configured group: its pending effects and dead letters.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings name no such group.</exception>
     public async Task<GroupOutbox> OutboxAsync(string group) => new(await GroupAsync(group).ConfigureAwait(false));
 
@@ -166,7 +166,7 @@ public sealed class PhysicsNode : IExtension
     public Task<EntryOrdinal> QuarantineAsync(GroupId group, LogIndex entry, bool acceptLoss = false, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         new RecoveryClient(Client, group).QuarantineAsync(entry, acceptLoss, timeout ?? TimeSpan.FromSeconds(30), cancellation);
 
-    /// <summary>What a node's replica of a group is at.</summary>
+    /// <summary>Returns the status of a node's replica of a group.</summary>
     /// <param name="node"><c>default</c>: this one.</param>
     /// <exception cref="AskTimeoutException">The node cannot be reached.</exception>
     public Task<ReplicaPicture> ReplicaAsync(GroupId group, NodeId node = default) =>
@@ -188,7 +188,7 @@ public sealed class PhysicsNode : IExtension
     public async Task<ImmutableArray<ReplicaPicture>> ReplicasAsync(NodeId node = default) =>
         (await _actor.Ask<ReplicaPictures>(new AskNode(node == default ? Settings.Node : node, new AskReplicas()), Nearby).ConfigureAwait(false)).Replicas;
 
-    /// <summary>What a group of the settings was founded as: with it anybody can prove the certificates that replies carry, until its members change.</summary>
+    /// <summary>Returns a configured group's initial configuration. It verifies the certificates in replies until the members change.</summary>
     public GroupConfiguration FoundingOf(string group) => GroupPlan.FoundingOf(Settings.Options, Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
 
     private async Task<IActorRef> StartRegionAsync(string space, TimeSpan patience, Func<string, IMessageExtractor, Task<IActorRef>> start)

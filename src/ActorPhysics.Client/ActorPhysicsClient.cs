@@ -17,9 +17,8 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Client;
 
 /// <summary>
-/// A cluster's client: finds each group's leader from any node, shares one connection per node among all callers, and sends what was not
-/// answered again until its deadline. Commands belong to a session with the group, so each takes effect once however often it is sent;
-/// where nobody can know the outcome, it is reported as unknown, never as failed. All members may be called from many threads at once.
+/// A thread-safe client of a cluster. It finds each group's leader, shares one connection per node, and retries a request until its timeout. A
+/// session makes each command apply once despite retries. An outcome that the client could not learn is reported as unknown, never as failed.
 /// </summary>
 /// <remarks>
 /// Memory passed as a command or query must stay unchanged until the returned task has ended. A command's task ends in a reply or in
@@ -93,14 +92,14 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads many keys of many groups as they were at one moment: each transaction is seen as a whole or not at all (snapshot isolation). It holds no locks, waits for no
-    /// writer and keeps none waiting. The moment is mostly a tenth of a second ago; it is earlier while a transaction is in doubt.
+    /// Reads many groups at one moment, without locks (snapshot isolation). The moment is usually a tenth of a second ago, and earlier while a
+    /// transaction is in doubt.
     /// </summary>
     /// <param name="read">
-    /// Reads by the level that it is given, with any of the clients of this connection. It is run again at another moment when a group cannot answer for this one, so it should
-    /// have no other effects.
+    /// Performs the reads, at the level that it is given. It is retried with another moment if a group cannot serve this one, so it should have no
+    /// side effects.
     /// </param>
-    /// <param name="notBefore">What must be seen: the time of a <see cref="TransactionOutcome"/>, or of a clock. It may have to be waited for.</param>
+    /// <param name="notBefore">The earliest acceptable moment, such as <see cref="TransactionOutcome.Time"/>. The call may wait for it.</param>
     /// <param name="timeout">How long it may take altogether.</param>
     /// <param name="cancellation">Ends the wait.</param>
     /// <exception cref="SnapshotLostException">No moment was found for which all groups can answer.</exception>
@@ -111,7 +110,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         return new SnapshotRun(Options.Clock, timeout ?? Options.RequestTimeout).RunAsync(read, notBefore, cancellation);
     }
 
-    /// <summary>Asks the group's leader to hand over to the replica on another node. The leader answers when it has heard its successor, or failed to hand over.</summary>
+    /// <summary>Transfers a group's leadership to another node, and waits for the result.</summary>
     public async Task TransferLeadershipAsync(GroupId group, NodeId target, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
         PendingRequest request = Prepare(RequestKind.TransferLeadership, group, default, timeout);
@@ -119,13 +118,11 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         await _core.Submit(request, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Asks every known node for its status, and every node of the cluster that those tell of; one that does not answer is reported with the reason.
-    /// </summary>
+    /// <summary>Returns the status of every node, including those learned from other nodes. An unreachable node is reported with the reason.</summary>
     public async Task<ImmutableArray<NodeReport>> StatusAsync(bool withStateHash = false, CancellationToken cancellation = default) =>
         [.. await SurveyAsync(withStateHash, patience: null, cancellation).ConfigureAwait(false)];
 
-    /// <summary>Ends what is open (as unknown where it was sent), closes the sessions and the connections.</summary>
+    /// <summary>Closes the sessions and connections. Pending commands that were sent end with an unknown outcome.</summary>
     public async ValueTask DisposeAsync()
     {
         if (IsOwnedByNode)

@@ -6,22 +6,19 @@ using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Client;
 
-/// <summary>How a client reaches its cluster and how patient it is. Each timeout may be <see cref="Timeout.InfiniteTimeSpan"/>.</summary>
+/// <summary>A client's addresses, timeouts and limits. Each timeout may be <see cref="Timeout.InfiniteTimeSpan"/>.</summary>
 public sealed record ClientOptions
 {
-    /// <summary>
-    /// Nodes of the cluster. One that answers is enough to begin; leaders elsewhere are learnt from it. Name them all, so that the client
-    /// still finds its way when any of them is down.
-    /// </summary>
+    /// <summary>The nodes to contact first. One reachable node is enough, but list all so that the client can start while some are down.</summary>
     public required ImmutableArray<NodeAddress> Nodes { get; init; }
 
     /// <summary>The client's name in the nodes' logs, at most 256 bytes.</summary>
     public string Name { get; init; } = "client";
 
-    /// <summary>The cluster that is meant; when it is not known, the first node that answers decides.</summary>
+    /// <summary>The expected cluster. By default, that of the first node that answers.</summary>
     public ClusterId Cluster { get; init; }
 
-    /// <summary>The group that knows the spaces; when it is not given, the nodes are asked which one it is.</summary>
+    /// <summary>The config group. By default the client asks the nodes for it.</summary>
     public GroupId ConfigGroup { get; init; }
 
     /// <summary>Without it only loopback addresses are dialled.</summary>
@@ -33,10 +30,10 @@ public sealed record ClientOptions
     /// <summary>How long connecting to one node may take, handshake included.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a node may be silent on an open request before its leadership is doubted; a quarter of it where the node answers no other request either.</summary>
+    /// <summary>How long to wait for a reply before looking for another leader. A quarter of it applies if the node is completely silent.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The pause before the first retry; it doubles, with jitter, up to <see cref="LongestBackoff"/>.</summary>
+    /// <summary>The backoff before the first retry. It doubles, with jitter, up to <see cref="LongestBackoff"/>.</summary>
     public TimeSpan ShortestBackoff { get; init; } = TimeSpan.FromMilliseconds(10);
 
     public TimeSpan LongestBackoff { get; init; } = TimeSpan.FromMilliseconds(500);
@@ -45,8 +42,8 @@ public sealed record ClientOptions
     public int MaxOverloadRetries { get; init; } = 10;
 
     /// <summary>
-    /// Whether a lease read that its leader refuses, because it holds no lease, is asked as a strong read instead: as fresh, but a round of
-    /// the quorum slower. The reply's level then says that it was strong. Otherwise it waits for a lease until its deadline.
+    /// Whether a lease read falls back to a strong read when the leader has no lease. The reply's level shows the fallback. If false, the read waits
+    /// for a lease until its timeout.
     /// </summary>
     public bool StrongReadWithoutLease { get; init; } = true;
 
@@ -60,8 +57,8 @@ public sealed record ClientOptions
     public int MaxPayloadBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>
-    /// Whether code that awaits a reply goes on inside the client's receive loop instead of on the thread pool. It saves a hop per request,
-    /// and whatever blocks there blocks every reply and what others ask meanwhile: only for code that never blocks, such as a load generator.
+    /// Runs continuations on the client's receive loop instead of the thread pool. A continuation that blocks then stalls all requests, so use it
+    /// only for code such as a load generator.
     /// </summary>
     public bool InlineContinuations { get; init; }
 
@@ -103,7 +100,7 @@ public sealed record ClientOptions
     }
 }
 
-/// <summary>How a client and its nodes prove who they are to each other.</summary>
+/// <summary>The client's TLS certificate and trusted authorities.</summary>
 public sealed record ClientTlsOptions
 {
     /// <summary>The client's certificate with its private key; null where nodes do not ask for one.</summary>

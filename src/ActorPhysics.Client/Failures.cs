@@ -5,13 +5,10 @@ using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Client;
 
-/// <summary>A request did not end in a reply.</summary>
+/// <summary>A request ended without a result. Check <see cref="MayHaveTakenEffect"/> before you retry a command.</summary>
 public abstract class RequestException(string message, Exception? inner = null) : Exception(message, inner)
 {
-    /// <summary>
-    /// Whether a command may have taken effect, or may still do so. False is a promise. True means that a repetition under a new sequence
-    /// may apply it twice.
-    /// </summary>
+    /// <summary>False if the command was not applied and never will be. If true, calling again may apply it twice.</summary>
     public abstract bool MayHaveTakenEffect { get; }
 }
 
@@ -22,13 +19,12 @@ public enum UnknownCause
     Cancellation,
     ClientClosed,
 
-    /// <summary>A node refused to take it again, which says nothing about an earlier sending that was not answered.</summary>
+    /// <summary>A node refused a retry, and an earlier attempt was never answered.</summary>
     LaterRefusal,
 }
 
 /// <summary>
-/// The client stopped waiting for a command that had been sent: it may have taken effect, or may yet. This is neither success nor
-/// failure, and must not be reported as either (seed §5.5).
+/// The client stopped waiting for a command that it had sent. The command may have been applied, or may be later: report neither success nor failure.
 /// </summary>
 public sealed class OutcomeUnknownException(UnknownCause cause, string lastTrouble, CancellationToken cancellation = default)
     : RequestException(
@@ -46,10 +42,7 @@ public sealed class RequestTimedOutException(string lastTrouble)
     public override bool MayHaveTakenEffect => false;
 }
 
-/// <summary>
-/// The group has forgotten the session that the command belongs to. It was not applied now; what happened to an earlier sending of it can
-/// no longer be told. Commands issued from here on get a new session.
-/// </summary>
+/// <summary>The command's session has expired. This attempt was not applied, but an earlier one may have been. Later commands use a new session.</summary>
 public sealed class SessionExpiredException(GroupId group, bool sentMoreThanOnce)
     : RequestException(
         $"The session with {group} has expired; the command was refused"
@@ -59,7 +52,7 @@ public sealed class SessionExpiredException(GroupId group, bool sentMoreThanOnce
     public override bool MayHaveTakenEffect { get; } = sentMoreThanOnce;
 }
 
-/// <summary>Too much is going on, at the node or in this client; nothing took effect.</summary>
+/// <summary>The node or this client is overloaded. The request had no effect.</summary>
 public sealed class OverloadedException(string detail, TimeSpan retryAfter) : RequestException($"Overloaded: {detail}")
 {
     /// <summary>The node's advice on when to try again; zero when it gave none.</summary>
@@ -67,7 +60,7 @@ public sealed class OverloadedException(string detail, TimeSpan retryAfter) : Re
     public override bool MayHaveTakenEffect => false;
 }
 
-/// <summary>The request was answered, and the answer is no.</summary>
+/// <summary>The request was refused; <see cref="Outcome"/> says why.</summary>
 public sealed class RequestRefusedException(ResponseOutcome outcome, string detail)
     : RequestException($"{outcome}: {(detail.Length > 0 ? detail : "no reason given")}")
 {
@@ -84,8 +77,8 @@ public sealed class RequestRefusedException(ResponseOutcome outcome, string deta
 }
 
 /// <summary>
-/// A group does not know the state at the moment of a snapshot: it is too long ago, or a transaction is in doubt that may have committed by then. Whoever reads by
-/// <see cref="ActorPhysicsClient.ReadSnapshotAsync"/> need not catch it: the whole is read again at another moment.
+/// A group cannot serve a snapshot's moment: it is too old, or a transaction is in doubt. Do not catch this inside the callback of
+/// <see cref="ActorPhysicsClient.ReadSnapshotAsync"/>, which retries with another moment.
 /// </summary>
 public sealed class SnapshotLostException(LogTime moment, MomentRefusal refusal) : RequestException($"{moment} cannot be read: {Reason(moment, refusal)}")
 {

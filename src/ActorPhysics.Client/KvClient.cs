@@ -5,9 +5,8 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Client;
 
 /// <summary>
-/// A group that runs the built-in <c>kv</c> machine. Keys are text of 1 to 1024 bytes of UTF-8, values up to 1 MiB. Writes end as
-/// <see cref="ActorPhysicsClient.WriteAsync"/> does, reads as <see cref="ActorPhysicsClient.ReadAsync"/>; a key or value beyond its limit is an
-/// <see cref="ArgumentException"/>.
+/// A client of a group that runs the built-in <c>kv</c> machine. Keys have 1 to 1024 bytes of UTF-8 and values up to 1 MiB; others cause an
+/// <see cref="ArgumentException"/>. <see cref="ActorPhysicsClient"/> lists the other exceptions.
 /// </summary>
 public sealed class KvClient(ActorPhysicsClient client, GroupId group)
 {
@@ -17,7 +16,7 @@ public sealed class KvClient(ActorPhysicsClient client, GroupId group)
     public ValueTask<Reply<KvResult>> PutAsync(string key, ReadOnlyMemory<byte> value, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         WriteAsync(KvCommands.Put(key, value.Span), timeout, cancellation);
 
-    /// <summary>Stores a value where there is none; <see cref="KvOutcome.AlreadyPresent"/> otherwise.</summary>
+    /// <summary>Stores a value if the key is absent; otherwise returns <see cref="KvOutcome.AlreadyPresent"/>.</summary>
     public ValueTask<Reply<KvResult>> PutIfAbsentAsync(
         string key, ReadOnlyMemory<byte> value, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         WriteAsync(KvCommands.Put(key, value.Span, ifAbsent: true), timeout, cancellation);
@@ -26,7 +25,7 @@ public sealed class KvClient(ActorPhysicsClient client, GroupId group)
     public ValueTask<Reply<KvResult>> DeleteAsync(string key, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         WriteAsync(KvCommands.Delete(key), timeout, cancellation);
 
-    /// <summary>Stores a value where the present one is as expected; <see cref="KvOutcome.Mismatch"/> otherwise.</summary>
+    /// <summary>Stores a value if the current one equals <paramref name="expected"/>; otherwise returns <see cref="KvOutcome.Mismatch"/>.</summary>
     /// <param name="key">The key.</param>
     /// <param name="expected">The value that must be there; null for none.</param>
     /// <param name="value">The new value.</param>
@@ -38,8 +37,8 @@ public sealed class KvClient(ActorPhysicsClient client, GroupId group)
             expected is { } present ? KvCommands.CompareAndSet(key, present.Span, value.Span) : KvCommands.CompareAbsentAndSet(key, value.Span), timeout, cancellation);
 
     /// <summary>
-    /// Adds to a value that is a whole number in decimal digits (an absent one counts as 0) and replies with the sum; <see cref="KvOutcome.Declined"/> when it is
-    /// no number, or the sum would be below <paramref name="atLeast"/>.
+    /// Adds to a decimal integer and returns the sum. An absent key counts as 0. Returns <see cref="KvOutcome.Declined"/> if the value is not a
+    /// number, or the sum would overflow or be below <paramref name="atLeast"/>.
     /// </summary>
     public ValueTask<Reply<KvResult>> AddAsync(
         string key, long amount, long? atLeast = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>

@@ -5,10 +5,7 @@ using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Client;
 
-/// <summary>
-/// A group that runs a user's own state machine, addressed in the machine's types. The codecs are those that the machine was registered
-/// with; JSON unless said otherwise.
-/// </summary>
+/// <summary>A typed client of one group. Pass the codecs that the machine was registered with; the default is JSON.</summary>
 public sealed class MachineClient<TCommand, TResult, TQuery, TAnswer>(
     ActorPhysicsClient client, GroupId group, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null)
 {
@@ -16,11 +13,11 @@ public sealed class MachineClient<TCommand, TResult, TQuery, TAnswer>(
 
     public GroupId Group { get; } = group;
 
-    /// <summary>Applies a command once; ends as <see cref="ActorPhysicsClient.WriteAsync"/> does.</summary>
+    /// <summary>Applies a command exactly once. <see cref="ActorPhysicsClient"/> lists the exceptions.</summary>
     public ValueTask<Reply<TResult>> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         MachineReplies.DecodeAsync(client.WriteAsync(Group, MachineReplies.Encode(_codecs.Command, command), timeout, cancellation), _codecs.Result);
 
-    /// <summary>Answers a query; ends as <see cref="ActorPhysicsClient.ReadAsync"/> does.</summary>
+    /// <summary>Runs a query, which is linearizable by default.</summary>
     public ValueTask<Reply<TAnswer>> QueryAsync(TQuery query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         MachineReplies.DecodeAsync(client.ReadAsync(Group, MachineReplies.Encode(_codecs.Query, query), level, timeout, cancellation), _codecs.Answer);
 }

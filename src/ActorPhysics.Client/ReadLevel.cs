@@ -3,7 +3,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client;
 
-/// <summary>How fresh a read must be (seed §5.4). <c>default</c> is <see cref="Strong"/>.</summary>
+/// <summary>The consistency of a read. <c>default</c> is <see cref="Strong"/>.</summary>
 public readonly record struct ReadLevel
 {
     internal ReadLevel(ConsistencyLevel level, ulong maxLagEntries = 0, uint maxLagMs = 0, LogTime moment = default)
@@ -25,20 +25,20 @@ public readonly record struct ReadLevel
     /// </summary>
     public static ReadLevel Lease => new(ConsistencyLevel.LeaseRead);
 
-    /// <summary>Whatever any one replica has applied; the reply says how far behind it is known to be.</summary>
+    /// <summary>Reads any one replica, which may be stale. The reply gives its known lag.</summary>
     public static ReadLevel Follower => new(ConsistencyLevel.FollowerRead);
 
-    /// <summary>The newest durable frontier in a set of replicas that meets every commit quorum; needs no leader.</summary>
+    /// <summary>A read from a quorum, without the leader. Nodes do not implement this level and refuse it.</summary>
     public static ReadLevel Quorum => new(ConsistencyLevel.QuorumRead);
 
-    /// <summary>Any replica that is at most so many entries behind.</summary>
+    /// <summary>A read with a bounded lag in entries. Nodes do not implement this level and refuse it.</summary>
     public static ReadLevel WithinEntries(ulong maxLagEntries)
     {
         ArgumentOutOfRangeException.ThrowIfZero(maxLagEntries);
         return new ReadLevel(ConsistencyLevel.BoundedStaleness, maxLagEntries);
     }
 
-    /// <summary>Any replica that is at most so long behind; rounded up to whole milliseconds.</summary>
+    /// <summary>A read with a bounded lag in time, rounded up to milliseconds. Nodes do not implement this level and refuse it.</summary>
     public static ReadLevel Within(TimeSpan maxLag)
     {
         maxLag = TimeLimit.Finite(maxLag);

@@ -6,7 +6,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client;
 
-/// <summary>An answer and what it rests on (seed §5.4).</summary>
+/// <summary>A result, with its place in the log and its certificate.</summary>
 /// <param name="Result">The state machine's result or answer.</param>
 /// <param name="Coordinate">Where a command took effect; <c>default</c> for reads.</param>
 /// <param name="Ordinal">The command's place within that entry.</param>
@@ -23,11 +23,8 @@ public readonly record struct Reply<T>(
     ReadOnlyMemory<byte> EncodedProof,
     ulong KnownLagEntries)
 {
-    /// <summary>
-    /// Proves the certificate that came with the answer, under the group's configuration: of the commit for a write, of the read for a
-    /// linearizable read. Null when there is none or it proves nothing.
-    /// </summary>
-    /// <param name="configuration">As the reader knows it, for instance from <see cref="ActorPhysicsClient.StatusAsync"/>.</param>
+    /// <summary>Verifies the reply's commit or read certificate. Returns null if it is absent or invalid.</summary>
+    /// <param name="configuration">The group's configuration, for instance from <see cref="ActorPhysicsClient.StatusAsync"/>.</param>
     public Certificate? TryProve(GroupConfiguration configuration) =>
         (Certificate?)ProofCodec.ProveRead(EncodedProof.Span, configuration) ?? ProofCodec.ProveCommit(EncodedProof.Span, configuration)?.Certificate;
 
@@ -35,7 +32,7 @@ public readonly record struct Reply<T>(
     public bool ProvesItsCommit(GroupConfiguration configuration) =>
         ProofCodec.ProveCommit(EncodedProof.Span, configuration) is { } proof && proof.Covers(Coordinate);
 
-    /// <summary>The same answer with another view of its result.</summary>
+    /// <summary>Returns a copy of the reply with another result.</summary>
     public Reply<TOther> With<TOther>(TOther result) =>
         new(result, Coordinate, Ordinal, Frontier, Level, EncodedProof, KnownLagEntries);
 }

@@ -4,12 +4,12 @@ using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Receivers;
 
-/// <summary>What a receiver asks for.</summary>
+/// <summary>The settings of a <see cref="FencedReceiver"/>.</summary>
 public sealed record ReceiverOptions
 {
     /// <summary>
-    /// How long answers are kept, measured by the times at which effects were emitted, against the latest one heard. An effect as old as that is refused, not
-    /// carried out again, so it must be longer than any sender tries: an outbox gives up long before.
+    /// How long answers are kept, counted back from the newest effect's emission time. Older effects are refused, so it must exceed the senders'
+    /// retry period.
     /// </summary>
     public TimeSpan Retention { get; init; } = TimeSpan.FromDays(30);
 
@@ -18,10 +18,10 @@ public sealed record ReceiverOptions
 }
 
 /// <summary>
-/// Carries effects out exactly once (seed §5.5): it refuses authorities that were replaced, gives the first answer to every repetition, and lets the receiver's own
-/// work, its answer and the fence become durable in one transaction. Thread-safe.
+/// Processes each effect exactly once. It rejects deposed leaders, replays the stored answer to duplicates, and commits your work, the answer and the
+/// fencing token in one database transaction. Thread-safe.
 /// </summary>
-/// <param name="store">Prepared already.</param>
+/// <param name="store">A store on which <c>PrepareAsync</c> has been called.</param>
 public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
 {
     private static readonly TimeSpan ForgetEvery = TimeSpan.FromMinutes(10);
@@ -30,8 +30,8 @@ public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
     private readonly ConcurrentDictionary<string, (long LatestMs, long ForgottenMs)> _ages = new(StringComparer.Ordinal);
 
     /// <param name="work">
-    /// Carries the effect out, by the connection and transaction that it is given. What it does elsewhere is not undone when it throws, or when the process dies
-    /// before the commit. A throw leaves no trace here, and the effect may come again; an answer that says "no" is an answer.
+    /// Processes the effect in the given transaction. Work outside it is not rolled back. If it throws, nothing is stored and the effect can be
+    /// retried. Any returned answer is stored, including a refusal.
     /// </param>
     public Task<Receipt> ReceiveAsync(
         IncomingEffect effect, Func<IReceiptTransaction, CancellationToken, Task<EffectAnswer>> work, CancellationToken cancellation = default) =>

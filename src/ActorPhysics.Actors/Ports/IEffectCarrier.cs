@@ -5,16 +5,16 @@ using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Actors.Ports;
 
-/// <summary>One attempt to have an effect carried out, with all that its receiver needs to judge it.</summary>
-/// <param name="Attempt">From 1; under each leader anew.</param>
-/// <param name="Certificate">Proves that the effect comes from the trunk and that who delivers it led after that.</param>
-/// <param name="Configuration">What the certificate is proven under.</param>
+/// <summary>One attempt to deliver an effect.</summary>
+/// <param name="Attempt">Counts from 1, and restarts under each leader.</param>
+/// <param name="Certificate">Proves that the effect is committed, and that the sender was leader afterwards.</param>
+/// <param name="Configuration">The configuration that verifies the certificate.</param>
 public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, ExternalizationCertificate Certificate, GroupConfiguration Configuration)
 {
-    /// <summary>The same in every attempt, whoever makes it: a receiver that has seen it carries nothing out again.</summary>
+    /// <summary>The same in every attempt, under every leader. Receivers deduplicate by it.</summary>
     public EffectId IdempotencyKey => Effect.Id;
 
-    /// <summary>A receiver that has seen a newer one of the same group refuses.</summary>
+    /// <summary>A receiver rejects the attempt if it has seen a newer token from this group.</summary>
     public FencingToken Token => Certificate.Token;
 }
 

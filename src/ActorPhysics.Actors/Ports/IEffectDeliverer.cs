@@ -3,13 +3,13 @@ using ActorPhysics.Protocol.Outbox;
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>
-/// Has effects of one destination carried out: by HTTP, in a database, by a message broker's client. Called from any thread, for several effects at once, and for
-/// the same effect again until an answer says that it is done.
+/// Delivers the effects of one destination, such as a web service, a database or a message broker. Calls are concurrent, and a failed effect is
+/// retried.
 /// </summary>
 public interface IEffectDeliverer
 {
     /// <summary>One attempt. Whatever it throws counts as <see cref="DeliveryOutcome.Failed"/>.</summary>
-    /// <param name="delivery">Its idempotency key and fencing token must reach whoever carries the effect out.</param>
-    /// <param name="cancellation">Ends with the patience of the host; the attempt then counts as failed, though it may have taken effect.</param>
+    /// <param name="delivery">Pass its idempotency key and fencing token on to the receiver.</param>
+    /// <param name="cancellation">Cancelled at <c>effects.timeout</c>. The attempt then counts as failed, though it may have taken effect.</param>
     Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation);
 }

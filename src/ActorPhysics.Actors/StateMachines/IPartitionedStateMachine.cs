@@ -31,23 +31,23 @@ public interface IPartitionedStateMachine : IReplicatedStateMachine
 }
 
 /// <summary>
-/// What a <see cref="StateMachine{TCommand,TResult,TQuery,TAnswer}"/> implements besides, if a space shall spread it over many groups. The contract is
-/// that of <see cref="IPartitionedStateMachine"/>; <see cref="KeyedState"/> does the work for states that are sorted maps from keys.
+/// Lets a space shard a <see cref="StateMachine{TCommand,TResult,TQuery,TAnswer}"/> by key. Each command may read and change only the state of its
+/// own key. <see cref="KeyedState"/> has helpers for a sorted dictionary, and <see cref="IPartitionedStateMachine"/> states the full contract.
 /// </summary>
 public interface IPartitioned<in TCommand, in TQuery>
 {
-    /// <summary>The key that the command is about; null refuses it.</summary>
+    /// <summary>Returns the command's key, or null to refuse the command.</summary>
     SpaceKey? KeyOfCommand(TCommand command);
 
-    /// <summary>The key that the query is about; null when it is about many.</summary>
+    /// <summary>Returns the query's key, or null if it reads many keys.</summary>
     SpaceKey? KeyOfQuery(TQuery query);
 
-    /// <summary>Takes the part of the state that belongs to keys of the range out; usually <see cref="StateCapture.Json{T}"/> of it.</summary>
+    /// <summary>Removes the keys in the range from the state, and returns a capture of them.</summary>
     IStateCapture Partition(KeyRange range, ShardingKind kind);
 
-    /// <summary>Adds such a part; the counterpart of JSON captures is <see cref="StateCapture.ReadJson{T}"/>.</summary>
+    /// <summary>Adds the keys that <see cref="Partition"/> removed from another instance.</summary>
     void Absorb(Stream part);
 
-    /// <summary>Where to divide an ordered space; null when there is no such key.</summary>
+    /// <summary>Returns the key at which to split a range of an ordered space, or null if there is none.</summary>
     SpaceKey? MiddleKey(KeyRange range);
 }

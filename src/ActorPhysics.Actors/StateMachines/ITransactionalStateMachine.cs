@@ -35,14 +35,14 @@ public interface ITransactionalStateMachine : IReplicatedStateMachine
 }
 
 /// <summary>
-/// What a <see cref="StateMachine{TCommand,TResult,TQuery,TAnswer}"/> implements besides, for transactions that are cheap and respect its objections. The
-/// contract is that of <see cref="ITransactionalStateMachine"/>.
+/// Makes transactions on a <see cref="StateMachine{TCommand,TResult,TQuery,TAnswer}"/> cheap, and lets a result abort one.
+/// <see cref="ITransactionalStateMachine"/> states the full contract.
 /// </summary>
 public interface ITransactional<TCommand, TResult, TQuery, TAnswer>
 {
-    /// <summary>A copy of the machine as it is: usually another instance with the same immutable collections.</summary>
+    /// <summary>Returns an independent copy: usually a new instance that shares the immutable collections.</summary>
     StateMachine<TCommand, TResult, TQuery, TAnswer> Fork();
 
-    /// <summary>Why a result means "no", for people; null when the command was carried out.</summary>
+    /// <summary>Returns a reason to abort the transaction, or null if the command succeeded. A rejected command must have changed nothing.</summary>
     string? ObjectionIn(TResult result);
 }

@@ -5,13 +5,13 @@ using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <summary>How an inbox met a request.</summary>
+/// <summary>Whether an inbox has seen a request.</summary>
 public enum InboxVerdict
 {
-    /// <summary>It was carried out now.</summary>
+    /// <summary>The key is new: process the request.</summary>
     First = 0,
 
-    /// <summary>It was carried out before; the answer is the first one.</summary>
+    /// <summary>A duplicate: return the stored result.</summary>
     Repeated = 1,
 
     /// <summary>Its key was used for another request: nothing happened, and there is no answer.</summary>
@@ -24,10 +24,9 @@ public enum InboxVerdict
 public sealed record InboxAnswer<TResult>(ulong Request, LogTime At, TResult Result);
 
 /// <summary>
-/// Requests from outside that carry an idempotency key, as a part of a state machine's state: each is carried out once however often, and by whomever, it is sent.
-/// Sessions do that for one client's retries; this does it for a file that is read twice, or a service that repeats what it asked yesterday.
-/// <para>Answers are kept for <see cref="Retention"/> of log time, and <see cref="MostAnswers"/> at most; the oldest go first. A request that is repeated later than that
-/// may be carried out again. Immutable: the machine keeps it in the picture that it captures, and gives it away with the keys that it belongs to.</para>
+/// Deduplicates requests by idempotency key, across clients and sessions. It is immutable; keep it in the machine's state, with the keys that it
+/// belongs to. Results are kept for <see cref="Retention"/> of log time, up to <see cref="MostAnswers"/>, and the oldest are dropped first. A later
+/// duplicate counts as new.
 /// </summary>
 public sealed record Inbox<TResult>
 {
@@ -54,8 +53,8 @@ public sealed record Inbox<TResult>
     /// <summary>The number of the next request.</summary>
     public long Next { get; private init; }
 
-    /// <summary>What was answered to a key, if it is known; otherwise the request is to be carried out, and <see cref="With"/> keeps what comes of it.</summary>
-    /// <param name="request">The request's bytes: the same key with others is refused.</param>
+    /// <summary>Looks up a key. If it is new, process the request and record the result with <see cref="With"/>.</summary>
+    /// <param name="request">The request's bytes, to detect a key that is reused for another request.</param>
     public InboxVerdict Look(string key, ReadOnlySpan<byte> request, out TResult? first)
     {
         bool isKnown = Answers.TryGetValue(key, out InboxAnswer<TResult>? answer);
@@ -64,7 +63,7 @@ public sealed record Inbox<TResult>
         return !isKnown ? InboxVerdict.First : isSame ? InboxVerdict.Repeated : InboxVerdict.KeyReused;
     }
 
-    /// <summary>The inbox once a request was carried out.</summary>
+    /// <summary>Returns an inbox that also holds this result.</summary>
     public Inbox<TResult> With(in ApplyContext context, string key, ReadOnlySpan<byte> request, TResult result)
     {
         Inbox<TResult> inbox = this;

@@ -7,7 +7,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>Divides and joins states that are maps from keys in ordinal order, for implementations of <see cref="IPartitioned{TCommand,TQuery}"/>.</summary>
 public static class KeyedState
 {
-    /// <summary>Takes the entries of the range out of <paramref name="state"/> and returns them. Takes time in the number of all entries.</summary>
+    /// <summary>Removes the entries in the range from <paramref name="state"/> and returns them. Scans the whole state.</summary>
     public static ImmutableSortedDictionary<string, T> TakeOut<T>(ref ImmutableSortedDictionary<string, T> state, KeyRange range, ShardingKind kind)
     {
         ArgumentNullException.ThrowIfNull(state);

@@ -5,21 +5,18 @@ using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <summary>Ready ways to capture a state. What JSON captures keep and refuse is listed in docs/serialization.md.</summary>
+/// <summary>Creates and reads state snapshots. docs/serialization.md lists the types that JSON supports.</summary>
 public static class StateCapture
 {
-    /// <summary>
-    /// Keeps <paramref name="picture"/> and writes it as JSON later, on another thread. Only for values that nobody changes any more:
-    /// immutable collections, records of such.
-    /// </summary>
-    /// <exception cref="NotSupportedException">The type holds a collection whose order is that of hashes; see <see cref="JsonPayload"/>.</exception>
+    /// <summary>Captures an immutable value. It is serialized later, on another thread, so it must never change.</summary>
+    /// <exception cref="NotSupportedException">The type contains a hash-ordered collection; see <see cref="JsonPayload"/>.</exception>
     public static IStateCapture Json<T>(T picture) => JsonCapture.Of(picture, ValueRole.ImmutableState);
 
-    /// <summary>Writes <paramref name="state"/> as JSON at once, while the replica waits: safe for mutable states, dear for large ones.</summary>
+    /// <summary>Serializes a mutable state immediately. This blocks the replica, so it suits small states.</summary>
     /// <exception cref="NotSupportedException">As for <see cref="Json{T}"/>.</exception>
     public static IStateCapture JsonNow<T>(T state) => JsonCapture.Of(state, ValueRole.MutableState);
 
-    /// <summary>Keeps bytes that nobody changes any more.</summary>
+    /// <summary>Captures bytes without copying them. They must never change.</summary>
     public static IStateCapture OfBytes(ReadOnlyMemory<byte> bytes) => new Bytes(bytes);
 
     /// <summary>Reads what a JSON capture wrote.</summary>

@@ -1,25 +1,24 @@
 namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>
-/// The state machine as its author writes it: an ordinary class with typed commands, results, queries and answers. It is run on every
-/// replica, under the contract of <see cref="IReplicatedStateMachine"/>: <see cref="Apply"/> depends on the state, the context and the
-/// command alone, and answers every command with a result; an exception out of it stops the replica.
+/// The base class of a replicated state machine. Every replica runs its own instance, so <see cref="Apply"/> must depend only on the state, the
+/// context and the command. An exception halts the replica. <see cref="IReplicatedStateMachine"/> states the full contract.
 /// </summary>
 public abstract class StateMachine<TCommand, TResult, TQuery, TAnswer>
 {
-    /// <summary>Applies a committed command. Whatever may go wrong in the application ("balance too low") is a result, not an exception.</summary>
+    /// <summary>Applies a committed command. Report a rejection, such as "balance too low", in the result; do not throw.</summary>
     public abstract TResult Apply(in ApplyContext context, TCommand command);
 
     /// <summary>Answers from the state without changing it.</summary>
     public abstract TAnswer Query(TQuery query);
 
     /// <summary>
-    /// A picture of the state that later applies do not change. The usual ways: <see cref="StateCapture.Json{T}"/> over an immutable
-    /// value, or <see cref="StateCapture.JsonNow{T}"/> over a mutable one of moderate size.
+    /// Captures the state for a snapshot. Later commands must not change the capture: use <see cref="StateCapture.Json{T}"/> for an immutable value,
+    /// or <see cref="StateCapture.JsonNow{T}"/> for a small mutable one.
     /// </summary>
     public abstract IStateCapture Capture();
 
-    /// <summary>Takes over a captured state; called on a fresh instance. The counterpart of JSON captures is <see cref="StateCapture.ReadJson{T}"/>.</summary>
+    /// <summary>Loads a snapshot into a new instance. Read a JSON capture with <see cref="StateCapture.ReadJson{T}"/>.</summary>
     public abstract void Restore(Stream snapshot);
 }
 

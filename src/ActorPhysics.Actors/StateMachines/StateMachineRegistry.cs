@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <summary>The state machines that a configuration may name. Filled at start, then only read.</summary>
+/// <summary>The state machines that the settings can name. Register them before the node starts.</summary>
 public sealed class StateMachineRegistry
 {
     private readonly SortedDictionary<string, StateMachineDefinition> _byName = new(StringComparer.Ordinal);
@@ -91,9 +91,9 @@ public sealed class StateMachineRegistry
             ? new PartitionedTypedStateMachine<TCommand, TResult, TQuery, TAnswer>(machine, partitioned, codecs)
             : new TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(machine, codecs);
 
-    /// <summary>The machine of a group that is to live here; null when it cannot.</summary>
-    /// <param name="keys">The keys that the group was born with; null for a group outside of any space.</param>
-    /// <param name="complaint">Why it cannot.</param>
+    /// <summary>Finds the machine for a group, or returns null if this node cannot run it.</summary>
+    /// <param name="keys">The group's initial keys; null outside a space.</param>
+    /// <param name="complaint">The reason for a null result.</param>
     public StateMachineDefinition? Find(string name, KeysAtBirth? keys, out string? complaint)
     {
         if (!TryGet(name, out StateMachineDefinition? definition))

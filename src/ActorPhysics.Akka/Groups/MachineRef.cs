@@ -5,23 +5,23 @@ using Akka.Actor;
 
 namespace ActorPhysics.Akka.Groups;
 
-/// <summary>An operation did not end in a result.</summary>
+/// <summary>An operation ended without a result. Check <see cref="MayHaveTakenEffect"/> before you retry a command.</summary>
 public sealed class OperationException(OperationReply reply) : Exception($"{reply.Outcome}: {reply.Detail}")
 {
     public OperationReply Reply { get; } = reply;
 
-    /// <summary>Whether a command may have taken effect, or may yet. False is a promise.</summary>
+    /// <summary>False if the command was not applied and never will be.</summary>
     public bool MayHaveTakenEffect => Reply.MayHaveTakenEffect;
 }
 
-/// <summary>An actor that takes <see cref="GroupOperation"/>s, addressed in the types of the state machine behind it.</summary>
+/// <summary>A typed reference to a group. The parameter <c>patience</c> is a call's timeout, 10 seconds by default.</summary>
 public sealed class MachineRef<TCommand, TResult, TQuery, TAnswer>(IActorRef actor, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null)
 {
     private readonly StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> _codecs = codecs ?? StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
 
     public IActorRef Actor { get; } = actor;
 
-    /// <summary>Applies a command once, and returns its result with what proves it.</summary>
+    /// <summary>Applies a command exactly once. Returns its result, and the reply with its certificate.</summary>
     /// <exception cref="OperationException">There is no result; the exception says whether the command may have taken effect.</exception>
     public Task<(TResult Result, OperationReply Reply)> ApplyAsync(TCommand command, TimeSpan? patience = null) =>
         MachineCalls.AskAsync(Actor, Write(command, patience), _codecs.Result);

@@ -6,12 +6,9 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Akka.Messages;
 
-/// <summary>
-/// What is asked of a group's state machine, in the machine's own bytes. Sent to a group or a space of <see cref="PhysicsNode"/>, it is answered with an
-/// <see cref="OperationReply"/>.
-/// </summary>
+/// <summary>An encoded command or query. The actor of a group replies to it with an <see cref="OperationReply"/>.</summary>
 /// <param name="Payload">The encoded command or query.</param>
-/// <param name="Patience">How long the asker waits, which may be <see cref="Timeout.InfiniteTimeSpan"/>; afterwards the reply says what is known.</param>
+/// <param name="Patience">The timeout, which may be <see cref="Timeout.InfiniteTimeSpan"/>. A reply is sent when it expires, too.</param>
 public abstract record GroupOperation(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : IPhysicsMessage
 {
     internal bool IsWrite => this is StrongWrite or GroupOrder;
@@ -35,12 +32,12 @@ internal sealed record OutboxRead(ReadOnlyMemory<byte> Payload, TimeSpan Patienc
 /// <param name="Level"><see cref="ConsistencyLevel.StrongRead"/>, <see cref="ConsistencyLevel.LeaseRead"/> or <see cref="ConsistencyLevel.FollowerRead"/>.</param>
 public sealed record GroupRead(ReadOnlyMemory<byte> Payload, TimeSpan Patience, ConsistencyLevel Level = ConsistencyLevel.StrongRead) : GroupOperation(Payload, Patience);
 
-/// <summary>An operation on a key of a space: whoever routes it finds the group that owns the key.</summary>
+/// <summary>An operation that is routed to the group that owns a key of a space.</summary>
 public sealed record SpaceOperation(string Space, SpaceKey Key, GroupOperation Operation) : IPhysicsMessage;
 
-/// <summary>How an operation ended, and what the answer rests on.</summary>
+/// <summary>The outcome of an operation, with its result and certificate.</summary>
 /// <param name="Outcome"><see cref="ResponseOutcome.Ok"/>, or why there is no result.</param>
-/// <param name="MayHaveTakenEffect">Whether a command may have taken effect, or may yet. False is a promise.</param>
+/// <param name="MayHaveTakenEffect">False if the command was not applied and never will be.</param>
 public sealed record OperationReply(ResponseOutcome Outcome, bool MayHaveTakenEffect) : IPhysicsMessage
 {
     public bool IsDone => Outcome == ResponseOutcome.Ok;
@@ -62,7 +59,7 @@ public sealed record OperationReply(ResponseOutcome Outcome, bool MayHaveTakenEf
     /// <summary>The encoded certificate; <see cref="Wire.Certificates.ProofCodec"/> proves it again. Empty when the level has none.</summary>
     public ReadOnlyMemory<byte> Proof { get; init; }
 
-    /// <summary>One line for people; empty when it was done.</summary>
+    /// <summary>The reason for a failure; empty on success.</summary>
     public string Detail { get; init; } = "";
 
     /// <param name="response">Its bytes are copied.</param>

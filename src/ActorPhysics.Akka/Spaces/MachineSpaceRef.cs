@@ -8,7 +8,7 @@ using Akka.Actor;
 
 namespace ActorPhysics.Akka.Spaces;
 
-/// <summary>An actor that takes <see cref="SpaceOperation"/>s, addressed in the types of the state machine that the space's groups run.</summary>
+/// <summary>A typed reference to a space. The parameter <c>patience</c> is a call's timeout, 10 seconds by default.</summary>
 public sealed class MachineSpaceRef<TCommand, TResult, TQuery, TAnswer>(
     IActorRef actor, string space, Func<TCommand, SpaceKey> keyOfCommand, Func<TQuery, SpaceKey> keyOfQuery, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null)
 {
@@ -16,7 +16,7 @@ public sealed class MachineSpaceRef<TCommand, TResult, TQuery, TAnswer>(
 
     public IActorRef Actor { get; } = actor;
 
-    /// <summary>Applies a command once, in the group that owns its key, and returns its result with what proves it.</summary>
+    /// <summary>Applies a command exactly once, in the group that owns its key. Returns its result, and the reply with its certificate.</summary>
     /// <exception cref="OperationException">There is no result; the exception says whether the command may have taken effect.</exception>
     public Task<(TResult Result, OperationReply Reply)> ApplyAsync(TCommand command, TimeSpan? patience = null) =>
         AskAsync(keyOfCommand(command), new StrongWrite(MachineCalls.Encode(_codecs.Command, command), patience ?? MachineCalls.Patience), _codecs.Result);

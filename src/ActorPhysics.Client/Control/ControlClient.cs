@@ -8,23 +8,22 @@ using ActorPhysics.Protocol.Placement;
 namespace ActorPhysics.Client.Control;
 
 /// <summary>
-/// Changes what the config group decides: spaces, shards, where replicas are, which nodes are emptied. A change is decided by one entry of its log and
-/// then carried out by the cluster itself; whoever waits for its end can go away without stopping it. All members may be called from many threads at once.
+/// Administers spaces, shards and replica placement. Once the config group has logged a change, the cluster completes it without the client.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
-/// What a caller must decide on comes as a <see cref="ControlResult"/>. A task ends in a <see cref="RequestException"/> when nothing was decided for a
-/// reason that has nothing to do with the change (no config group, nobody leads it), and in <see cref="OperationCanceledException"/> when it was
-/// cancelled, which takes nothing back. While another change that must end first is under way, the command waits for it within its time.
+/// The outcome is a <see cref="ControlResult"/>. A <see cref="RequestException"/> means that the config group is missing or unavailable. Cancellation
+/// ends the wait and undoes nothing. A call waits for a conflicting change, up to its timeout.
 /// </remarks>
 /// <param name="client">The connection to the cluster.</param>
 public sealed class ControlClient(ActorPhysicsClient client)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>Makes a space, and waits until all its shards serve.</summary>
-    /// <param name="settings">What it shall be.</param>
-    /// <param name="progress">Hears of each step, in lines for people.</param>
-    /// <param name="timeout">How long to wait for the end; a minute unless it is said. The change goes on without anybody who waits.</param>
+    /// <summary>Creates a space, and waits until all its shards serve.</summary>
+    /// <param name="settings">Its name, machine and layout.</param>
+    /// <param name="progress">Receives a line of text for each step.</param>
+    /// <param name="timeout">How long to wait; one minute by default. The change continues after a timeout.</param>
     /// <param name="cancellation">Ends the wait.</param>
     public async Task<ControlResult> CreateSpaceAsync(
         SpaceSettings settings, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)
@@ -85,7 +84,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Makes one shard two, and waits until the new one serves. Other keys are not concerned, and those of the new shard only for a moment.</summary>
+    /// <summary>Splits a shard, and waits until the new one serves. Only the keys that move are briefly unavailable.</summary>
     /// <param name="space">The space's name.</param>
     /// <param name="shard">The shard that is divided.</param>
     /// <param name="at">Where the new shard begins; null for the middle, which only a space sharded by hash has.</param>
@@ -110,7 +109,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         string space, int shards, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         ReshardAsync(space, shards, map => map.Shards.Length >= shards ? null : new SplitShard(space, ShardChoice.Widest(map), null), Run(progress, timeout, cancellation));
 
-    /// <summary>Merges neighbouring shards, those first that have the fewest points together, until there are as many as asked for.</summary>
+    /// <summary>Merges neighbouring shards, narrowest pair first, down to the given number.</summary>
     /// <param name="space">The space's name.</param>
     /// <param name="shards">How many shards there shall be.</param>
     /// <inheritdoc cref="CreateSpaceAsync"/>
@@ -118,7 +117,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         string space, int shards, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         ReshardAsync(space, shards, map => map.Shards.Length <= shards ? null : new MergeShards(space, ShardChoice.Narrowest(map)), Run(progress, timeout, cancellation));
 
-    /// <summary>Changes where one group's replicas are, or who leads it, and waits until it is so. Only for groups that the config group made.</summary>
+    /// <summary>Moves the replicas or the leadership of a space's group, and waits for completion.</summary>
     /// <inheritdoc cref="CreateSpaceAsync"/>
     public async Task<ControlResult> MoveAsync(
         PlacementMove move, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)
@@ -151,9 +150,9 @@ public sealed class ControlClient(ActorPhysicsClient client)
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Empties a node: its replicas move to others, and none comes to it. Or allows it to be given replicas again.</summary>
+    /// <summary>Moves the replicas of all spaces off a node, and places no new ones there.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="drain">False: take an earlier drain back.</param>
+    /// <param name="drain">False lets the node take replicas again.</param>
     /// <inheritdoc cref="CreateSpaceAsync"/>
     public async Task<ControlResult> DrainAsync(
         NodeId node, bool drain = true, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)

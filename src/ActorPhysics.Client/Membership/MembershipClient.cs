@@ -8,17 +8,15 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Client.Membership;
 
 /// <summary>
-/// Changes who belongs to a running group: it looks at the present configuration, works the next one out, has the new nodes host their replicas,
-/// orders the change on condition that the configuration is still the same, and waits for its end. The group does the rest by itself: a client that
-/// dies on the way stops nothing. All members may be called from many threads at once.
+/// Changes the members of a running group. A change is conditional on the configuration that it was planned from. Once it is accepted, the group
+/// completes it without the client. Thread-safe.
 /// </summary>
 /// <remarks>
-/// What a caller must decide on comes as a <see cref="MembershipResult"/>. A task ends in a <see cref="RequestException"/> when nothing was changed for a
-/// reason that has nothing to do with members (overload, nobody leads), and in <see cref="OperationCanceledException"/> when it was cancelled, which
-/// takes nothing back.
+/// The outcome is a <see cref="MembershipResult"/>. A <see cref="RequestException"/> means that nothing changed because the group was overloaded or
+/// unavailable. Cancellation ends the wait and undoes nothing.
 /// </remarks>
 /// <param name="client">The connection to the cluster.</param>
-/// <param name="group">Whose members.</param>
+/// <param name="group">The group to change.</param>
 public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(1);
@@ -30,7 +28,7 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
 
     public GroupId Group { get; } = group;
 
-    /// <summary>Who belongs to the group now, and how each of them does.</summary>
+    /// <summary>Returns the current members and their status.</summary>
     /// <exception cref="RequestRefusedException">No node that answers holds a replica of the group.</exception>
     public async Task<MembershipView> DescribeAsync(CancellationToken cancellation = default)
     {
@@ -41,25 +39,25 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
                 $"No node that answers holds a replica of {Group}. {string.Join(' ', reports.Select(report => report.Trouble)).Trim()}".Trim());
     }
 
-    /// <summary>A node becomes a member, with a new replica.</summary>
+    /// <summary>Adds a new replica on a node.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="role">What it does; a voter learns first and votes as soon as it has caught up.</param>
-    /// <param name="progress">Hears of each step.</param>
-    /// <param name="timeout">How long to wait for the end; a minute unless it is said. The change goes on without anybody who waits.</param>
+    /// <param name="role">A voter starts as a learner, and is promoted when it has caught up.</param>
+    /// <param name="progress">Receives each step.</param>
+    /// <param name="timeout">How long to wait; one minute by default. The change continues after a timeout.</param>
     /// <param name="cancellation">Ends the wait.</param>
     public Task<MembershipResult> AddAsync(
         NodeId node, MemberRole role = MemberRole.Voter, IProgress<MembershipProgress>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         ChangeAsync(MembershipPlanner.Add(node, role), progress, timeout, cancellation);
 
-    /// <summary>A node is no member any more, be it alive, away or dead. Its data stays until it is discarded.</summary>
+    /// <summary>Removes a node's replica, whether or not the node is running. Its data stays until <see cref="DiscardAsync"/>.</summary>
     /// <inheritdoc cref="AddAsync"/>
     public Task<MembershipResult> RemoveAsync(
         NodeId node, IProgress<MembershipProgress>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         ChangeAsync(MembershipPlanner.Remove(node), progress, timeout, cancellation);
 
-    /// <summary>One node takes another's place, in one change: the group never has a member less.</summary>
-    /// <param name="old">The node that leaves, be it alive, away or dead.</param>
-    /// <param name="node">The node that comes.</param>
+    /// <summary>Replaces one member with another in a single change.</summary>
+    /// <param name="old">The node to remove. It need not be running.</param>
+    /// <param name="node">The node to add.</param>
     /// <inheritdoc cref="AddAsync"/>
     public Task<MembershipResult> ReplaceAsync(
         NodeId old, NodeId node, IProgress<MembershipProgress>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
@@ -79,7 +77,7 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         ConfigEpoch expected, MembershipTarget target, IProgress<MembershipProgress>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         ChangeAsync(new MembershipPlanner(view => PlanningResult.Of(new MembershipPlan(view.Configuration, target))) { Expected = expected }, progress, timeout, cancellation);
 
-    /// <summary>Whatever a planner makes of the group as it is found.</summary>
+    /// <summary>Applies the change that a planner computes from the current members.</summary>
     /// <inheritdoc cref="AddAsync"/>
     public async Task<MembershipResult> ChangeAsync(
         MembershipPlanner planner, IProgress<MembershipProgress>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)

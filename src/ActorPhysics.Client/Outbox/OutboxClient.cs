@@ -8,13 +8,13 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Outbox;
 
-/// <summary>Shows what a group still owes to the outside world, and decides about effects that were given up.</summary>
+/// <summary>Lists a group's pending effects, and requeues or drops its dead letters.</summary>
 public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 {
     public GroupId Group { get; } = group;
 
-    /// <summary>What the leader of each group knows. Nobody can tell of groups that only silent nodes host.</summary>
-    /// <param name="most">At most so many effects of each kind and group; the counts are whole.</param>
+    /// <summary>Reads the outbox of every group. Groups that only unreachable nodes host are missing.</summary>
+    /// <param name="most">The most pending effects, and dead letters, to list per group. The counts cover all.</param>
     /// <exception cref="RequestRefusedException">No node answers, or of some group no leader is known, or it does not answer.</exception>
     public static async Task<ImmutableSortedDictionary<GroupId, OutboxPage>> ReadAllAsync(ActorPhysicsClient client, int most = 100, CancellationToken cancellation = default)
     {
@@ -41,17 +41,17 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         return pages.ToImmutable();
     }
 
-    /// <summary>What the group's leader knows.</summary>
-    /// <param name="most">At most so many effects of each kind; the counts are whole.</param>
+    /// <summary>Reads the outbox from the group's leader.</summary>
+    /// <param name="most">The most pending effects, and dead letters, to list. The counts cover all.</param>
     /// <exception cref="RequestRefusedException">No leader is known, or it does not answer.</exception>
     public async Task<OutboxPage> ReadAsync(int most = 100, CancellationToken cancellation = default) =>
         await ReadAsync(await FindLeaderAsync(cancellation).ConfigureAwait(false), most, cancellation).ConfigureAwait(false);
 
-    /// <summary>Effects that were given up are delivered again, under the same identity.</summary>
+    /// <summary>Retries dead letters with their original idempotency keys.</summary>
     /// <returns>How many of them were there.</returns>
     public Task<int> RequeueAsync(ImmutableArray<EffectId> effects, CancellationToken cancellation = default) => OrderAsync(OutboxOrder.Requeue(effects), cancellation);
 
-    /// <summary>Effects that were given up are forgotten: whether they took place is then for the receiver alone to say.</summary>
+    /// <summary>Deletes dead letters. Their receiver may or may not have processed them.</summary>
     /// <returns>How many of them were there.</returns>
     public Task<int> DropAsync(ImmutableArray<EffectId> effects, CancellationToken cancellation = default) => OrderAsync(OutboxOrder.Drop(effects), cancellation);
 

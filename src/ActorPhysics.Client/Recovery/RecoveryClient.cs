@@ -5,9 +5,8 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Client.Recovery;
 
 /// <summary>
-/// Begins a group anew from its best survivor when so many of its members are gone for good that no quorum will ever come back. What those committed that
-/// the survivor lacks is lost; nobody but the caller can accept that. Also quarantines a command that has halted the group.
-/// All members may be called from many threads at once.
+/// Recovers a group that has permanently lost its quorum, from one surviving replica. Committed entries that the survivor lacks are lost. Also
+/// quarantines a command that has halted the group. Thread-safe.
 /// </summary>
 /// <param name="client">The connection to the cluster; one node that answers is enough.</param>
 /// <param name="group">Which group.</param>
@@ -15,20 +14,20 @@ public sealed class RecoveryClient(ActorPhysicsClient client, GroupId group)
 {
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>What is left of the group. It changes nothing.</summary>
+    /// <summary>Lists the surviving replicas. Changes nothing.</summary>
     public async Task<RecoverySurvey> SurveyAsync(CancellationToken cancellation = default) =>
         RecoverySurvey.Of(group, await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false));
 
-    /// <summary>Which entries are at risk when the group begins anew from this survivor. It changes nothing.</summary>
-    /// <exception cref="RequestRefusedException">The survivor's node says why not: the group has a leader, or the replica is not as it was.</exception>
+    /// <summary>Reports the entries that recovery from this survivor puts at risk. Changes nothing.</summary>
+    /// <exception cref="RequestRefusedException">The group has a leader, or the replica has changed since the survey.</exception>
     public Task<RecoveryPlan> PlanAsync(RecoverySurvey survey, Survivor survivor, CancellationToken cancellation = default) =>
         OrderAsync(survey, survivor, isDryRun: true, cancellation);
 
     /// <summary>
-    /// Begins the group anew. When it returns, the survivor's node has a new first replica of another incarnation, alone in the group; members are added as to any group.
-    /// What is left of the former incarnation retires when it hears of it.
+    /// Starts a new incarnation of the group, with the survivor's node as its only member. Add members afterwards. Old replicas retire when they
+    /// learn of it.
     /// </summary>
-    /// <exception cref="RequestRefusedException">The survivor's node says why not; nothing was changed.</exception>
+    /// <exception cref="RequestRefusedException">The survivor's node refused; nothing was changed.</exception>
     public Task<RecoveryPlan> RecoverAcceptingLossAsync(RecoverySurvey survey, Survivor survivor, CancellationToken cancellation = default) =>
         OrderAsync(survey, survivor, isDryRun: false, cancellation);
 

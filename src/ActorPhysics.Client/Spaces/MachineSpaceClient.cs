@@ -4,10 +4,7 @@ using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Client.Spaces;
 
-/// <summary>
-/// A space whose groups run a user's own state machine, addressed in the machine's types. The selectors say which key a command or query is about; they
-/// must agree with what the machine itself finds in it.
-/// </summary>
+/// <summary>A typed client of a space. The key selectors must return the same keys as the machine's own.</summary>
 /// <param name="client">The connection to the cluster.</param>
 /// <param name="space">The space's name.</param>
 /// <param name="keyOfCommand">The key of a command.</param>
@@ -24,12 +21,12 @@ public sealed class MachineSpaceClient<TCommand, TResult, TQuery, TAnswer>(
 
     public SpaceClient Space { get; } = new(client, space);
 
-    /// <summary>Applies a command once, in the group that owns its key; ends as <see cref="SpaceClient.WriteAsync"/> does.</summary>
+    /// <summary>Applies a command exactly once, in the group that owns its key; see <see cref="SpaceClient.WriteAsync"/>.</summary>
     public ValueTask<Reply<TResult>> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         MachineReplies.DecodeAsync(
             Space.WriteAsync(KeyOf(keyOfCommand(command)), MachineReplies.Encode(_codecs.Command, command), timeout, cancellation), _codecs.Result);
 
-    /// <summary>Answers a query from the group that owns its key; ends as <see cref="SpaceClient.ReadAsync"/> does.</summary>
+    /// <summary>Runs a query in the group that owns its key; see <see cref="SpaceClient.ReadAsync"/>.</summary>
     public ValueTask<Reply<TAnswer>> QueryAsync(TQuery query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         MachineReplies.DecodeAsync(
             Space.ReadAsync(KeyOf(keyOfQuery(query)), MachineReplies.Encode(_codecs.Query, query), level, timeout, cancellation), _codecs.Answer);
@@ -37,7 +34,7 @@ public sealed class MachineSpaceClient<TCommand, TResult, TQuery, TAnswer>(
     /// <summary>A command as a step of a transaction.</summary>
     public TransactionStep Do(TCommand command) => TransactionStep.Do(Space, KeyOf(keyOfCommand(command)), MachineReplies.Encode(_codecs.Command, command));
 
-    /// <summary>Asks every shard a query that names no key; ends as <see cref="SpaceClient.ReadShardsAsync"/> does.</summary>
+    /// <summary>Runs a query without a key on every shard; see <see cref="SpaceClient.ReadShardsAsync"/>.</summary>
     /// <returns>The shards' answers. They are of one moment if the level is that of a snapshot (<see cref="ActorPhysicsClient.ReadSnapshotAsync"/>).</returns>
     public async Task<IReadOnlyList<TAnswer>> QueryAllAsync(TQuery query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {

@@ -7,9 +7,8 @@ using ActorPhysics.Core.Transactions;
 namespace ActorPhysics.Client.Transactions;
 
 /// <summary>
-/// A transaction that reads before it decides. Reads are linearizable and hold no locks; commands wait here until the end. It commits only if everything that it
-/// has read is still so: otherwise it is aborted for a conflict, and the caller begins anew. What it reads on the way may be of different moments; only a
-/// committed transaction has seen one. Used by one caller at a time.
+/// An optimistic transaction. Reads are linearizable and take no locks, and commands are buffered until the commit. The commit aborts with a conflict
+/// if an answer has changed. The reads are consistent with each other only if it commits. Not thread-safe.
 /// </summary>
 public sealed class Transaction
 {
@@ -20,14 +19,14 @@ public sealed class Transaction
 
     internal Transaction(ITransactionCarrier carrier, TransactionClient transactions, LogTime start) => (_carrier, _transactions, _start) = (carrier, transactions, start);
 
-    /// <summary>Answers a query about one key, as it is before this transaction's own commands.</summary>
+    /// <summary>Runs a query on one key. It does not see this transaction's commands.</summary>
     public Task<ReadOnlyMemory<byte>> ReadAsync(SpaceClient space, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> query, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(space);
         return ReadAsync(space.Space, key, query, cancellation);
     }
 
-    /// <summary>As the other, of a space by its name.</summary>
+    /// <summary>Runs a query on a key of the named space.</summary>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(string space, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> query, CancellationToken cancellation = default)
     {
         var anchor = new PartAnchor(space, default, new SpaceKey([.. key.Span]));
@@ -36,7 +35,7 @@ public sealed class Transaction
         return reply.Result;
     }
 
-    /// <summary>As the other, of a group outside of any space.</summary>
+    /// <summary>Runs a query on a group outside any space.</summary>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(GroupId group, ReadOnlyMemory<byte> query, CancellationToken cancellation = default)
     {
         Reply<ReadOnlyMemory<byte>> reply = await _carrier.ReadAsync(new PartAnchor("", group, default), query, cancellation).ConfigureAwait(false);
@@ -47,7 +46,7 @@ public sealed class Transaction
     /// <summary>Adds a command, which takes effect with all others when the transaction commits.</summary>
     public void Add(TransactionStep step) => _steps.Add(step);
 
-    /// <summary>Ends the transaction. It is used no more after that; one that is never committed has no effect.</summary>
+    /// <summary>Commits the transaction, which must not be used afterwards. An abandoned transaction has no effect.</summary>
     /// <inheritdoc cref="TransactionClient.ExecuteAsync(IReadOnlyList{TransactionStep}, TimeSpan?, CancellationToken)"/>
     public Task<TransactionOutcome> CommitAsync(TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         _transactions.ExecuteAsync(_steps, _start, timeout, cancellation);

@@ -3,10 +3,7 @@ using ActorPhysics.Protocol.Transactions;
 
 namespace ActorPhysics.Client.Transactions;
 
-/// <summary>
-/// Transactions over any keys of any spaces and groups: strictly serializable, all or nothing (docs/design/transactions.md). All members may be called from many
-/// threads at once.
-/// </summary>
+/// <summary>Runs atomic, strictly serializable transactions across spaces and groups (docs/transactions.md). Thread-safe.</summary>
 public sealed class TransactionClient
 {
     private readonly ITransactionCarrier _carrier;
@@ -20,14 +17,11 @@ public sealed class TransactionClient
 
     internal TransactionClient(ITransactionCarrier carrier, ClientRuntime runtime) => (_carrier, _requests) = (carrier, new PartRequests(carrier, runtime));
 
-    /// <summary>
-    /// Carries steps out as one transaction. Where all keys belong to one group that is one round trip, like a plain command; otherwise each group is asked
-    /// once, all at the same time.
-    /// </summary>
+    /// <summary>Runs the steps as one transaction. Without contention it takes one round trip to each group, in parallel.</summary>
     /// <param name="steps">At least one. Commands about one key take effect in this order.</param>
-    /// <param name="timeout">How long it may take; null for <see cref="ClientOptions.RequestTimeout"/>. What became of it is found out for a little longer.</param>
+    /// <param name="timeout">Null for <see cref="ClientOptions.RequestTimeout"/>. The call may take a little longer, to learn the outcome.</param>
     /// <param name="cancellation">Ends it like the timeout.</param>
-    /// <returns>The outcome, whatever it is: this throws only when the steps cannot be carried out by anybody.</returns>
+    /// <returns>The outcome. An abort or an unknown outcome is returned, not thrown.</returns>
     /// <exception cref="RequestRefusedException">A space or group does not exist, or does not take transactions.</exception>
     public Task<TransactionOutcome> ExecuteAsync(IReadOnlyList<TransactionStep> steps, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         ExecuteAsync(steps, _requests.Now, timeout, cancellation);
@@ -35,7 +29,10 @@ public sealed class TransactionClient
     /// <summary>Begins a transaction that reads before it decides what to write.</summary>
     public Transaction Begin() => new(_carrier, this, _requests.Now);
 
-    /// <summary>What became of a transaction; one that is not decided yet is. This is known for a minute after it began, longer where a group was away, and always while it is in doubt.</summary>
+    /// <summary>
+    /// Returns a transaction's outcome, and forces a decision if there is none. Outcomes are kept for at least a minute from the transaction's start,
+    /// and while it is in doubt.
+    /// </summary>
     public async Task<TransactionOutcome> AskAsync(TransactionHandle handle, TimeSpan? timeout = null)
     {
         ArgumentNullException.ThrowIfNull(handle);
@@ -71,6 +68,6 @@ public sealed class TransactionClient
     /// <summary>A request of the same client has met a key that a transaction holds.</summary>
     internal void Hurry() => _requests.Conclusions.Hurry();
 
-    /// <summary>Waits a moment for what is left to be done of transactions whose outcome is known. Nodes do it otherwise, some time later.</summary>
+    /// <summary>Waits for the cleanup of decided transactions. The nodes finish whatever is left.</summary>
     public Task CloseAsync(TimeSpan patience) => _requests.CloseAsync(patience);
 }

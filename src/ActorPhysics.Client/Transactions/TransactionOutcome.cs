@@ -12,7 +12,7 @@ namespace ActorPhysics.Client.Transactions;
 /// <summary>How a transaction ended, as far as its client knows.</summary>
 public enum TransactionFate
 {
-    /// <summary>Nobody could be asked in time. It has taken effect as a whole, or never will; <see cref="TransactionClient.AskAsync"/> finds out.</summary>
+    /// <summary>No answer came in time. The transaction is still atomic; <see cref="TransactionClient.AskAsync"/> returns its outcome.</summary>
     Unknown = 0,
 
     /// <summary>All of it has taken effect.</summary>
@@ -24,7 +24,7 @@ public enum TransactionFate
 
 /// <summary>The outcome of a transaction.</summary>
 /// <param name="Fate">How it ended.</param>
-/// <param name="Handle">By which it can be asked about later.</param>
+/// <param name="Handle">Identifies it for <see cref="TransactionClient.AskAsync"/>.</param>
 public sealed record TransactionOutcome(TransactionFate Fate, TransactionHandle Handle)
 {
     public bool IsCommitted => Fate == TransactionFate.Committed;
@@ -32,16 +32,16 @@ public sealed record TransactionOutcome(TransactionFate Fate, TransactionHandle 
     /// <summary>When it took effect, in log time: later than all that it saw.</summary>
     public LogTime Time { get; init; }
 
-    /// <summary>What its commands resulted in, in the order in which they were given; empty unless committed, and when the results are forgotten.</summary>
+    /// <summary>The commands' encoded results, in order. Empty if it did not commit or the results have expired.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Results { get; init; } = [];
 
-    /// <summary>What proves that each part voted for the commit; empty unless committed, and when the outcome had to be asked for later.</summary>
+    /// <summary>The proof of each part's vote. Empty if it did not commit or the outcome was looked up later.</summary>
     public ImmutableArray<PartProof> Proofs { get; init; } = [];
 
     /// <summary>Why nothing took effect.</summary>
     public AbortReason Reason { get; init; }
 
-    /// <summary>One sentence for people, such as the state machine's objection; empty for most.</summary>
+    /// <summary>An explanation, such as the state machine's reason to abort; often empty.</summary>
     public string Detail { get; init; } = "";
 
     /// <summary>Proves that the transaction is committed, by the votes of all its parts; null when the proofs do not suffice under these configurations.</summary>
@@ -75,7 +75,7 @@ public sealed record TransactionOutcome(TransactionFate Fate, TransactionHandle 
 /// <param name="EncodedProof">The commit that covers the entry, as sent.</param>
 public readonly record struct PartProof(Coordinate Vote, LogTime Time, ReadOnlyMemory<byte> EncodedProof);
 
-/// <summary>Names a transaction and where its parts are found: enough for anybody to learn, or to settle, what becomes of it.</summary>
+/// <summary>Identifies a transaction and its parts, so that any client can resolve its outcome.</summary>
 /// <param name="Id">The transaction.</param>
-/// <param name="Parts">Its home first; none when the time was over before any group was asked.</param>
+/// <param name="Parts">The deciding part comes first. Empty if the timeout expired before anything was sent.</param>
 public sealed record TransactionHandle(TransactionId Id, ImmutableArray<PartAnchor> Parts);

@@ -6,7 +6,7 @@ using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Client.Transactions;
 
-/// <summary>Something that a transaction does or relies on, about one key: a command, or a query with the answer that must still hold.</summary>
+/// <summary>One step of a transaction, on one key: a command, or a query with its expected answer.</summary>
 public sealed class TransactionStep
 {
     private TransactionStep(string space, GroupId group, ReadOnlyMemory<byte> key) => (Space, Group, Key) = (space, group, key);
@@ -34,7 +34,7 @@ public sealed class TransactionStep
         return Do(space.Space, key, command);
     }
 
-    /// <summary>As the other, for a space by its name.</summary>
+    /// <summary>A command for a key of the named space.</summary>
     public static TransactionStep Do(string space, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> command)
     {
         ArgumentException.ThrowIfNullOrEmpty(space);
@@ -44,26 +44,26 @@ public sealed class TransactionStep
     /// <summary>A command for a group outside of any space.</summary>
     public static TransactionStep Do(GroupId group, ReadOnlyMemory<byte> command) => new("", group, default) { Command = command };
 
-    /// <summary>Has the transaction take effect only while a query about the key has this answer.</summary>
+    /// <summary>Aborts the transaction unless a query on the key has this answer.</summary>
     public static TransactionStep Expect(SpaceClient space, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> query, ReadOnlySpan<byte> answer)
     {
         ArgumentNullException.ThrowIfNull(space);
         return Expect(space.Space, key, query, answer);
     }
 
-    /// <summary>As the other, for a space by its name.</summary>
+    /// <summary>Aborts the transaction unless a query on a key of the named space has this answer.</summary>
     public static TransactionStep Expect(string space, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> query, ReadOnlySpan<byte> answer)
     {
         ArgumentException.ThrowIfNullOrEmpty(space);
         return new TransactionStep(space, default, key) { Check = new TransactionCheck(query, AnswerDigest.Of(answer)) };
     }
 
-    /// <summary>As the other, for a group outside of any space.</summary>
+    /// <summary>Aborts the transaction unless a query on a group outside any space has this answer.</summary>
     public static TransactionStep Expect(GroupId group, ReadOnlyMemory<byte> query, ReadOnlySpan<byte> answer) =>
         new("", group, default) { Check = new TransactionCheck(query, AnswerDigest.Of(answer)) };
 }
 
-/// <summary>Steps for spaces of the built-in <c>kv</c> machine; it objects where the plain command would have told of a refusal.</summary>
+/// <summary>Transaction steps for spaces of the built-in <c>kv</c> machine. A step that the machine declines aborts the transaction.</summary>
 public static class KvSteps
 {
     /// <summary>Stores a value.</summary>

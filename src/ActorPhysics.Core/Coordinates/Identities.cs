@@ -1,6 +1,6 @@
 namespace ActorPhysics.Core.Coordinates;
 
-/// <summary>Names one consensus group (seed §2.4, "Shard / Group"). <c>default</c> is group 0, which no configuration may use.</summary>
+/// <summary>Identifies a consensus group. <c>default</c> is 0, which no group may use.</summary>
 public readonly record struct GroupId(ulong Value) : IComparable<GroupId>
 {
     public int CompareTo(GroupId other) => Value.CompareTo(other.Value);

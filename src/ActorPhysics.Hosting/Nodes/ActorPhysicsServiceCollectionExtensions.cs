@@ -47,12 +47,12 @@ public static class ActorPhysicsServiceCollectionExtensions
         return services;
     }
 
-    /// <summary>Adds whoever brings the effects of one destination to the outside world (docs/design/outbox.md).</summary>
-    /// <param name="destination">What state machines call it.</param>
+    /// <summary>Registers the deliverer of one destination's effects (docs/operations/effects.md).</summary>
+    /// <param name="destination">The name that state machines pass to <c>Emit</c>.</param>
     public static IServiceCollection AddEffectDeliverer(this IServiceCollection services, string destination, Func<IServiceProvider, IEffectDeliverer> make) =>
         services.AddSingleton(new RegisteredDeliverer(destination, make));
 
-    /// <summary>As the other, with a function; see <see cref="IEffectDeliverer.DeliverAsync"/>.</summary>
+    /// <summary>Registers a function as a deliverer; see <see cref="IEffectDeliverer.DeliverAsync"/>.</summary>
     public static IServiceCollection AddEffectDeliverer(
         this IServiceCollection services, string destination, Func<EffectDelivery, CancellationToken, Task<DeliveryResult>> deliver) =>
         services.AddEffectDeliverer(destination, _ => new DelegateDeliverer(deliver));

@@ -21,24 +21,24 @@ public sealed record OutboxPolicy
     public int MostEnds { get; init; } = 1000;
 }
 
-/// <summary>What came of one attempt.</summary>
+/// <summary>The outcome of a delivery attempt.</summary>
 public enum DeliveryOutcome
 {
-    /// <summary>Nobody knows whether it was carried out: it is tried again.</summary>
+    /// <summary>The attempt failed or its outcome is unknown. It is retried.</summary>
     Failed = 0,
 
     /// <summary>It was carried out, now or before.</summary>
     Delivered = 1,
 
-    /// <summary>The receiver will never carry it out.</summary>
+    /// <summary>The receiver refuses it permanently. It becomes a dead letter.</summary>
     Refused = 2,
 
-    /// <summary>The receiver knows a newer authority: who asked is deposed.</summary>
+    /// <summary>The receiver has seen a newer leader's token.</summary>
     Fenced = 3,
 }
 
-/// <summary>An attempt's end.</summary>
-/// <param name="Reason">One line for people; empty when delivered.</param>
+/// <summary>The result of a delivery attempt.</summary>
+/// <param name="Reason">One line for operators; empty when delivered.</param>
 public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Reason)
 {
     /// <summary>The least pause before the next attempt, if the receiver asked for one; at most <see cref="OutboxPolicy.MaxRetryAfter"/> counts.</summary>

@@ -18,7 +18,7 @@ public static class FencedReceiverExtensions
             branch => branch.UseMiddleware<FencedReceiverMiddleware>(receiver, options ?? new FencedReceiverMiddlewareOptions()));
     }
 
-    /// <summary>The transaction in which the endpoint's own work belongs.</summary>
+    /// <summary>Returns the database transaction that the endpoint must use for its work.</summary>
     /// <exception cref="InvalidOperationException">The request did not come through <see cref="UseFencedReceiver"/>.</exception>
     public static IReceiptTransaction GetReceiptTransaction(this HttpContext context)
     {

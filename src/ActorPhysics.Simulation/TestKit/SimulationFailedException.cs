@@ -4,7 +4,7 @@ using ActorPhysics.Simulation.Shrinking;
 
 namespace ActorPhysics.Simulation.TestKit;
 
-/// <summary>A simulated run went wrong. The message tells what was seen, what it usually means, the smallest run that shows it, and how to replay it.</summary>
+/// <summary>A simulated run failed. The message gives the violation, its likely cause, the smallest failing run and how to replay it.</summary>
 public sealed class SimulationFailedException : Exception
 {
     internal SimulationFailedException(string message, ulong seed, Diagnosis diagnosis, SimulationResult result, ShrunkFailure? shrunk)
@@ -19,12 +19,12 @@ public sealed class SimulationFailedException : Exception
     public ulong Seed { get; }
     public Diagnosis Diagnosis { get; }
 
-    /// <summary>The run as it failed first.</summary>
+    /// <summary>The original failing run.</summary>
     public SimulationResult Result { get; }
 
-    /// <summary>Null when nothing was made smaller.</summary>
+    /// <summary>Null if the failure was not shrunk.</summary>
     public ShrunkFailure? Shrunk { get; }
 
-    /// <summary>The text of a scenario that replays the failure, for <c>Play</c>; null when nothing was made smaller.</summary>
+    /// <summary>A scenario that replays the failure with <c>Play</c>; null if the failure was not shrunk.</summary>
     public string? Scenario => Shrunk?.Scenario.ToText();
 }

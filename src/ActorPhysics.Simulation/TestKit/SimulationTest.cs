@@ -64,10 +64,10 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
 
     internal SimulationTest(TestSetup<TCommand, TResult, TQuery, TAnswer> setup) => _setup = setup;
 
-    /// <summary>What clients command. The number differs for every operation of a run; take all that is random from the generator.</summary>
+    /// <summary>Generates the clients' commands. The number is unique within a run. Take all randomness from the given generator.</summary>
     public SimulationTest<TCommand, TResult, TQuery, TAnswer> Drawing(Func<SeededRandom, int, ulong, TCommand> draw) => new(_setup with { Draw = draw });
 
-    /// <summary>What clients ask. Without this they only command.</summary>
+    /// <summary>Generates the clients' queries. By default they send none.</summary>
     public SimulationTest<TCommand, TResult, TQuery, TAnswer> Asking(Func<SeededRandom, int, ulong, TQuery> ask) => new(_setup with { Ask = ask });
 
     /// <summary>
@@ -110,14 +110,14 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
         return new(_setup with { FirstSeed = first, LastSeed = last });
     }
 
-    /// <summary>Runs each seed twice and compares: finds what differs from run to run and is alike on all replicas of one.</summary>
+    /// <summary>Runs each seed twice and compares the runs. This finds nondeterminism that all replicas of one run share.</summary>
     public SimulationTest<TCommand, TResult, TQuery, TAnswer> Twice() => new(_setup with { RunsTwice = true });
 
-    /// <summary>How much work to spend on making a failure smaller; null for none.</summary>
+    /// <summary>The budget for shrinking a failure; null turns shrinking off.</summary>
     public SimulationTest<TCommand, TResult, TQuery, TAnswer> Shrinking(ShrinkBudget? budget) => new(_setup with { Shrinking = budget });
 
     /// <summary>Runs all seeds, one after the other.</summary>
-    /// <exception cref="SimulationFailedException">Something went wrong; the message says what, why perhaps, and how to replay it.</exception>
+    /// <exception cref="SimulationFailedException">A run failed. The message gives the likely cause and how to replay it.</exception>
     /// <exception cref="InvalidOperationException">The test is not complete, the machine cannot restore its first state, or nothing ever happened.</exception>
     public SimulationSummary Run()
     {
@@ -134,13 +134,13 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
         }
     }
 
-    /// <summary>Runs one seed as it is, without making a failure smaller.</summary>
-    /// <param name="seed">The world to run.</param>
-    /// <param name="log">Where to write what happens, for people.</param>
+    /// <summary>Runs one seed, without shrinking.</summary>
+    /// <param name="seed">The seed to run.</param>
+    /// <param name="log">Receives a readable trace.</param>
     /// <exception cref="SimulationFailedException">Something went wrong.</exception>
     public SimulationResult Replay(ulong seed, TextWriter? log = null) => Once(Workload(), PlanOf(seed), log);
 
-    /// <summary>Runs a scenario, as the report of a failure contains one. It must come to what it says.</summary>
+    /// <summary>Runs a scenario from a failure report, and checks the outcome that it expects.</summary>
     /// <exception cref="ScenarioFormatException">It cannot be read.</exception>
     /// <exception cref="SimulationFailedException">Something went wrong that the scenario does not expect.</exception>
     /// <exception cref="InvalidOperationException">What the scenario expects did not happen: perhaps it is mended, and the scenario can now expect <c>clean</c>.</exception>

@@ -12,9 +12,8 @@ public interface ICommandCodec<TValue>
     void Encode(TValue value, IBufferWriter<byte> output);
 
     /// <summary>
-    /// Decodes without trust: bytes of any content yield a value or a refusal. Both are functions of the bytes alone, on every replica and
-    /// under every version of the runtime: for a command the refusal becomes part of the replicated history, so it must not carry an
-    /// exception's message.
+    /// Decodes untrusted bytes without throwing. The value and the refusal must depend only on the bytes, on every replica and runtime version. A
+    /// command's refusal is replicated, so do not put an exception's message in it.
     /// </summary>
     bool TryDecode(ReadOnlySpan<byte> encoded, [MaybeNullWhen(false)] out TValue value, [NotNullWhen(false)] out string? refusal);
 }
