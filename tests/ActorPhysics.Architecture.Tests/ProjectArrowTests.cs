@@ -8,6 +8,7 @@ public sealed class ProjectArrowTests
     private static readonly SortedDictionary<string, string[]> Allowed = new(StringComparer.Ordinal)
     {
         ["Core"] = [],
+        ["Templates"] = [],
         ["Protocol"] = ["Core"],
         ["Checking"] = ["Core"],
         ["Wire"] = ["Core", "Protocol"],

@@ -1,0 +1,14 @@
+# dotnet publish --os linux --self-contained -o deploy/app
+# docker build -t bank:1 deploy
+FROM debian:12-slim
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends ca-certificates libssl3 libstdc++6 \
+    && rm -rf /var/lib/apt/lists/* \
+    && install -d -o 1654 -g 1654 /data
+WORKDIR /app
+COPY app .
+ENV ASPNETCORE_HTTP_PORTS=8080 Physics__ConnectionString="Data Source=/data/node.db"
+USER 1654:1654
+VOLUME /data
+EXPOSE 8080
+ENTRYPOINT ["/app/ReplicatedService"]
