@@ -344,7 +344,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         where TAnswer : ConfigAnswer
     {
         ConfigAnswer answer = await ConfigGroupAccess.AskAsync(_core, query, ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false);
-        return answer as TAnswer ?? throw new ReplyUnreadableException($"it is no {typeof(TAnswer).Name}.", default);
+        return answer as TAnswer ?? throw new ReplyUnreadableException($"expected {typeof(TAnswer).Name}.", default);
     }
 
     internal ClientOptions Options => _core.Options;
@@ -359,7 +359,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
             Reply<ReadOnlyMemory<byte>> reply = await _core.SubmitTo(connection, request).ConfigureAwait(false);
             return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status)
                 ? new NodeReport(link.Address, status, string.Empty)
-                : new NodeReport(link.Address, null, "The node's status makes no sense.");
+                : new NodeReport(link.Address, null, "The node's status is malformed.");
         }
         catch (Exception trouble) when (trouble is DialException or RequestException)
         {

@@ -179,7 +179,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
                 TimeSpan advised = request.Route!.Allowance.Advised;
                 Remove(request);
-                request.Fail(new OverloadedException("the node refuses more than it takes, so this was not sent to it.", advised));
+                request.Fail(new OverloadedException("the node is refusing most requests, so this one was not sent.", advised));
             }
             else
             {
@@ -439,12 +439,12 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
         if (!isInternal && _pendingBytes + request.Payload.Length > Options.MaxPendingBytes)
         {
-            return new OverloadedException($"{_pendingBytes} payload bytes are unanswered, at most {Options.MaxPendingBytes} may be.", TimeSpan.Zero);
+            return new OverloadedException($"{_pendingBytes} payload bytes are pending; the limit is {Options.MaxPendingBytes}.", TimeSpan.Zero);
         }
 
         return Pending.TryAdd(request, isInternal)
             ? null
-            : new OverloadedException($"{Pending.CallersCount} requests are unanswered, at most {Options.MaxPendingRequests} may be.", TimeSpan.Zero);
+            : new OverloadedException($"{Pending.CallersCount} requests are pending; the limit is {Options.MaxPendingRequests}.", TimeSpan.Zero);
     }
 
     /// <summary>No node hosts the group any more: nobody will answer what was asked of it.</summary>

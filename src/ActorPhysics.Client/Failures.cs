@@ -88,7 +88,7 @@ public sealed class SnapshotLostException(LogTime moment, MomentRefusal refusal)
 
     private static string Reason(LogTime moment, in MomentRefusal refusal) =>
         refusal.InDoubtSince is { } doubt ? $"a transaction is undecided since {doubt}."
-        : moment < refusal.Since ? $"the past is kept since {refusal.Since}."
+        : moment < refusal.Since ? $"the oldest readable moment is {refusal.Since}."
         : $"the group's time is {refusal.Now}.";
 }
 

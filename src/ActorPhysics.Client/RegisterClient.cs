@@ -32,6 +32,6 @@ public sealed class RegisterClient(ActorPhysicsClient client, GroupId group)
         Reply<ReadOnlyMemory<byte>> reply = await task.ConfigureAwait(false);
         return RegisterResult.Read(reply.Result.Span) is { } result
             ? reply.With(result)
-            : throw new ReplyUnreadableException("it is no result of a register machine.", reply.Coordinate);
+            : throw new ReplyUnreadableException("expected the result of a register machine.", reply.Coordinate);
     }
 }

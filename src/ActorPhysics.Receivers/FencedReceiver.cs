@@ -87,7 +87,7 @@ public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
     }
 
     private string? ComplaintAbout(IncomingEffect effect) =>
-        effect.Certificate is not { } certificate ? (options.RequireCertificate ? "no certificate came that proves the effect" : null)
+        effect.Certificate is not { } certificate ? (options.RequireCertificate ? "the effect has no valid certificate" : null)
         : certificate.Token != effect.Token ? $"the certificate is of token {certificate.Token}, the effect came with {effect.Token}"
         : !string.Equals(certificate.Effect.ToString(), effect.Key, StringComparison.Ordinal) ? $"the certificate is of {certificate.Effect}"
         : null;

@@ -25,11 +25,11 @@ public static class StateCapture
     {
         try
         {
-            return JsonCapture.Read<T>(snapshot) ?? throw new InvalidDataException($"The snapshot is no {typeof(T).Name} but null.");
+            return JsonCapture.Read<T>(snapshot) ?? throw new InvalidDataException($"The snapshot holds null instead of a {typeof(T).Name}.");
         }
         catch (JsonException fault)
         {
-            throw new InvalidDataException($"The snapshot is no {typeof(T).Name}: {fault.Message}", fault);
+            throw new InvalidDataException($"The snapshot is not a valid {typeof(T).Name}: {fault.Message}", fault);
         }
     }
 

@@ -52,7 +52,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         StoredManifest => "node.1",
         SnapshotPart => "part.1",
         SnapshotCatalogue => "catalogue.1",
-        _ => throw new ArgumentException($"{o.GetType().Name} is no message of this library", nameof(o)),
+        _ => throw new ArgumentException($"{o.GetType().Name} is not an ActorPhysics message", nameof(o)),
     };
 
     public override byte[] ToBinary(object obj) => MessageOf(obj).ToByteArray();
@@ -79,7 +79,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         StoredManifest stored => new Protos.NodeManifest { Content = Wrap(stored.Bytes) },
         SnapshotPart part => new Protos.SnapshotPart { Content = Wrap(part.Content) },
         SnapshotCatalogue catalogue => catalogue.Encode(),
-        _ => throw new ArgumentException($"{obj.GetType().Name} is no message of this library", nameof(obj)),
+        _ => throw new ArgumentException($"{obj.GetType().Name} is not an ActorPhysics message", nameof(obj)),
     };
 
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
@@ -189,7 +189,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
                 message.Order = Encode(order);
                 break;
             default:
-                throw new ArgumentException($"{space.Operation.GetType().Name} is about no key", nameof(space));
+                throw new ArgumentException($"{space.Operation.GetType().Name} has no key", nameof(space));
         }
 
         return message;

@@ -320,7 +320,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         {
             _stranger = stranger;
             reason ??= $"that one is at '{_roster.TextOf(claimed)}': a node that is elsewhere must be in the settings, or report to a config group";
-            _log.Warning("{0}: what {1} says to be {2} is ignored, for {3}", _settings.Node, Sender.Path.Address, claimed, reason);
+            _log.Warning("{0}: ignoring {1}, which claims to be {2}: {3}", _settings.Node, Sender.Path.Address, claimed, reason);
         }
     }
 
@@ -383,7 +383,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _registry?.Close(closed.Reason);
         if (!closed.MayReopen)
         {
-            _log.Error("{0}: {1}; this system takes no orders about replicas any more", _settings.Node, closed.Reason);
+            _log.Error("{0}: {1}; this system can no longer add or remove replicas", _settings.Node, closed.Reason);
             _core?.Reporter?.Stop();
         }
         else if (_registry is null && ++_failedOpenings >= MaxFailedOpenings)
@@ -392,7 +392,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         }
         else
         {
-            _log.Warning("{0}: the list of its replicas is opened again: {1}", _settings.Node, closed.Reason);
+            _log.Warning("{0}: reopening the replica registry: {1}", _settings.Node, closed.Reason);
             Timers.StartSingleTimer(OpenRegistry.Instance, OpenRegistry.Instance, _settings.RestartPause);
         }
     }

@@ -232,7 +232,7 @@ internal sealed class ReplicaActor : UntypedPersistentActor, IStreamPersister
 
     private void OnUnreadable(string reason)
     {
-        _log.Warning("{0}: the journal cannot be looked at: {1}", PersistenceId, reason);
+        _log.Warning("{0}: the fencing check failed: {1}", PersistenceId, reason);
         _reader = NewReader();
         if (!_node.Settings.DeletesTrimmed)
         {

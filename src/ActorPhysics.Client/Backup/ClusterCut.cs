@@ -124,7 +124,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         {
             ReadOnlyMemory<byte> answer =
                 await client.OrderAsync(node, RequestKind.Backup, default, request.Encode(), StepTimeout, cancellation).ConfigureAwait(false);
-            return BackupManifest.Decode(answer.Span) ?? throw new ReplyUnreadableException("it is no backup manifest.", default);
+            return BackupManifest.Decode(answer.Span) ?? throw new ReplyUnreadableException("expected a backup manifest.", default);
         }
         catch (Exception fault) when (IsTransient(fault))
         {

@@ -100,7 +100,7 @@ internal static class ClientHandshake
 
             if (!theirs.IsNode)
             {
-                throw new DialException($"{address}: what answers there is no node.");
+                throw new DialException($"{address}: the server is not a node.");
             }
 
             RequireProvenName(stream, options, address, theirs);
@@ -129,7 +129,7 @@ internal static class ClientHandshake
             int received = await stream.ReadAsync(reader.GetReceiveMemory(), cancellation).ConfigureAwait(false);
             if (received == 0)
             {
-                throw new DialException($"{address}: closed the connection instead of saying hello.");
+                throw new DialException($"{address}: closed the connection during the handshake.");
             }
 
             reader.Received(received);
@@ -145,6 +145,6 @@ internal static class ClientHandshake
             throw new DialException($"{address}: refused us: {goodbye.Reason}. {goodbye.Detail}");
         }
 
-        throw new DialException($"{address}: what answers there does not speak this protocol.");
+        throw new DialException($"{address}: the server does not speak this protocol.");
     }
 }

@@ -155,7 +155,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
                 case FrameReadResult.NeedsMore:
                     return true;
                 case FrameReadResult.Malformed:
-                    reason = $"The node sent what is no frame ({_node.Reader.Fault}).";
+                    reason = $"The node sent a malformed frame ({_node.Reader.Fault}).";
                     return false;
                 default:
                     if (!Dispatch(frame, ref reason))
@@ -184,7 +184,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
                 LastHeard = Core.Now;
                 return true;
             case FrameKind.Goodbye when Goodbye.TryRead(frame.Body.Span, out Goodbye? goodbye):
-                reason = $"The node said goodbye: {goodbye.Reason}. {goodbye.Detail}";
+                reason = $"The node closed the connection: {goodbye.Reason}. {goodbye.Detail}";
                 return false;
             default:
                 reason = $"The node sent a frame of kind {frame.Kind}, which no client expects.";

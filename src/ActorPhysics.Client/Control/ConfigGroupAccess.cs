@@ -72,7 +72,7 @@ internal static class ConfigGroupAccess
             }
         }
 
-        throw new RequestRefusedException(ResponseOutcome.NoSuchGroup, "No node that answers knows of a config group: the cluster has no spaces.");
+        throw new RequestRefusedException(ResponseOutcome.NoSuchGroup, "No reachable node has a config group: the cluster has no spaces.");
     }
 
     /// <summary>Never throws: a node that does not answer knows of none.</summary>

@@ -146,7 +146,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
 
             return MoveEnd.IsReached(move, group.Configuration) ?? true
                 ? new ControlResult(ControlOutcome.Done, $"{move.Group} is settled in {group.Configuration.Epoch}")
-                : new ControlResult(ControlOutcome.Conflict, $"it was given up: {move.Group} is in {group.Configuration.Epoch}, which is not so");
+                : new ControlResult(ControlOutcome.Conflict, $"the move was abandoned: {move.Group} has another placement in {group.Configuration.Epoch}");
         }).ConfigureAwait(false);
     }
 
@@ -170,7 +170,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
             NodeAnswer? drained = nodes.Nodes.FirstOrDefault(answer => answer.Node.Node == node);
             if (drained is null or { Node.Draining: false })
             {
-                return new ControlResult(ControlOutcome.Conflict, $"somebody has taken it back: {node} is not being drained any more");
+                return new ControlResult(ControlOutcome.Conflict, $"the drain was cancelled: {node} is not being drained any more");
             }
 
             if (drained.Replicas == 0)

@@ -44,7 +44,7 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             }
             catch (RequestException failure) when (failure.MayHaveTakenEffect)
             {
-                return (null, new ControlResult(ControlOutcome.Unknown, $"nobody said in time whether it was decided; look before you try again. {failure.Message}"));
+                return (null, new ControlResult(ControlOutcome.Unknown, $"timed out, and the change may have been accepted; check before you retry. {failure.Message}"));
             }
 
             switch (result.Outcome)
@@ -52,7 +52,7 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
                 case ConfigOutcome.Done:
                     return (result, null);
                 case ConfigOutcome.Unchanged:
-                    return (null, new ControlResult(ControlOutcome.Unchanged, "it is like that already"));
+                    return (null, new ControlResult(ControlOutcome.Unchanged, "no change is needed"));
                 case ConfigOutcome.Busy when !IsOver:
                     Report($"waits: {result.Detail}");
                     await PauseAsync().ConfigureAwait(false);
@@ -86,6 +86,6 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             await PauseAsync().ConfigureAwait(false);
         }
         while (!IsOver);
-        return new ControlResult(ControlOutcome.UnderWay, $"decided, and not over in time; it goes on by itself. {(last.Length > 0 ? last : _said)}".TrimEnd());
+        return new ControlResult(ControlOutcome.UnderWay, $"timed out waiting; the change was accepted and continues. {(last.Length > 0 ? last : _said)}".TrimEnd());
     }
 }

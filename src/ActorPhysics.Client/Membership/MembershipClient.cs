@@ -99,7 +99,7 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         if (plan.IsReached)
         {
             return view.IsSettled
-                ? new MembershipResult(MembershipOutcome.Unchanged, view.Configuration, "the group is like that already")
+                ? new MembershipResult(MembershipOutcome.Unchanged, view.Configuration, "the group already has this configuration")
                 : await EndAsync(plan, run, isAccepted: true, cancellation).ConfigureAwait(false);
         }
 
@@ -254,7 +254,7 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
                 isAccepted |= view.IsCommitted && plan.IsTargetOf(view.Configuration);
                 if (view.IsSettled && view.Configuration.Epoch > plan.Present.Epoch)
                 {
-                    return new MembershipResult(MembershipOutcome.Conflict, view.Configuration, "another change came in between, or took this one back");
+                    return new MembershipResult(MembershipOutcome.Conflict, view.Configuration, "another change superseded or reverted this one");
                 }
             }
 
@@ -262,8 +262,8 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         }
 
         return isAccepted
-            ? new MembershipResult(MembershipOutcome.UnderWay, view?.Configuration, $"not settled in time; the group goes on by itself. {(view is null ? "" : Describe(view))}".TrimEnd())
-            : new MembershipResult(MembershipOutcome.Unknown, view?.Configuration, "nobody said in time whether the change was begun; look at the members before you try again");
+            ? new MembershipResult(MembershipOutcome.UnderWay, view?.Configuration, $"timed out waiting; the change continues. {(view is null ? "" : Describe(view))}".TrimEnd())
+            : new MembershipResult(MembershipOutcome.Unknown, view?.Configuration, "timed out, and the change may have started; check the members before you retry");
     }
 
     // While the leader changes, or nodes come and go, nobody may answer for a moment.
@@ -289,7 +289,7 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         string members = string.Join(", ", view.Members.Select(member => string.Create(CultureInfo.InvariantCulture, $"{member.Member.Replica} on {member.Member.Node}")));
         string learning = string.Join("; ", view.Members
             .Where(member => member.Member.Role == MemberRole.Learner && member.Becomes is MemberRole.Voter or MemberRole.Witness)
-            .Select(member => member.LagEntries is { } lag ? $"{member.Member.Replica} is {lag} entries behind" : $"{member.Member.Replica} is not fed yet"));
+            .Select(member => member.LagEntries is { } lag ? $"{member.Member.Replica} is {lag} entries behind" : $"{member.Member.Replica} is not receiving entries yet"));
         return view.Stage switch
         {
             MembershipStage.Learning => $"{view.Configuration.Epoch} learning: {learning}",

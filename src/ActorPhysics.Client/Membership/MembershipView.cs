@@ -82,7 +82,7 @@ public sealed record MemberView(Member Member, MemberRole? Becomes, ReplicaRole 
         ReplicaStatus? led = leader?.Replicas.FirstOrDefault(replica => replica.Replica == member.Replica);
         MemberRole? end = configuration.Target is { } target ? target.Find(member.Replica)?.Role : member.Role;
         string trouble = own is not null ? own.StoppedBecause
-            : seen.Any(each => each.Node.Node == member.Node) ? "its node holds another replica" : "its node does not tell of it";
+            : seen.Any(each => each.Node.Node == member.Node) ? "its node holds another replica" : "its node does not report it";
         return new MemberView(member, end, own?.Role ?? ReplicaRole.Unknown, own?.Appended ?? default, led?.LagEntries, trouble);
     }
 }

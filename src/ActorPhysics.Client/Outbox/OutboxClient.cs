@@ -59,14 +59,14 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     {
         ReadOnlyMemory<byte> answer = await client.OrderAsync(
             leader, RequestKind.ReadOutbox, Group, OutboxCodec.EncodeQuery(most), client.Options.RequestTimeout, cancellation).ConfigureAwait(false);
-        return OutboxPage.TryDecode(answer.Span, out OutboxPage? page) ? page : throw new ReplyUnreadableException("it is no page of an outbox.", default);
+        return OutboxPage.TryDecode(answer.Span, out OutboxPage? page) ? page : throw new ReplyUnreadableException("expected an outbox page.", default);
     }
 
     private async Task<int> OrderAsync(OutboxOrder order, CancellationToken cancellation)
     {
         NodeAddress leader = await FindLeaderAsync(cancellation).ConfigureAwait(false);
         ReadOnlyMemory<byte> answer = await client.OrderAsync(leader, Group, CommandKind.Outbox, OutboxCodec.Encode(order), cancellation).ConfigureAwait(false);
-        return OutboxCodec.TryDecodeAnswer(answer.Span, out int changed) ? changed : throw new ReplyUnreadableException("it is no answer to an order.", default);
+        return OutboxCodec.TryDecodeAnswer(answer.Span, out int changed) ? changed : throw new ReplyUnreadableException("expected an outbox response.", default);
     }
 
     private async Task<NodeAddress> FindLeaderAsync(CancellationToken cancellation) =>

@@ -101,6 +101,6 @@ public sealed class RecoveryClient(ActorPhysicsClient client, GroupId group)
 
         return RecoveryPlan.TryDecode(result.Span, out RecoveryPlan? plan)
             ? plan
-            : throw new RequestRefusedException(ResponseOutcome.BadRequest, $"the answer of {survivor.NodeName} makes no sense");
+            : throw new RequestRefusedException(ResponseOutcome.BadRequest, $"the answer of {survivor.NodeName} is malformed");
     }
 }

@@ -57,7 +57,7 @@ internal sealed class SessionOpening(ClientCore core, ClientSession session)
         Reply<ReadOnlyMemory<byte>> reply = await core.Submit(request, CancellationToken.None, isInternal: true).ConfigureAwait(false);
         return SessionOpened.TryRead(reply.Result.Span, out SessionOpened opened)
             ? opened
-            : throw new RequestRefusedException(ResponseOutcome.BadRequest, "The node's answer to opening a session makes no sense.");
+            : throw new RequestRefusedException(ResponseOutcome.BadRequest, "The node's answer to opening a session is malformed.");
     }
 
     private bool NobodyWaits()

@@ -33,7 +33,7 @@ internal static class KvRanges
         {
             KvResult part = KvResult.Read(answer.Reply.Result.Span) is { Outcome: KvOutcome.Range } range
                 ? range
-                : throw new ReplyUnreadableException("it is no range of a kv machine.", default);
+                : throw new ReplyUnreadableException("expected a range from a kv machine.", default);
             foreach (KvItem item in part.Items)
             {
                 SpaceKey key = SpaceKey.OfText(item.Key);

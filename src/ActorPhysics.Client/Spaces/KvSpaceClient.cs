@@ -86,7 +86,7 @@ public sealed class KvSpaceClient
         Reply<ReadOnlyMemory<byte>> reply = await task.ConfigureAwait(false);
         return KvResult.Read(reply.Result.Span) is { } result
             ? reply.With(result)
-            : throw new ReplyUnreadableException("it is no result of a kv machine.", reply.Coordinate);
+            : throw new ReplyUnreadableException("expected the result of a kv machine.", reply.Coordinate);
     }
 }
 

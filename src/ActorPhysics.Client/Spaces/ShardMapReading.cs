@@ -110,7 +110,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
     {
         ConfigAnswer answer = await ConfigGroupAccess.AskAsync(
             core, new AskSpace(space.Name, known), isStrong ? ReadLevel.Strong : ReadLevel.Follower, core.Options.RequestTimeout, core.Closing).ConfigureAwait(false);
-        return answer as SpaceAnswer ?? throw new ReplyUnreadableException("it is no answer about a space.", default);
+        return answer as SpaceAnswer ?? throw new ReplyUnreadableException("expected a space description.", default);
     }
 
     private bool Conclude(in MapReading reading, bool isStrong, MapWish[] wishes, List<PendingRequest> completed)

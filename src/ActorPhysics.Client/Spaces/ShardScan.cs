@@ -42,7 +42,7 @@ internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, Rea
 
     private TimeSpan Remaining => !_deadline.IsPast
         ? _deadline.Remaining
-        : throw new RequestTimedOutException($"The keys of '{space.Name}' were changing their groups. {space.LastTrouble}".TrimEnd());
+        : throw new RequestTimedOutException($"The keys of '{space.Name}' were moving between groups. {space.LastTrouble}".TrimEnd());
 
     private static IEnumerable<ShardPart> PartsOf(ShardMap map, List<KeyRange> open) =>
         from range in open

@@ -46,7 +46,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime ru
         Reply<ReadOnlyMemory<byte>> reply = await carrier.OrderAsync(anchor, kind, payload, timeout, cancellation).ConfigureAwait(false);
         return TransactionAnswer.TryDecode(reply.Result.Span, out TransactionAnswer? answer)
             ? new PartReply(answer, reply.Coordinate, reply.EncodedProof)
-            : throw new ReplyUnreadableException("it is no answer about a transaction.", reply.Coordinate);
+            : throw new ReplyUnreadableException("expected a transaction response.", reply.Coordinate);
     }
 
     /// <summary>

@@ -52,7 +52,7 @@ public sealed class TransactionClient
         return settlement switch
         {
             { Decision: PartState.Committed } => new TransactionOutcome(TransactionFate.Committed, handle) { Time = settlement.Time, Results = handle.Parts.Length == 1 ? run.Results[0] : [] },
-            { IsForgotten: true } => new TransactionOutcome(TransactionFate.Unknown, handle) { Detail = "It began too long ago: its groups have forgotten it." },
+            { IsForgotten: true } => new TransactionOutcome(TransactionFate.Unknown, handle) { Detail = "The transaction is too old: its outcome has expired." },
             { Decision: PartState.Aborted } => new TransactionOutcome(TransactionFate.Aborted, handle) { Reason = settlement.Reason, Detail = settlement.Detail },
             _ => new TransactionOutcome(TransactionFate.Unknown, handle) { Detail = "Its groups did not answer." },
         };

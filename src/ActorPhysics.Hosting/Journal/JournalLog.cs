@@ -8,7 +8,7 @@ internal static partial class JournalLog
     [LoggerMessage(1, LogLevel.Information, "Journal {Folder} is open: {Segments} segments, {Streams} streams")]
     public static partial void Opened(this ILogger logger, string folder, int segments, int streams);
 
-    [LoggerMessage(2, LogLevel.Warning, "Journal {Folder}: an unfinished last write was cut; it was never acknowledged. {Detail}")]
+    [LoggerMessage(2, LogLevel.Warning, "Journal {Folder}: an incomplete last write was truncated; it was never acknowledged. {Detail}")]
     public static partial void TornTailCut(this ILogger logger, string folder, string detail);
 
     [LoggerMessage(3, LogLevel.Error, "Journal {Folder} is damaged. {Detail}")]
@@ -17,7 +17,7 @@ internal static partial class JournalLog
     [LoggerMessage(4, LogLevel.Error, "Journal {Folder}: stream {Stream} lost records from {LostFrom} on. {Detail}")]
     public static partial void StreamLost(this ILogger logger, string folder, string stream, string lostFrom, string detail);
 
-    [LoggerMessage(5, LogLevel.Critical, "Journal {Folder} accepts nothing more until it is opened again: {Detail}")]
+    [LoggerMessage(5, LogLevel.Critical, "Journal {Folder} refuses all writes until it is reopened: {Detail}")]
     public static partial void Poisoned(this ILogger logger, Exception? cause, string folder, string detail);
 
     [LoggerMessage(6, LogLevel.Error, "Journal {Folder} refuses appends: {Detail}")]
@@ -26,7 +26,7 @@ internal static partial class JournalLog
     [LoggerMessage(7, LogLevel.Information, "Journal {Folder} has room again and accepts appends")]
     public static partial void RoomReturned(this ILogger logger, string folder);
 
-    [LoggerMessage(8, LogLevel.Error, "Journal {Folder}: the listener of {Ticket} threw; the others are served")]
+    [LoggerMessage(8, LogLevel.Error, "Journal {Folder}: the listener of {Ticket} threw; other listeners are unaffected")]
     public static partial void CallbackThrew(this ILogger logger, Exception cause, string folder, string ticket);
 
     [LoggerMessage(9, LogLevel.Error, "Journal {Folder}: segment {Segment} cannot be compacted, a record of it is unreadable. {Detail}")]

@@ -8,7 +8,7 @@ internal static partial class NodeLog
     [LoggerMessage(1000, LogLevel.Information, "Node {Node} of cluster '{Cluster}' serves at {Address}; {Groups} groups, data in {Folder}")]
     public static partial void Started(ILogger logger, string node, string cluster, string address, int groups, string folder);
 
-    [LoggerMessage(1001, LogLevel.Information, "Node {Node} stops: leadership is handed over, then everything is flushed")]
+    [LoggerMessage(1001, LogLevel.Information, "Node {Node} is stopping: transferring leadership, then flushing")]
     public static partial void Stopping(ILogger logger, string node);
 
     [LoggerMessage(1002, LogLevel.Information, "Node {Node} has stopped")]
@@ -20,7 +20,7 @@ internal static partial class NodeLog
     [LoggerMessage(1004, LogLevel.Information, "Group '{Group}': {Role} in epoch {Epoch}, leader {Leader}: {Reason}")]
     public static partial void Role(ILogger logger, string group, string role, ulong epoch, string leader, string reason);
 
-    [LoggerMessage(1005, LogLevel.Critical, "Node {Node} gives up: {Reason}. Start it again; it recovers from its disk")]
+    [LoggerMessage(1005, LogLevel.Critical, "Node {Node} failed: {Reason}. Restart it to recover from disk")]
     public static partial void GaveUp(ILogger logger, string node, string reason);
 
     [LoggerMessage(1006, LogLevel.Error, "Group '{Group}' is out of service on this node: {Reason}")]
@@ -32,16 +32,16 @@ internal static partial class NodeLog
     [LoggerMessage(1007, LogLevel.Warning, "Leadership of {Groups} groups was not handed over within {Timeout}")]
     public static partial void HandOverTimedOut(ILogger logger, int groups, TimeSpan timeout);
 
-    [LoggerMessage(1008, LogLevel.Information, "Group '{Group}' goes by the configuration {Configuration}")]
+    [LoggerMessage(1008, LogLevel.Information, "Group '{Group}' uses configuration {Configuration}")]
     public static partial void Configuration(ILogger logger, string group, string configuration);
 
-    [LoggerMessage(1009, LogLevel.Information, "Group '{Group}': {Replica} was ordered here")]
+    [LoggerMessage(1009, LogLevel.Information, "Group '{Group}': {Replica} was assigned to this node")]
     public static partial void Hosted(ILogger logger, string group, string replica);
 
-    [LoggerMessage(1031, LogLevel.Information, "Node {Node} recovers: {Recovered} of {Groups} groups read back")]
+    [LoggerMessage(1031, LogLevel.Information, "Node {Node} is recovering: {Recovered} of {Groups} groups loaded")]
     public static partial void Recovering(ILogger logger, string node, int recovered, int groups);
 
-    [LoggerMessage(1032, LogLevel.Information, "Node {Node} starts: {Started} of {Groups} groups begun; those that know a leader serve")]
+    [LoggerMessage(1032, LogLevel.Information, "Node {Node} is starting: {Started} of {Groups} groups started; those with a leader are serving")]
     public static partial void Starting(ILogger logger, string node, int started, int groups);
 
     [LoggerMessage(1033, LogLevel.Information, "Node {Node} has started all of its {Groups} groups within {Seconds:0.0} s")]
@@ -50,10 +50,10 @@ internal static partial class NodeLog
     [LoggerMessage(1034, LogLevel.Debug, "Group '{Group}': {Role} in epoch {Epoch}, leader {Leader}: {Reason}")]
     public static partial void RoleOfMany(ILogger logger, string group, string role, ulong epoch, string leader, string reason);
 
-    [LoggerMessage(1035, LogLevel.Warning, "That {Replicas} replicas have run could not be written down: {Reason}. A journal that is lost later would be taken for one that never was")]
+    [LoggerMessage(1035, LogLevel.Warning, "Could not record that {Replicas} replicas have run: {Reason}. A later loss of the journal would look like a first start")]
     public static partial void RunsNotNoted(ILogger logger, int replicas, string reason);
 
-    [LoggerMessage(1036, LogLevel.Warning, "Group '{Group}': a snapshot could not be written, read or deleted; it is tried again when one is due")]
+    [LoggerMessage(1036, LogLevel.Warning, "Group '{Group}': a snapshot could not be written, read or deleted; retrying at the next snapshot")]
     public static partial void SnapshotFailed(ILogger logger, Exception fault, string group);
 
     [LoggerMessage(1050, LogLevel.Error, "Group '{Group}' ignores the replica on {Node}: {Reason}")]
@@ -62,10 +62,10 @@ internal static partial class NodeLog
     [LoggerMessage(1051, LogLevel.Error, "Group '{Group}': {Replica} no longer votes: {Reason}. The node rejoins under a new replica id once the other members have a leader")]
     public static partial void ReplicaLost(ILogger logger, string group, string replica, string reason);
 
-    [LoggerMessage(1010, LogLevel.Warning, "That {Replica} is retired could not be written down: {Reason}. It will be told again after the next start")]
+    [LoggerMessage(1010, LogLevel.Warning, "Could not record that {Replica} is retired: {Reason}. This node will learn it again after a restart")]
     public static partial void RetirementNotNoted(ILogger logger, string replica, string reason);
 
-    [LoggerMessage(1011, LogLevel.Information, "Group '{Group}' is over: {Reason}. Its replica here has ended, its data is deleted")]
+    [LoggerMessage(1011, LogLevel.Information, "Group '{Group}' was removed: {Reason}. Its local replica is stopped and its data deleted")]
     public static partial void GroupEnded(ILogger logger, string group, string reason);
 
     [LoggerMessage(1040, LogLevel.Information, "The halted replica of group '{Group}' applies its log again")]
@@ -74,24 +74,24 @@ internal static partial class NodeLog
     [LoggerMessage(1012, LogLevel.Information, "The cluster has node {Node} ({Name}) at {Address}")]
     public static partial void NodeLearned(ILogger logger, string node, string name, string address);
 
-    [LoggerMessage(1013, LogLevel.Warning, "Node {Node} cannot be called at '{Address}': {Reason}")]
+    [LoggerMessage(1013, LogLevel.Warning, "Node {Node} cannot be reached at '{Address}': {Reason}")]
     public static partial void AddressUnusable(ILogger logger, string node, string address, string reason);
 
-    [LoggerMessage(1014, LogLevel.Warning, "Where node {Node} is could not be written down: {Reason}. It will be told again after the next start")]
+    [LoggerMessage(1014, LogLevel.Warning, "Could not record the address of node {Node}: {Reason}. This node will learn it again after a restart")]
     public static partial void AddressNotNoted(ILogger logger, string node, string reason);
 
-    [LoggerMessage(1015, LogLevel.Information, "Nobody takes this node's reports yet: {Detail}")]
+    [LoggerMessage(1015, LogLevel.Information, "The config group has not accepted this node's report yet: {Detail}")]
     public static partial void ReportNotTaken(ILogger logger, string detail);
 
-    [LoggerMessage(1016, LogLevel.Warning, "Group '{Group}' is begun anew from {Replica}, whose log ends at {Tail}: an operator accepted the loss of what others committed beyond it")]
+    [LoggerMessage(1016, LogLevel.Warning, "Group '{Group}' is force-recovered from {Replica}, whose log ends at {Tail}: an operator accepted the loss of later entries")]
     public static partial void BegunAnew(ILogger logger, string group, string replica, string tail);
 
-    [LoggerMessage(1017, LogLevel.Warning, "Group {Group} was begun anew elsewhere; its replica here is retired, its data is kept: {Recovery}")]
+    [LoggerMessage(1017, LogLevel.Warning, "Group {Group} was force-recovered on another node; the local replica is retired and its data kept: {Recovery}")]
     public static partial void RecoveredElsewhere(ILogger logger, string group, string recovery);
 
     [LoggerMessage(1090, LogLevel.Error, "Duplicate node id: a process at {Address} claims to be {Node}, which runs at {Known}. It is refused")]
     public static partial void DuplicateNode(ILogger logger, string node, string address, string known);
 
-    [LoggerMessage(1018, LogLevel.Warning, "Node {Node} has not heard yet that group {Group} was begun anew: {Detail}. It is told again until it has")]
+    [LoggerMessage(1018, LogLevel.Warning, "Node {Node} has not confirmed the forced recovery of group {Group}: {Detail}. Retrying")]
     public static partial void RecoveryNotHeard(ILogger logger, string node, string group, string detail);
 }

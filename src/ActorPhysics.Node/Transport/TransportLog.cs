@@ -35,7 +35,7 @@ internal static partial class TransportLog
     [LoggerMessage(EventId = 2004, Level = LogLevel.Warning, Message = "Connection from {Remote} refused: {Detail}")]
     public static partial void AcceptRefused(ILogger logger, EndPoint? remote, string detail);
 
-    [LoggerMessage(EventId = 2005, Level = LogLevel.Error, Message = "Accepting connections failed: {Detail}; trying again soon")]
+    [LoggerMessage(EventId = 2005, Level = LogLevel.Error, Message = "Accepting connections failed: {Detail}; retrying")]
     public static partial void AcceptFailed(ILogger logger, string detail);
 
     [LoggerMessage(EventId = 2006, Level = LogLevel.Information, Message = "Connected with node {Node} at {Remote}")]
@@ -44,7 +44,7 @@ internal static partial class TransportLog
     [LoggerMessage(EventId = 2007, Level = LogLevel.Warning, Message = "Connection with node {Node} lost: {Detail}")]
     public static partial void PeerLost(ILogger logger, NodeId node, string detail);
 
-    [LoggerMessage(EventId = 2008, Level = LogLevel.Warning, Message = "Node {Node} cannot be reached at {Address}: {Detail}; trying on")]
+    [LoggerMessage(EventId = 2008, Level = LogLevel.Warning, Message = "Node {Node} cannot be reached at {Address}: {Detail}; retrying")]
     public static partial void PeerUnreachable(ILogger logger, NodeId node, EndPoint address, string detail);
 
     [LoggerMessage(EventId = 2009, Level = LogLevel.Information, Message = "TLS certificates loaded from {Path}; valid until {Until}")]
@@ -53,7 +53,7 @@ internal static partial class TransportLog
     [LoggerMessage(EventId = 2010, Level = LogLevel.Error, Message = "Changed TLS certificates cannot be loaded; the old ones stay in use: {Detail}")]
     public static partial void CertificatesStale(ILogger logger, string detail);
 
-    [LoggerMessage(EventId = 2011, Level = LogLevel.Error, Message = "The certificate in {Path} {Problem}; nobody will accept it")]
+    [LoggerMessage(EventId = 2011, Level = LogLevel.Error, Message = "The certificate in {Path} {Problem}; peers and clients will reject it")]
     public static partial void OwnCertificateInvalid(ILogger logger, string path, string problem);
 
     [LoggerMessage(EventId = 2012, Level = LogLevel.Warning, Message = "The limit of {Limit} open files is too low for {Connections} connections; clients are refused earlier. Raise it with ulimit -n")]

@@ -133,8 +133,8 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
         FencingToken parsed = default;
         ulong emittedMs = 0;
         complaint = key.Length == 0 ? $"the header {EffectHeaders.IdempotencyKey} is missing"
-            : token.Length > 0 && !FencingToken.TryParse(token, out parsed) ? $"the header {EffectHeaders.FencingToken} makes no sense"
-            : emitted.Length > 0 && !ulong.TryParse(emitted, NumberStyles.None, CultureInfo.InvariantCulture, out emittedMs) ? $"the header {EffectHeaders.EmittedAt} makes no sense"
+            : token.Length > 0 && !FencingToken.TryParse(token, out parsed) ? $"the header {EffectHeaders.FencingToken} is malformed"
+            : emitted.Length > 0 && !ulong.TryParse(emitted, NumberStyles.None, CultureInfo.InvariantCulture, out emittedMs) ? $"the header {EffectHeaders.EmittedAt} is malformed"
             : null;
         if (complaint is not null)
         {

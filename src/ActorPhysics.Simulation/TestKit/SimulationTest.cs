@@ -198,7 +198,7 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
     {
         if (_setup.Draw is null)
         {
-            throw new InvalidOperationException("Say what the clients command: Drawing((random, client, number) => …).");
+            throw new InvalidOperationException("The test has no commands. Call Drawing((random, client, number) => …).");
         }
 
         var workload = new MachineWorkload<TCommand, TResult, TQuery, TAnswer>(_setup);
