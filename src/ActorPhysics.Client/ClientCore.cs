@@ -54,6 +54,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
     public ResponseRules Responses { get; }
     public SpaceRouting Spaces { get; }
     public Random Random { get; }
+    public SearchPacer Pacer => field ??= new SearchPacer(Options.SearchSpacing);
     public Backoff Backoff { get; }
 
     /// <summary>Requests that wait for a moment, not for a node.</summary>

@@ -70,6 +70,9 @@ public sealed record ClientOptions
 
     internal NodeDialer Dialer { get; init; } = TcpConnection.DialAsync;
 
+    /// <summary>For a transport on which probes are costly; see <see cref="Routing.SearchPacer"/>.</summary>
+    internal TimeSpan SearchSpacing { get; init; }
+
     internal ClientRuntime Runtime { get; init; } = ClientRuntime.Default;
 
     internal ClientOptions WithFiniteTimeouts() => this with

@@ -40,6 +40,7 @@ internal sealed class SystemClient
             MaxPendingBytes = MaxPendingBytes,
             MaxPayloadBytes = (int)MaxPendingBytes,
             Dialer = Dial,
+            SearchSpacing = TimeSpan.FromMilliseconds(10),
         };
         Client = new ActorPhysicsClient(new ClientCore(options)) { IsOwnedByNode = true };
     }

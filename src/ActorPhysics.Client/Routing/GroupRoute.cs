@@ -45,6 +45,9 @@ internal sealed class GroupRoute(GroupId group, RouteKind kind)
     /// <summary>When the target's silence was last looked into.</summary>
     public MonotonicTime DoubtedAt { get; set; }
 
+    /// <summary>When the last round of a search ended.</summary>
+    public MonotonicTime? SearchedAt { get; set; }
+
     /// <summary>Whether the group is being asked to note the time.</summary>
     public bool NotesTime { get; set; }
 

@@ -32,6 +32,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     public async Task RunAsync()
     {
         // The caller holds the gate.
+        core.Pacer.Searches++;
         await core.Runtime.Yield();
         try
         {
@@ -56,6 +57,22 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             // The client closes and has ended everything that waited.
             return;
         }
+        finally
+        {
+            lock (core.Gate)
+            {
+                core.Pacer.Searches--;
+            }
+        }
+    }
+
+    private TimeSpan PacingPause()
+    {
+        lock (core.Gate)
+        {
+            // All spaces wait for the config group.
+            return route.Group == core.Options.ConfigGroup ? TimeSpan.Zero : core.Pacer.PauseAfter(route.SearchedAt, core.Now);
+        }
     }
 
     private int EarlierLosses()
@@ -79,6 +96,11 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
 
     private async Task<bool> TryRoundAsync()
     {
+        while (PacingPause() is { TotalMilliseconds: >= 1 } pause)
+        {
+            await PauseAsync(backoff => backoff.Stretch(pause)).ConfigureAwait(false);
+        }
+
         Finding finding = route.Kind == RouteKind.Leader ? await FindLeaderAsync().ConfigureAwait(false) : await FindAnyAsync().ConfigureAwait(false);
         var completed = new List<PendingRequest>();
         bool isOver;
@@ -94,6 +116,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private bool Conclude(in Finding finding, List<PendingRequest> completed)
     {
         route.LastTrouble = finding.Trouble;
+        route.SearchedAt = core.Now;
         _answering = finding.Answers;
         bool isOutrun = !_isDoubt || (finding.Target is not null && finding.Epoch < route.TargetEpoch);
         if (isOutrun && route is { Target.Connection.IsClosed: false, Parked.Count: 0 })
