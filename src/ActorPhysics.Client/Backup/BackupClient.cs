@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Client.Backup;
@@ -60,7 +61,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
     private static async Task CopyAsync(
         ClusterCut cut, BackupManifest manifest, Stream output, IProgress<BackupProgress>? progress, CancellationToken cancellation)
     {
-        using ITimer keepAlive = cut.KeepAlive();
+        await using ConfiguredAsyncDisposable keepAlive = cut.KeepAlive().ConfigureAwait(false);
         using var writer = new BackupWriter(output, cancellation);
         await writer.BeginAsync(manifest).ConfigureAwait(false);
         long offset = 0;
