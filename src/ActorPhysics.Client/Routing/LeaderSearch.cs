@@ -17,6 +17,9 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private const int MaxProbeFactor = 8;
     private static readonly TimeSpan LongestProbe = TimeSpan.FromSeconds(1);
 
+    /// <summary>Rounds do not wait for a suspect node. It may only be busy, so it gets one probe at a time.</summary>
+    private readonly Dictionary<NodeLink, Task<Probe>> _lastProbes = [];
+
     /// <summary>There is a target that may lead still. Once it is lost, whoever leads is welcome, be it the same again.</summary>
     private bool _isDoubt = isDoubt;
 
@@ -196,8 +199,8 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         foreach (NodeLink link in KnownLinks())
         {
             asked.Add(link);
-            Task<Probe> probe = AskAsync(link);
-            open.Add(probe);
+            Task<Probe> probe = link.IsSuspect && _lastProbes.GetValueOrDefault(link) is { IsCompleted: false } earlier ? earlier : AskAsync(link);
+            open.Add(_lastProbes[link] = probe);
             if (link == silent || link.IsSuspect)
             {
                 unlikely.Add(probe);
@@ -339,6 +342,12 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             // What a doubted node has taken would all be sent again: it is left to its requests until it has been silent for the whole patience and a probe.
             isSilent = trouble is RequestTimedOutException && connection is not null && connection.LastHeard <= began
                 && (!_isDoubt || connection.SilentFor(core.Now) >= core.Options.AttemptTimeout + ProbeTime);
+            if (isSilent && !_isDoubt && connection is { IsLossy: true, InFlight.Count: > 0 })
+            {
+                // A lossy connection is never half-open. Closing it would only discard the answers that a busy node still owes for other groups.
+                (link.IsSuspect, isSilent) = (true, false);
+            }
+
             bool isSlow = trouble is RequestTimedOutException && connection?.LastHeard > began;
             _probeFactor = Math.Min(_probeFactor + (isSlow ? 1 : 0), MaxProbeFactor);
             core.Forget(link);
