@@ -29,6 +29,7 @@ internal static class AkkaNode
           }
           stdout-loglevel = OFF
           log-dead-letters = off
+          remote.log-remote-lifecycle-events = off
         }
         """;
 

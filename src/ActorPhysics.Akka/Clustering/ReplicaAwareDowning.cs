@@ -59,7 +59,7 @@ internal sealed class ReplicaAwareDowning(ActorSystem system, Cluster cluster) :
             Member[] holders = [.. members.Where(member => member.HasRole(ReplicaRole))];
             bool isAgreed = ProviderSettings is not null && members.All(member => member.HasRole(ProviderRole));
             bool countsReplicas = isAgreed && holders.Length > 0;
-            if (!isAgreed && !_hasWarned)
+            if (!isAgreed && holders.Length > 0 && !_hasWarned)
             {
                 _hasWarned = true;
                 Context.GetLogger().Warning(

@@ -26,12 +26,21 @@ internal static class SystemChecks
             throw new PhysicsConfigurationException("the settings name other nodes, and this actor system has no remoting: set akka.actor.provider = cluster");
         }
 
+        if (config.GetString("actorphysics.dispatcher.dedicated-thread-pool.thread-count") != "1")
+        {
+            throw new PhysicsConfigurationException("actorphysics.dispatcher must have thread-count = 1: a node's actors share state without locks");
+        }
+
+        PluginChecks.CheckClass(config, settings.Journal);
+        PluginChecks.CheckClass(config, settings.SnapshotStore);
         string?[] warnings =
         [
             self.HasLocalScope ? null : TransportRisk(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!)),
             self.HasLocalScope || settings.Nodes.Length == 1 || $"{self.Host}:{self.Port}" == settings.Options.OwnNode.Address.ToString() ? null
                 : $"actorphysics.cluster.nodes has this node at {settings.Options.OwnNode.Address}, but the actor system is at {self}: other nodes will ignore it",
             system.Settings.HasCluster ? DowningRisk(config, Cluster.Get(system).Settings, settings) : null,
+            settings is { Nodes.Length: 1, Options.Cluster.Discovery: null } && system.Settings.HasCluster && Cluster.Get(system).Settings.SeedNodes.Any(seed => seed != self)
+                ? "This system joins an Akka cluster, but actorphysics.cluster.nodes lists no other node: its groups are its own and are not replicated" : null,
         ];
         foreach (string warning in warnings.OfType<string>())
         {
@@ -54,7 +63,7 @@ internal static class SystemChecks
     private static string? DowningRisk(Config config, ClusterSettings cluster, PhysicsSettings settings)
     {
         bool isFounder = settings.Groups.Any(group => group.Members.Contains(settings.Node));
-        if (cluster.DowningProviderType == typeof(ReplicaAwareDowning) && SystemDefaults.CountsAllMembers(config))
+        if (cluster.DowningProviderType == typeof(ReplicaAwareDowning) && cluster.Roles.Contains(ReplicaAwareDowning.ProviderRole) && SystemDefaults.CountsAllMembers(config))
         {
             return isFounder || !settings.TakesReplicas || settings.ConfigGroup != default
                 ? null

@@ -62,6 +62,10 @@ internal sealed class AkkaOptionsReader
                     $"{Root}.{key}",
                     given.With(given.TextAt("table-mapping") ?? "default", null),
                     [.. sources.OfType<HoconObject>().SelectMany(source => source.Fields).Select(field => field.Key).Distinct(StringComparer.Ordinal)]);
+                foreach (HoconField field in given.Fields.Where(field => !IsNumber(given.TextAt(field.Key)) && sources.Any(source => IsNumber(source?.TextAt(field.Key)))))
+                {
+                    _findings.Add($"{Root}.{key}.{field.Key}", default, "must be a number");
+                }
             }
         }
 
@@ -70,6 +74,8 @@ internal sealed class AkkaOptionsReader
             _findings.Warn($"{Root}.{key}", "has no effect in Akka.NET: data goes to journal.connection-string, and clients to node.client-address");
         }
     }
+
+    private static bool IsNumber(string? text) => UnitText.TryParseNumber(text ?? "", out _);
 
     // Besides the host's keys, the section may hold the application's persistence plugins and the sources of its substitutions.
     private HoconObject WithoutForeignKeys(HoconObject section, HoconObject defaults)
@@ -120,17 +126,18 @@ internal sealed class AkkaOptionsReader
         return options;
     }
 
-    private HoconObject TreeOf(Config config) => (HoconObject)TreeOf(config.Root, depth: 0);
+    private HoconObject TreeOf(Config config) => (HoconObject)TreeOf(config.Root, enclosing: []);
 
-    // Akka keeps no file names or line numbers. Its substitutions are lazy and may form a cycle.
-    private HoconValue TreeOf(AkkaHocon.HoconValue value, int depth)
+    // Akka keeps no file names or line numbers. Its substitutions are lazy and may form a cycle: it resolves ${?NAME} to the whole file.
+    private HoconValue TreeOf(AkkaHocon.HoconValue value, AkkaHocon.HoconValue[] enclosing)
     {
-        const int MaxDepth = 12;
-        _substituted.UnionWith(value.Values.OfType<AkkaHocon.HoconSubstitution>().Select(substitution => substitution.Path));
-        return depth > MaxDepth ? ValueOf(null)
-            : value.IsObject() ? new HoconObject(default, value.GetObject().Items.Select(item => new HoconField(item.Key, default, TreeOf(item.Value, depth + 1))))
+        string[] sources = [.. value.Values.OfType<AkkaHocon.HoconSubstitution>().Select(substitution => substitution.Path)];
+        _substituted.UnionWith(sources);
+        AkkaHocon.HoconValue[] path = [.. enclosing, value];
+        return enclosing.Contains(value) || sources.Any(string.IsNullOrEmpty) ? new HoconObject(default, [])
+            : value.IsObject() ? new HoconObject(default, value.GetObject().Items.Select(item => new HoconField(item.Key, default, TreeOf(item.Value, path))))
             : value.IsString() ? ValueOf(value.GetString())
-            : new HoconArray(default, [.. value.GetArray().Select(item => TreeOf(item, depth + 1))]);
+            : new HoconArray(default, [.. value.GetArray().Select(item => TreeOf(item, path))]);
     }
 
     private static HoconValue ValueOf(string? text) => text is null ? new HoconNull(default) : new HoconScalar(default, text);

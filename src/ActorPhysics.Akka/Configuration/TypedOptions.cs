@@ -41,7 +41,9 @@ internal static class TypedOptions
                 $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
         ];
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
-        return WithRemoting(config, self).WithFallback($"{Tcp}.maximum-frame-size = 4 MiB");
+
+        // With Akka's default on Linux, a node that is started twice shares its port and fences the running one.
+        return WithRemoting(config, self).WithFallback($"{Tcp} {{ maximum-frame-size = 4 MiB, tcp-reuse-addr = off }}");
     }
 
     private static void Check(ActorPhysicsOptions options, Config application)

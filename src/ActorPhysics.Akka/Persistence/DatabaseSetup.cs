@@ -33,9 +33,11 @@ internal sealed class DatabaseSetup(Config early) : Setup
         PluginDatabase journal = PluginDatabase.Of(system.Settings.Config, PluginDatabase.Journal);
         PluginDatabase snapshots = PluginDatabase.Of(system.Settings.Config, PluginDatabase.SnapshotStore);
         bool IsOurs(string plugin) => !options.TryGetDataOptionsFor(IdOf(system, plugin), out DataOptions? present) || Derived.TryGetValue(present!, out _);
+        bool IsUsed(PluginDatabase database) => IsOurs(database.Plugin) && (database.Plugin == settings.Journal || database.Plugin == settings.SnapshotStore);
 
         lock (options)
         {
+            Array.ForEach(Array.FindAll([journal, snapshots], IsUsed), PluginChecks.CheckConnection);
             bool usesJournal = IsOurs(journal.Plugin) && settings.Journal == journal.Plugin;
             PluginDatabase located = usesJournal ? MisplacedData.Locate(journal, early, $"actorphysics/{settings.Cluster}/{settings.Node}/", system.Log) : journal;
             if (located != journal)
@@ -48,6 +50,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 snapshots = MisplacedData.Locate(snapshots, early, $"actorphysics/{settings.Cluster}/", system.Log);
             }
 
+            Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginChecks.CheckFolder);
             DataOptions? ofJournal = DurableOptionsFor(located);
             foreach (PluginDatabase database in new[] { located, snapshots }.Where(each => IsOurs(each.Plugin)))
             {

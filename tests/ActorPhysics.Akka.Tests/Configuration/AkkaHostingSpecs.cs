@@ -36,6 +36,7 @@ public sealed class AkkaHostingSpecs
         Assert.Equal(new Total(5, 1), await AskAsync<Counter>(hosts[2], new AskTotal()));
         Assert.False(SystemOf(hosts[0]).Settings.Config.GetBoolean("akka.remote.use-passive-connections"));
         await UntilAsync(() => Cluster.Get(SystemOf(hosts[2])).State.Members.Count == 3);
+        await Assert.ThrowsAnyAsync<Exception>(() => nodes.StartAsync(new ActorPhysicsOptions { NodeId = 1, Nodes = nodes.Addresses[..3] }.AddGroup<Counter>("counter")));
 
         IHost client = await nodes.StartAsync(new ActorPhysicsOptions { NodeId = 4, Nodes = nodes.Addresses, TakesReplicas = false }.AddGroup<Counter>("counter"));
         Task BothAreAsync(HealthStatus status) => Task.WhenAll(new[] { hosts[0], client }.Select(host => UntilAsync(async () => await HealthAsync(host, "ready") == status)));
@@ -64,6 +65,23 @@ public sealed class AkkaHostingSpecs
         await SystemOf(second).Terminate();
 
         Assert.Equal(new Total(6, 2), await AskAsync<Counter>(await StartAsync(2, address: 2), new Add(1)));
+    }
+
+    [Theory]
+    [InlineData("actorphysics.persistence.journal = actorphysics.jornal", "actorphysics.jornal.class is not set")]
+    [InlineData("actorphysics.journal.class = Missing", "names no type")]
+    [InlineData("actorphysics.journal.provider-name = Sqllite", "did you mean `SQLite`?")]
+    [InlineData("actorphysics.snapshot-store.connection-string = x.db", "is not of the form")]
+    [InlineData("actorphysics.snapshot-store.connection-string = \"Data Source=no/such/x.db\"", "does not exist")]
+    [InlineData("actorphysics.dispatcher.dedicated-thread-pool.thread-count = 4", "thread-count = 1")]
+    [InlineData("actorphysics.cluster.discovery = shop", "has no remoting")]
+    public async Task Settings_that_cannot_work_in_the_system_fail_the_start(string settings, string cause)
+    {
+        await using var nodes = new HostedNodes();
+
+        var refusal = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => nodes.StartAsync(new ActorPhysicsOptions(), settings));
+
+        Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -47,6 +47,7 @@ public sealed class DowningSpecs
         using var kit = new TestKit(system);
         system.EventStream.Subscribe(kit.TestActor, typeof(global::Akka.Event.Warning));
 
+        system.Settings.InjectTopLevelFallback(PhysicsSettings.Reference);
         SystemChecks.Run(system, PhysicsSettings.Read(system.Settings.Config));
 
         kit.TestActor.Tell("end");

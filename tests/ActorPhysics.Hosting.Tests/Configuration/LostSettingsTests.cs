@@ -40,7 +40,7 @@ public sealed class LostSettingsTests
     {
         using var folder = new TemporaryFolder();
         folder.Write("site.eu.json", """{ "actorphysics": { "node": { "weight": 2, "zone": "json" } } }""");
-        folder.Write("site.eu.conf", "actorphysics.node.zone = conf");
+        folder.Write("site.eu.conf", "# Old Mac line ends.\ractorphysics.node.zone = conf\r");
         string relative = HoconTree.Quote(Path.GetRelativePath(".", Rendered.Shipped("node.conf")));
 
         NodeOptions options = NodeOptions.Load(folder.Write("main.conf", $"include file({relative})\ninclude \"site.eu\"\ninclude \"gone.conf\""));

@@ -25,7 +25,9 @@ internal sealed class HoconFiles(HoconReaderOptions options)
     {
         try
         {
-            return Utf8.GetString(bytes);
+            // If lines end in a bare carriage return, the first comment would swallow the rest of the file.
+            string text = Utf8.GetString(bytes);
+            return text.TrimEnd().Contains('\n', StringComparison.Ordinal) ? text : text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
         }
         catch (DecoderFallbackException fault)
         {

@@ -1,0 +1,50 @@
+using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Hosting.Configuration.Binding;
+using Akka.Configuration;
+using LinqToDB;
+
+namespace ActorPhysics.Akka.Configuration;
+
+/// <summary>Refuses plugin settings that can never work. The node would take them for an outage of the database, and wait.</summary>
+internal static class PluginChecks
+{
+    // linq2db also accepts other names that contain one of these.
+    private static readonly string[] Providers = [.. typeof(ProviderName).GetFields().Select(each => each.GetValue(null)).OfType<string>(), "Npgsql", "SqlClient", "MariaDB"];
+
+    public static void CheckClass(Config config, string plugin)
+    {
+        // An empty id is the system's default plugin. Akka.Persistence adds the settings of its own plugins later.
+        string? name = config.WithFallback(global::Akka.Persistence.Persistence.DefaultConfig()).GetString($"{plugin}.class");
+        if (!string.IsNullOrEmpty(plugin) && (name is null || Type.GetType(name) is null))
+        {
+            throw new PhysicsConfigurationException($"the persistence plugin cannot start: {plugin}.class {(name is null ? "is not set" : $"names no type that can be loaded: {name}")}");
+        }
+    }
+
+    public static void CheckConnection(PluginDatabase database)
+    {
+        if (!Providers.Any(known => database.Provider.Contains(known, StringComparison.OrdinalIgnoreCase)))
+        {
+            throw new PhysicsConfigurationException(
+                $"{database.Plugin}.provider-name: `{database.Provider}` is no provider such as SQLite.MS or PostgreSQL.15{Spelling.Hint(database.Provider, Providers)}");
+        }
+
+        try
+        {
+            _ = database.FilePath;
+        }
+        catch (Exception wrong) when (wrong is ArgumentException or FormatException)
+        {
+            throw new PhysicsConfigurationException($"{database.Plugin}.connection-string is not of the form \"Data Source=FILE\" that SQLite needs: {wrong.Message}");
+        }
+    }
+
+    /// <summary>The folder is not created: it may be a volume that is not mounted, and the node would start empty.</summary>
+    public static void CheckFolder(PluginDatabase database)
+    {
+        if (Path.GetDirectoryName(database.FilePath) is { } folder && !Directory.Exists(folder))
+        {
+            throw new PhysicsConfigurationException($"{database.Plugin}.connection-string: the folder {folder} does not exist");
+        }
+    }
+}
