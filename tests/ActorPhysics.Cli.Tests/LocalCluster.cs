@@ -26,18 +26,19 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>Everything that the cluster and its nodes said.</summary>
     public string Text => _process.Text;
 
-    public static async Task<LocalCluster> StartAsync(int nodes, string settings = "")
+    public static async Task<LocalCluster> StartAsync(int nodes, string settings = "", bool onAkka = false)
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("actorphysics-show-");
         int basePort = FreePortRange(nodes);
         string config = Path.Combine(folder.FullName, "test.conf");
         await File.WriteAllTextAsync(config, $$"""
             actorphysics {
-              journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
+              {{(onAkka ? "" : "journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }")}}
               {{settings}}
             }
             """);
-        CliProcess process = CliProcess.Start("cluster", "--nodes", $"{nodes}", "--data", Path.Combine(folder.FullName, "data"), "--base-port", $"{basePort}", "--config", config);
+        CliProcess process = CliProcess.Start(
+            "cluster", "--host", onAkka ? "akka" : "standalone", "--nodes", $"{nodes}", "--data", Path.Combine(folder.FullName, "data"), "--base-port", $"{basePort}", "--config", config);
         await process.SaysAsync("ready: ");
         return new LocalCluster(folder, process, [.. Enumerable.Range(basePort, nodes).Select(port => new NodeAddress("127.0.0.1", port))]);
     }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Requests;
@@ -64,6 +65,48 @@ public sealed class SpaceShowTests(ITestOutputHelper output)
         Assert.Empty(history.Complaints);
         Assert.True(killer.Kills > 0, "nobody was killed");
         await NoKeyIsOwnedTwiceAsync(cluster);
+        await IsLinearizableAsync(cluster, history);
+    }
+
+    [Fact]
+    public async Task On_Akka_processes_history_stays_linearizable_through_splits_a_drain_a_killed_leader_and_a_lost_config_member()
+    {
+        await using var cluster = await LocalCluster.StartAsync(nodes: 4, onAkka: true);
+        CliResult created = await cluster.RunAsync("spaces", "create", Space, "--shards", "1");
+        Assert.True(created.ExitCode == 0, created.ToString());
+        await using SpaceHistory history = await SpaceHistory.StartAsync(cluster.Addresses, Space, IsFull ? 64 : 12);
+        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+
+        await DoneAsync(cluster, history, "split", "split", Space, "--into", IsFull ? "16" : "3");
+        await DoneAsync(cluster, history, "n1 drained", "drain", "n1");
+        GroupId shard = (await new ControlClient(client).DescribeAsync(Space))!.Map.Shards[0].Group;
+        NodeId leader = default;
+        await Eventually.HoldsAsync(async () => (leader = (await new MembershipClient(client, shard).DescribeAsync()).Leader) != default, () => "nobody leads the shard");
+        Process.GetProcessById(cluster.ProcessOf((int)leader.Value)).Kill();
+        await history.ProgressAsync(200);
+        await cluster.IsWholeAsync();
+        await DoneAsync(cluster, history, "n1 back", "drain", "n1", "--undo");
+        await NoKeyIsOwnedTwiceAsync(cluster);
+
+        // A frozen process is not restarted, and closes no connection: to the others its machine is gone.
+        var config = new MembershipClient(client, new GroupId(2));
+        ulong[] members = [.. (await config.DescribeAsync()).Configuration.Members.Select(member => member.Node.Value)];
+        ulong spare = ((ulong[])[1, 2, 3, 4]).Except(members).Single();
+        using Process lost = Process.GetProcessById(cluster.ProcessOf((int)members[0]));
+        Assert.Equal(0, CliProcess.SendSignal(lost.Id, OperatingSystem.IsLinux() ? 19 : 17));
+        try
+        {
+            await DoneAsync(cluster, history, "config member replaced", "members", "2", "replace", $"n{members[0]}", "--with", $"n{spare}");
+            await history.ProgressAsync(200);
+        }
+        finally
+        {
+            lost.Kill();
+        }
+
+        await history.StopAsync();
+        Assert.Equal(members[1..].Append(spare).Order(), (await config.DescribeAsync()).Configuration.Members.Select(member => member.Node.Value).Order());
+        Assert.Empty(history.Complaints);
         await IsLinearizableAsync(cluster, history);
     }
 
