@@ -212,7 +212,7 @@ public sealed class PhysicsNode : IExtension
     private async Task CloseClientAsync()
     {
         await _ended.Task.ConfigureAwait(false);
-        await Client.Core.DisposeAsync().ConfigureAwait(false);
+        await Client.GetCore().DisposeAsync().ConfigureAwait(false);
     }
 
     private GroupSetting SettingOf(string name) => Settings.Groups.FirstOrDefault(group => group.Name == name)

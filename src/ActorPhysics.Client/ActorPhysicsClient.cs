@@ -38,7 +38,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         Transactions = TransactionsBy(new ClientTransactionCarrier(this));
     }
 
-    internal ClientCore Core => _core;
+    internal ClientCore GetCore() => _core;
 
     /// <summary>A node owns this client and closes its core; <see cref="DisposeAsync"/> does nothing.</summary>
     internal bool IsOwnedByNode { get; init; }

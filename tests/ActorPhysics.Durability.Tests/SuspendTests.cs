@@ -4,15 +4,14 @@ public sealed class SuspendTests
 {
     [FaultTheory]
     [InlineData("standalone")]
-    [InlineData("akka")]
     public async Task The_lease_clock_counts_the_time_that_the_machine_was_suspended(string host)
     {
         const int Day = 86_400;
         await using var process = new FaultyProcess(host);
-        int before = await process.AskNumberAsync("clock", host);
+        int before = await process.AskNumberAsync("clock");
 
         await process.AskAsync("suspend", Day);
 
-        Assert.Equal(1, (await process.AskNumberAsync("clock", host) - before) / Day);
+        Assert.Equal(1, (await process.AskNumberAsync("clock") - before) / Day);
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using ActorPhysics.Akka.Loops;
 using ActorPhysics.Hosting.Loops;
 
 namespace ActorPhysics.Durability.Tests;
@@ -46,8 +45,8 @@ internal static class Worker
             case ["suspend", string seconds]:
                 Suspend(Parse(seconds));
                 return Ok;
-            case ["clock", string host]:
-                return ((host == "akka" ? ActorClock.Instance.Now : MonotonicClock.Read()).Microseconds / 1_000_000).ToString(CultureInfo.InvariantCulture);
+            case ["clock"]:
+                return (MonotonicClock.Read().Microseconds / 1_000_000).ToString(CultureInfo.InvariantCulture);
             default:
                 throw new ArgumentException($"unknown command {command[0]}", nameof(command));
         }

@@ -56,7 +56,7 @@ internal sealed class SystemClient
         OperationReply reply;
         try
         {
-            reply = ReplyOf(await Client.Core.Submit(RequestOf(target, operation), CancellationToken.None, traceParent: operation.TraceParent).ConfigureAwait(false), operation);
+            reply = ReplyOf(await Client.GetCore().Submit(RequestOf(target, operation), CancellationToken.None, traceParent: operation.TraceParent).ConfigureAwait(false), operation);
         }
         catch (Exception failure)
         {
@@ -81,17 +81,17 @@ internal sealed class SystemClient
     /// <summary>The group that owns a key by the cached shard map; null while there is no map.</summary>
     public GroupId? OwnerOf(string space, SpaceKey key)
     {
-        lock (Client.Core.Gate)
+        lock (Client.GetCore().Gate)
         {
-            return Client.Core.Spaces.RouteTo(space).Cache.Find(key.Bytes);
+            return Client.GetCore().Spaces.RouteTo(space).Cache.Find(key.Bytes);
         }
     }
 
     /// <summary>Reads the shard map again soon.</summary>
     public void RefreshMap(string space)
     {
-        SpaceRouting spaces = Client.Core.Spaces;
-        lock (Client.Core.Gate)
+        SpaceRouting spaces = Client.GetCore().Spaces;
+        lock (Client.GetCore().Gate)
         {
             spaces.RenewLater(spaces.RouteTo(space));
         }

@@ -37,7 +37,9 @@ internal sealed class NodeDiscovery(NodeOptions options, ServiceDiscovery discov
         {
             if (options.Cluster.Discovery is not null)
             {
+#pragma warning disable AK1008 // A static method, called outside any actor.
                 system.ActorOf(Props.Create<NodeDiscovery>(options, Discovery.Get(system).Default).WithDeploy(Deploy.Local), ActorName);
+#pragma warning restore AK1008
             }
         }
         catch (ArgumentException wrong)

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Time;
@@ -27,7 +28,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     private bool _turnTold;
 
     /// <summary>When the iteration under way began; whoever asks from another loop is told the time.</summary>
-    public MonotonicTime Now => s_current == this ? _now : ActorClock.Read();
+    public MonotonicTime Now => s_current == this ? _now : BootClock.Read();
 
     public bool IsCurrent => s_current is not null;
 
@@ -36,7 +37,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     {
         ActorLoop? outer = s_current;
         s_current = this;
-        _now = ActorClock.Read();
+        _now = BootClock.Read();
         try
         {
             handle(argument);
@@ -152,7 +153,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
 
         _alarm?.Cancel();
         _alarmDue = due;
-        _alarm = scheduler.ScheduleTellOnceCancelable(due.Since(ActorClock.Read()), self, Alarm.Instance, ActorRefs.NoSender);
+        _alarm = scheduler.ScheduleTellOnceCancelable(due.Since(BootClock.Read()), self, Alarm.Instance, ActorRefs.NoSender);
     }
 
     private sealed class Turn : INoSerializationVerificationNeeded

@@ -1,8 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Line.Effects;
-using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Akka.Nodes;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
@@ -95,7 +96,7 @@ internal sealed class NodeRoster : INodeDirectory
     /// Whether a request may be sent there. A node whose connection was lost is left alone for a moment only: it may have come back, and would not say so to whom it
     /// does not know.
     /// </summary>
-    public bool IsWorthAsking(NodeId node) => !_down.TryGetValue(node, out MonotonicTime lostAt) || ActorClock.Read().Since(lostAt) >= RestAfterLoss;
+    public bool IsWorthAsking(NodeId node) => !_down.TryGetValue(node, out MonotonicTime lostAt) || BootClock.Read().Since(lostAt) >= RestAfterLoss;
 
     /// <summary>Takes a sign of life, or of the end of a connection.</summary>
     /// <returns>Whether it is news.</returns>
@@ -112,7 +113,7 @@ internal sealed class NodeRoster : INodeDirectory
         }
 
         bool isNews = IsUp(node);
-        _down[node] = ActorClock.Read();
+        _down[node] = BootClock.Read();
         return isNews;
     }
 

@@ -4,7 +4,6 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Line.Effects;
 using Akka;
 using Akka.Actor;
 using Akka.Persistence;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Replicas;

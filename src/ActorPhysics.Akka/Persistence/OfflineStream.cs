@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Line.Effects;
 using Akka.Actor;
 using Akka.Persistence;
 

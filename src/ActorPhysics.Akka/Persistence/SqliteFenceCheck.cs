@@ -1,4 +1,4 @@
-using ActorPhysics.Akka.Loops;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Akka.Persistence;
@@ -22,7 +22,7 @@ internal sealed class SqliteFenceCheck(PluginDatabase journal, string persistenc
     /// <summary>Whether another system of this node has just started. A hint for liveness only.</summary>
     public bool IsSuccessorStarting()
     {
-        MonotonicTime now = ActorClock.Read();
+        MonotonicTime now = BootClock.Read();
         if (now >= _nextPoll && journal.TryReadHighestSequenceNr(probeId) is { } probe)
         {
             _takeoverUntil = probe > _lastProbe ? now + TakeoverTime : _takeoverUntil;

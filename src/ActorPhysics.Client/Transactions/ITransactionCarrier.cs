@@ -47,11 +47,11 @@ internal class ClientTransactionCarrier(ActorPhysicsClient client, bool isPatien
     {
         PendingRequest request = client.PrepareFor(anchor, RequestKind.Command, payload, timeout, isPatient);
         request.CommandKind = kind;
-        return client.Core.Submit(request, cancellation).AsTask();
+        return client.GetCore().Submit(request, cancellation).AsTask();
     }
 
     public virtual Task<Reply<ReadOnlyMemory<byte>>> ReadAsync(PartAnchor anchor, ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        client.Core.Submit(client.PrepareFor(anchor, RequestKind.Read, query, timeout: null, isPatient), cancellation).AsTask();
+        client.GetCore().Submit(client.PrepareFor(anchor, RequestKind.Read, query, timeout: null, isPatient), cancellation).AsTask();
 
     public Task<ShardMap> MapOfAsync(string space, bool isFresh, TimeSpan timeout, CancellationToken cancellation) =>
         client.MapOfAsync(client.RouteTo(space), isFresh, timeout, cancellation, isPatient);

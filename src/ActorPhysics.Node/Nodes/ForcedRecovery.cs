@@ -3,7 +3,6 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Wire.Journal;

@@ -1,10 +1,8 @@
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;

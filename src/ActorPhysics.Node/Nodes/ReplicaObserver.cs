@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;

@@ -2,7 +2,6 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Line.Inputs;
 
 namespace ActorPhysics.Hosting.Nodes;
 

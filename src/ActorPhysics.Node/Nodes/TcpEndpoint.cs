@@ -3,7 +3,6 @@ using System.Net;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Handshake;

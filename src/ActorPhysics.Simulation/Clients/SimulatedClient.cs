@@ -68,7 +68,7 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         request.ReadLevel = drawn.IsQuery ? new ReadLevel(operation.Level) : default;
         try
         {
-            Record(operation, CommandStatus.Applied, await client.Core.Submit(request, CancellationToken.None).ConfigureAwait(false), before);
+            Record(operation, CommandStatus.Applied, await client.GetCore().Submit(request, CancellationToken.None).ConfigureAwait(false), before);
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge)
         {

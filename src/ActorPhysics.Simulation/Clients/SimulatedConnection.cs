@@ -10,7 +10,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Clients;
 
 /// <summary>The shipped client's connection to a simulated node. It sends a share of the requests to a random node, so that deposed leaders are asked too.</summary>
-internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, int misdirectedPercent, SeededRandom random) : MessageConnection(process.Client.Core, link)
+internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, int misdirectedPercent, SeededRandom random) : MessageConnection(process.Client.GetCore(), link)
 {
     protected override void Write(PendingRequest request, in ClientRequest envelope)
     {

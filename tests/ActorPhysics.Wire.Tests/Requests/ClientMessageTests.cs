@@ -130,7 +130,7 @@ public class ClientMessageTests
     [Trait("Pitfall", "68")]
     public void Operation_of_a_newer_version_reads_as_unknown_and_does_not_break_its_neighbours()
     {
-        byte[] newer = [0x08, 0x07, 0xFA, 0x01, 0x02, 0x01, 0x02];
+        byte[] newer = [0x08, 0x07, 0xFA, 0x03, 0x02, 0x01, 0x02];
         Assert.True(ClientRequest.TryRead(newer, out ClientRequest request));
         Assert.Equal(new RequestId(7), request.RequestId);
         Assert.Equal(RequestKind.Unknown, request.Kind);
