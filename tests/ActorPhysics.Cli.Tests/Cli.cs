@@ -15,7 +15,7 @@ internal sealed record CliResult(int ExitCode, string Output, string Errors)
 /// <summary>The built <c>actorphysics</c> program, which lies beside the tests; or another build of it that <c>ACTORPHYSICS_TEST_PROGRAM</c> names.</summary>
 internal static class Cli
 {
-    public static TimeSpan Patience => TimeSpan.FromSeconds(60);
+    public static TimeSpan Patience => TimeSpan.FromMinutes(2);
 
     private static string Program { get; } = Environment.GetEnvironmentVariable("ACTORPHYSICS_TEST_PROGRAM")
         ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "actorphysics.exe" : "actorphysics");

@@ -39,7 +39,16 @@ internal sealed class LocalCluster : IAsyncDisposable
             """);
         CliProcess process = CliProcess.Start(
             "cluster", "--host", onAkka ? "akka" : "standalone", "--nodes", $"{nodes}", "--data", Path.Combine(folder.FullName, "data"), "--base-port", $"{basePort}", "--config", config);
-        await process.SaysAsync("ready: ");
+        try
+        {
+            await process.SaysAsync("ready: ");
+        }
+        catch
+        {
+            await process.DisposeAsync();
+            throw;
+        }
+
         return new LocalCluster(folder, process, [.. Enumerable.Range(basePort, nodes).Select(port => new NodeAddress("127.0.0.1", port))]);
     }
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
