@@ -192,8 +192,8 @@ public sealed partial class LineReplica : IRoleSwitch
             case SnapshotCaptured captured:
                 _retainer.OnCaptured(captured, _role?.RetainsFrom);
                 break;
-            case SnapshotRequested:
-                _retainer.Request();
+            case SnapshotRequested request:
+                _retainer.Request(request.IsUrgent);
                 break;
             case SnapshotCaptureFailed:
                 _retainer.OnCaptureFailed();

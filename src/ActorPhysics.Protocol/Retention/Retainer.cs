@@ -25,6 +25,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
     private bool _hastened;
     private bool _unreadable;
     private bool _requested;
+    private bool _urgent;
     private LogPosition _previousSnapshot = state.Snapshot?.Position ?? default;
 
     // The checkpoint of the last trim: once it is durable, older records may go.
@@ -47,9 +48,9 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
 
     public bool IsCapturing => _capturing || _requested;
 
-    public void Request()
+    public void Request(bool isUrgent)
     {
-        _requested = true;
+        (_requested, _urgent) = (true, isUrgent);
         Capture();
     }
 
@@ -89,8 +90,8 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
             return;
         }
 
-        bool isAwaited = _unreadable;
-        _requested = false;
+        bool isAwaited = _unreadable || _urgent;
+        (_requested, _urgent) = (false, false);
         (_capturing, _unreadable) = (true, false);
         _appliedBytes = 0;
         _appliedEntries = 0;
@@ -207,6 +208,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         _hastened = _hastened,
         _unreadable = _unreadable,
         _requested = _requested,
+        _urgent = _urgent,
         _previousSnapshot = _previousSnapshot,
         _checkpoint = _checkpoint,
     };
@@ -219,6 +221,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
         digest.Add(_hastened);
         digest.Add(_unreadable);
         digest.Add(_requested);
+        digest.Add(_urgent);
         digest.Add(_previousSnapshot);
         digest.Add(_checkpoint?.Trimmed);
         digest.Add(state.Journal.Awaited(_checkpoint?.Record ?? default));

@@ -122,7 +122,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
         bool mayFit = size < capacity.Reading.FreeDiskBytes || engine.State.SizeBytes is null;
         if (mayFit)
         {
-            engine.Step(new SnapshotRequested(now));
+            engine.Step(new SnapshotRequested(now, isUrgent: capacity.Reading.IsTight));
         }
 
         return mayFit;

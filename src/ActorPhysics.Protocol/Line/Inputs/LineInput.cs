@@ -74,7 +74,11 @@ internal sealed class ApplyHalted(MonotonicTime now, LogIndex through) : LineInp
 internal sealed class ApplyResumed(MonotonicTime now) : LineInput(now);
 
 /// <summary>The host wants a snapshot before one is due.</summary>
-internal sealed class SnapshotRequested(MonotonicTime now) : LineInput(now);
+internal sealed class SnapshotRequested(MonotonicTime now, bool isUrgent) : LineInput(now)
+{
+    /// <summary>Write it at full speed, because commands may be refused until the log is trimmed.</summary>
+    public bool IsUrgent { get; } = isUrgent;
+}
 
 /// <summary>A batch of client commands, encoded; its requests are answered when the entry is applied, or refused.</summary>
 public sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemory<byte> commands, IReadOnlyList<RequestToken> requests) : LineInput(now)
