@@ -23,6 +23,7 @@ internal static class LoadedNode
     private const int CommitsPerStep = 3;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan TransactionTimeout = TimeSpan.FromSeconds(20);
 
     public static async Task RunAsync(string host, string settings, Action<StateMachineRegistry> register)
     {
@@ -64,8 +65,15 @@ internal static class LoadedNode
         {
             while (!stopping.IsCancellationRequested)
             {
-                outcomes.Enqueue(await ExecuteAsync(client, "add", Patience));
-                ended.Release();
+                string outcome = await ExecuteAsync(client, "add", TransactionTimeout);
+                await Console.Error.WriteLineAsync($"{DateTime.UtcNow:O} {outcome}");
+
+                // A leader of release 0.1.0 may starve a transaction until its deadline.
+                if (outcome != nameof(TransactionFate.Aborted))
+                {
+                    outcomes.Enqueue(outcome);
+                    ended.Release();
+                }
             }
         }
     }

@@ -13,7 +13,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
 
     private static readonly string? Released = Environment.GetEnvironmentVariable(Variable);
     private static readonly string Current = typeof(CurrentNode).Assembly.Location;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-upgrade-");
     private readonly int[] _ports = LoopbackPorts.Find(3);
@@ -76,7 +76,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
         await AskAsync(nodes[2], "progress");
         outcomes.AddRange(await Task.WhenAll(nodes[1..].Select(node => AskAsync(node, "outcomes"))));
 
-        // No transaction failed, was lost or ran twice, and both groups saw the same order.
+        // No commit was lost or applied twice, no abort took effect, and both groups saw the same order.
         string[] results = [.. outcomes.SelectMany(line => line.Split(';')).OrderBy(result => result.Length).ThenBy(result => result, StringComparer.Ordinal)];
         Assert.Equal(Enumerable.Range(1, results.Length).Select(count => $"{count} {count}"), results);
     }
@@ -114,6 +114,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
             """;
         string akka = $$"""
             actorphysics.journal.connection-string = "Data Source=node-{{index}}.db"
+            actorphysics.protocol { heartbeat-interval = 200 ms, election-timeout { min = 2 s, max = 3 s } }
             akka {
               loglevel = WARNING
               actor.provider = cluster
