@@ -51,6 +51,22 @@ public sealed class LockQueueTests
     }
 
     [Fact]
+    public void A_place_is_kept_for_longer_where_commits_are_slow()
+    {
+        Assert.True(_world.Offer(9, CommandKind.Prepare, TestParts.Prepare(9, KvCommands.Put("k", "v"u8))));
+        _world.Loop.RunUntilIdle();
+        _world.Loop.Advance(TimeSpan.FromMilliseconds(150));
+        _world.Commit();
+        Prepare(11);
+        Finish(Holder);
+
+        Pass(TimeSpan.FromMilliseconds(400));
+        Prepare(9);
+
+        Assert.Equal(PartState.Prepared, Vote(9).State);
+    }
+
+    [Fact]
     public void A_waiter_that_never_returns_loses_its_place()
     {
         Prepare(11, 9);

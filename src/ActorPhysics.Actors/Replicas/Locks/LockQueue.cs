@@ -29,7 +29,10 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
 
     // This wait may be a deadlock, and clients of release 0.1.0 wound only after several answers.
     private static readonly TimeSpan MaxWaitForYounger = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan PlaceKept = TimeSpan.FromMilliseconds(100);
+
+    // A place is kept for longer where commits are slow, or the oldest waiter would lose it with every retry.
+    private static readonly TimeSpan MinPlaceKept = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxPlaceKept = TimeSpan.FromMilliseconds(750);
 
     private const int MaxWaiters = 4096;
     private const int MaxWaitingBytes = 8 * 1024 * 1024;
@@ -173,7 +176,8 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         // An earlier attempt may still wait, and needs an answer too.
         Forward(request);
         request.Command = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(command);
-        (request.Token, request.Deadline) = (token, ports.Clock.Now + MaxWait);
+        (request.Token, request.Since) = (token, ports.Clock.Now);
+        request.Deadline = request.Since + MaxWait;
         _waitingBytes += request.Command.Length;
         _changed.UnionWith(request.Keys);
         if (!_waiters.Add(request))
@@ -320,8 +324,9 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
                 Forward(waiter);
                 Remove(waiter);
             }
-            else
+            else if (now.Since(waiter.Since) >= MaxPlaceKept || Array.Exists(waiter.Keys, key => _keys[key].Holders.Count > 0))
             {
+                // Without a holder it would take the key out of turn, so it waits a little longer.
                 ForwardAndKeepPlace(waiter, now);
             }
         }
@@ -329,7 +334,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
 
     private void ForwardAndKeepPlace(LockRequest waiter, MonotonicTime now)
     {
-        waiter.Deadline = now + PlaceKept;
+        (waiter.Since, waiter.Deadline) = (now, now + MaxPlaceKept);
         if (Forward(waiter))
         {
             _unanswered.TryAdd(waiter.Token, waiter);
@@ -370,6 +375,11 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         if (state != PartState.Unknown)
         {
             Dismiss(request.Part);
+        }
+        else if (request.Command is null)
+        {
+            MonotonicTime now = ports.Clock.Now;
+            request.Deadline = now + TimeSpan.FromTicks(Math.Clamp(4 * now.Since(request.Since).Ticks, MinPlaceKept.Ticks, MaxPlaceKept.Ticks));
         }
 
         if (state != PartState.Prepared)

@@ -26,6 +26,9 @@ internal sealed class LockRequest(CommandKind kind, TransactionPartId part, Part
     public byte[]? Command { get; set; }
     public RequestToken Token { get; set; }
     public MonotonicTime Deadline { get; set; }
+
+    /// <summary>When its command last arrived or was forwarded.</summary>
+    public MonotonicTime Since { get; set; }
     public bool HasWaited { get; set; }
 
     /// <summary>The younger holder that the client was last told about.</summary>
