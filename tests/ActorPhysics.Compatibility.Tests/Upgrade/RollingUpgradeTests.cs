@@ -67,10 +67,10 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
             nodes[index] = Start(Current, host, index, version: "2");
         }
 
+        await AskAsync(nodes[2], "progress");
         Assert.Equal("2 2", await AskAsync(nodes[0], "00:00:50"));
 
         // From here on no quorum exists without the last node.
-        await AskAsync(nodes[2], "progress");
         outcomes.Add(await AskAsync(nodes[0], "outcomes"));
         nodes[0].Kill();
         await AskAsync(nodes[2], "progress");
