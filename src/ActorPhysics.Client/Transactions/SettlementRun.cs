@@ -13,7 +13,10 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
+    // Parts whose groups refuse this client. The nodes settle those.
+    private readonly bool[] _isDenied = new bool[handle.Parts.Length];
     private bool _isClientClosed;
+    private bool _cannotCommit;
 
     public TransactionHandle Handle { get; } = handle;
 
@@ -33,13 +36,14 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
     {
         Keep(part, reply);
         TransactionAnswer answer = reply.Answer;
+        _cannotCommit |= answer.State == PartState.Aborted;
         Settlement.Hear(part, answer.State, answer.Time, answer.Reason, answer.Detail);
     }
 
     /// <summary>Goes on until enough is known or the time is over; never throws because somebody does not answer.</summary>
     public async Task RunAsync(Func<TransactionSettlement, bool> isEnough, TimeLimit deadline)
     {
-        while (!isEnough(Settlement) && !deadline.IsPast && !_isClientClosed && Settlement.Next() is { Count: > 0 } orders)
+        while (!isEnough(Settlement) && !deadline.IsPast && !_isClientClosed && Settlement.Next() is var orders && !orders.All(IsDenied))
         {
             PartReply?[] answers = await Task.WhenAll(orders.Select(order => AskAsync(order, deadline))).ConfigureAwait(false);
             bool isWhole = true;
@@ -64,6 +68,8 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
         }
     }
 
+    private bool IsDenied(SettlementOrder order) => _isDenied[order.Part.Value];
+
     private void Keep(PartNumber part, PartReply reply)
     {
         if (!reply.Answer.Results.IsEmpty)
@@ -79,6 +85,11 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
 
     private async Task<PartReply?> AskAsync(SettlementOrder order, TimeLimit deadline)
     {
+        if (IsDenied(order))
+        {
+            return null;
+        }
+
         PartAnchor anchor = Handle.Parts[(int)order.Part.Value];
         (CommandKind kind, byte[] payload) = SettlementRequests.Of(Settlement, order, anchor);
 
@@ -93,8 +104,14 @@ internal sealed class SettlementRun(PartRequests requests, TransactionHandle han
         {
             return await requests.AskAsync(kind, anchor, payload, deadline.Remaining, CancellationToken.None).ConfigureAwait(false);
         }
+        catch (RequestRefusedException refusal) when (_cannotCommit && refusal.Outcome is ResponseOutcome.NotAuthorized or ResponseOutcome.NoSuchGroup)
+        {
+            // A part voted no, so this one can only abort. Even if it is the home, the others may release their keys.
+            return new PartReply(new TransactionAnswer(PartState.Aborted, default), default, default);
+        }
         catch (Exception trouble) when (trouble is RequestException or ObjectDisposedException)
         {
+            _isDenied[order.Part.Value] = trouble is RequestRefusedException { Outcome: ResponseOutcome.NotAuthorized };
             _isClientClosed = trouble is ObjectDisposedException;
             return null;
         }
