@@ -103,6 +103,21 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public Task KillAsync(int node) => _standalone.Remove(node, out Node? running) ? running.KillAsync() : _akka!.KillAsync(node);
 
+    /// <summary>Kills a node and deletes its storage.</summary>
+    public async Task WipeAsync(int node)
+    {
+        await KillAsync(node);
+        if (_akka?.DatabaseOf(node) is { } database)
+        {
+            Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
+            Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(database)!, Path.GetFileName(database) + "*"), File.Delete);
+        }
+        else
+        {
+            Directory.Delete(Path.Combine(Folder, $"n{node}"), recursive: true);
+        }
+    }
+
     /// <param name="seeds">The nodes that the client is told of; all when none is named.</param>
     public async Task<ActorPhysicsClient> ConnectAsync(params int[] seeds)
     {

@@ -21,6 +21,10 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         && replay.Records.All(record =>
             HistoryEventCodec.TryDecode(record.Payload, out HistoryEvent? decoded, out _) && decoded is EpochPromised promise && promise.Run == default);
 
+    /// <summary>Instead of an import: the replica starts as one that lost its storage, so it never votes and its group replaces it.</summary>
+    public static void WriteLoss(string reason, JournalReplay replay, IJournal journal) =>
+        ReplicaRebirth.Append(journal, replay.Stream, replay.Next, new RepairBegun(new JournalDamage(reason, PromiseLost: true), logGivenUp: false));
+
     /// <param name="former">The group's incarnation when it was backed up.</param>
     /// <exception cref="InvalidDataException">The state is damaged, the machine cannot read it, or a space does not fit on the nodes.</exception>
     public void Write(Stream backup, GroupIncarnation former, JournalReplay replay, IJournal journal, ISnapshotStore snapshots)

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -22,16 +23,37 @@ internal sealed class BackupImporter(NodeOptions options)
         && (Generation is not { } generation || group.Id.CompareTo(RestoredConfig.LastGroupBefore(generation)) <= 0);
 
     /// <summary>Call before the replica is recovered. It blocks.</summary>
-    /// <exception cref="UnrecoverableReplicaException">The folder is missing or damaged, or the settings do not fit it.</exception>
+    /// <exception cref="UnrecoverableReplicaException">The folder is missing, damaged or read-only, or the settings do not fit it.</exception>
     public void ImportIfNew(HostedGroup group)
     {
-        using ReplicaStorage? storage = AppliesTo(group) ? group.Node.Ports.Replicas.Open(group.Stream) : null;
-        if (storage is not { HasRun: false } || storage.Journal.Replay(group.Stream) is not { } replay || !ReplicaImport.IsDue(replay))
+        if (!AppliesTo(group))
         {
             return;
         }
 
         string path = options.Cluster.RestoreFrom!;
+        using ReplicaStorage storage = group.Node.Ports.Replicas.Open(group.Stream);
+        if (!storage.HasRun && storage.Journal.Replay(group.Stream) is { } replay && ReplicaImport.IsDue(replay))
+        {
+            Import(group, path, storage, replay);
+        }
+
+        try
+        {
+            // At every start, because a crash may come between the import and its marker.
+            new RestoreFolder(path).MarkImported(Generation.GetValueOrDefault(), group.Node.Id, group.Id);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            throw Refusal(group, path, $"{fault.Message} The node records its import there: point cluster.restore-from to a folder that it can write to.");
+        }
+    }
+
+    private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
+        new($"Group {group.Id.Value} cannot be restored from '{path}': {reason}") { IsCausedBySettings = true };
+
+    private void Import(HostedGroup group, string path, ReplicaStorage storage, JournalReplay replay)
+    {
         GroupConfiguration founding = group.Origin.Founding;
 
         // With discovery each node lists only itself, and the founders are all that the nodes agree on.
@@ -40,7 +62,11 @@ internal sealed class BackupImporter(NodeOptions options)
         {
             var folder = new RestoreFolder(path);
             _groups ??= Checked(folder.ReadManifest()).Groups.ToDictionary(each => each.Id);
-            if (_groups.TryGetValue(founding.Group, out BackupGroup? source))
+            if (folder.WasImported(Generation!.Value, group.Node.Id, group.Id))
+            {
+                ReplicaImport.WriteLoss("it imported the backup before, and its journal is gone (to start the whole cluster over, run restore again)", replay, storage.Journal);
+            }
+            else if (_groups.TryGetValue(founding.Group, out BackupGroup? source))
             {
                 using Stream state = folder.OpenState(source.Id);
                 var import = new ReplicaImport(group.Settings, founding, Generation!.Value, [.. nodes.Order()]);
@@ -50,10 +76,7 @@ internal sealed class BackupImporter(NodeOptions options)
         catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException or InvalidDataException)
         {
             string remedy = fault is InvalidDataException ? "" : " If the restored cluster serves already, remove the setting cluster.restore-from.";
-            throw new UnrecoverableReplicaException($"Group {founding.Group.Value} cannot be restored from '{path}': {fault.Message}{remedy}")
-            {
-                IsCausedBySettings = true,
-            };
+            throw Refusal(group, path, fault.Message + remedy);
         }
     }
 

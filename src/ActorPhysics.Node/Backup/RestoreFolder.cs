@@ -67,6 +67,18 @@ internal sealed class RestoreFolder(string path)
 
     public Stream OpenState(GroupId group) => File.OpenRead(StatePath(group));
 
+    public bool WasImported(ConfigEpoch generation, NodeId node, GroupId group) => File.Exists(MarkerPath(generation, node, group));
+
+    /// <summary>Leaves a marker that outlives the node's storage. A folder that was deleted needs none.</summary>
+    public void MarkImported(ConfigEpoch generation, NodeId node, GroupId group)
+    {
+        if (File.Exists(StatePath(group)) && !WasImported(generation, node, group))
+        {
+            Write(MarkerPath(generation, node, group), static _ => { });
+            FileSync.SyncFolder(path);
+        }
+    }
+
     private static void Write(string path, Action<Stream> write)
     {
         using FileStream file = BackupFile.Create(path);
@@ -77,6 +89,8 @@ internal sealed class RestoreFolder(string path)
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
     private string StatePath(GroupId group) => Path.Combine(path, $"{group.Value}.state");
+
+    private string MarkerPath(ConfigEpoch generation, NodeId node, GroupId group) => Path.Combine(path, $"{group.Value}.n{node.Value}.{generation.Value}.imported");
 
     private string SettingsFor(BackupManifest manifest)
     {
