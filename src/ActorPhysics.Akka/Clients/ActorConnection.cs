@@ -11,7 +11,7 @@ using Akka.Actor;
 namespace ActorPhysics.Akka.Clients;
 
 /// <summary>A client's connection to a node's actor. Requests collect here until the <see cref="LinkActor"/> gets its turn, and then leave in batches.</summary>
-internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef node, IActorRef linkActor, FrameLimit frame)
+internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef node, IActorRef linkActor, FrameLimit frame, string cluster)
     : MessageConnection(core, link), INoSerializationVerificationNeeded
 {
     // Fits Akka.Remote's smallest frame, 32,000 bytes.
@@ -47,7 +47,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
         void Send(GroupId group)
         {
-            node.Tell(batch is [var only] ? new NodeRequest(default, group, only) : new RequestBatch(group, [.. batch]), linkActor);
+            node.Tell(batch is [var only] ? new NodeRequest(default, group, only, cluster) : new RequestBatch(group, [.. batch], cluster), linkActor);
             batch.Clear();
             bytes = 0;
         }

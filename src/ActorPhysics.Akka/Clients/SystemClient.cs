@@ -163,6 +163,6 @@ internal sealed class SystemClient
         IActorRef node = id == _settings.Node
             ? _ownNode
             : _system.Provider.ResolveActorRef($"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@{link.Address}/user/{PhysicsNode.ActorName}");
-        return Task.FromResult(link.Attach(new ActorConnection(core, link, node, linkActor, Frame) { Node = id }));
+        return Task.FromResult(link.Attach(new ActorConnection(core, link, node, linkActor, Frame, _settings.Cluster) { Node = id }));
     }
 }

@@ -22,8 +22,17 @@ internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byt
 /// <param name="Group">The group that it is about; <c>default</c> for the node itself.</param>
 internal sealed record NodeRequest(NodeId From, GroupId Group, ReadOnlyMemory<byte> Request, string Cluster = "") : IPhysicsMessage
 {
-    /// <summary>Nodes of release 0.1.0 name no cluster. They cannot belong to a restored one.</summary>
-    public bool IsOfCluster(string own) => From == default || Cluster == own || (Cluster.Length == 0 && RestoreFolder.GenerationOf(own) is null);
+    /// <summary>With a node report: where earlier systems ran on the sender's database. The sender fences them.</summary>
+    public ImmutableArray<string> FormerAddresses { get; init; } = [];
+
+    /// <summary>
+    /// Systems of release 0.1.0 name no cluster, and cannot be nodes of a restored one. That release served clients with any id, so theirs counts only after a restore.
+    /// </summary>
+    public bool IsOfCluster(string own) => Cluster == own || (From == default
+        ? Cluster.Length == 0 || !(IsRestored(own) || IsRestored(Cluster))
+        : Cluster.Length == 0 && !IsRestored(own));
+
+    private static bool IsRestored(string cluster) => RestoreFolder.GenerationOf(cluster) is not null;
 }
 
 /// <summary>A response of client.proto with its certificate.</summary>
@@ -36,7 +45,7 @@ internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemor
 }
 
 /// <summary>Requests that clients of one system have for a group, in one message.</summary>
-internal sealed record RequestBatch(GroupId Group, ImmutableArray<ReadOnlyMemory<byte>> Requests) : IPhysicsMessage;
+internal sealed record RequestBatch(GroupId Group, ImmutableArray<ReadOnlyMemory<byte>> Requests, string Cluster = "") : IPhysicsMessage;
 
 /// <summary>Responses to one asker, in one message. Equal certificates are sent once.</summary>
 internal sealed record ResponseBatch(ImmutableArray<NodeResponse> Responses) : IPhysicsMessage;

@@ -61,7 +61,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
     {
         LineSending line => Encode(new LineParcel(line.From, line.Message.Envelope.Group, LineMessageCodec.ToBody(line.Message), line.LoadDelay)),
         LineParcel line => Encode(line),
-        NodeRequest request => new Protos.NodeRequest { FromNode = request.From.Value, Group = request.Group.Value, Request = Wrap(request.Request), Cluster = request.Cluster },
+        NodeRequest request => Encode(request),
         NodeResponse response => new Protos.NodeResponse { Response = Wrap(response.Response), Proof = Wrap(response.Proof) },
         RequestBatch batch => Encode(batch),
         ResponseBatch batch => Encode(batch),
@@ -87,9 +87,10 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         "line.1" => Read(Protos.LineParcel.Parser, bytes, static line =>
             new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory, line.HasLoadDelayMs ? TimeSpan.FromMilliseconds(line.LoadDelayMs) : null)),
         "request.1" => Read(Protos.NodeRequest.Parser, bytes, static request =>
-            new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory, request.Cluster)),
+            new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory, request.Cluster) { FormerAddresses = [.. request.FormerAddresses] }),
         "response.1" => Read(Protos.NodeResponse.Parser, bytes, static response => new NodeResponse(response.Response.Memory, response.Proof.Memory)),
-        "requests.1" => Read(Protos.RequestBatch.Parser, bytes, static batch => new RequestBatch(new GroupId(batch.Group), [.. batch.Requests.Select(request => request.Memory)])),
+        "requests.1" => Read(Protos.RequestBatch.Parser, bytes, static batch =>
+            new RequestBatch(new GroupId(batch.Group), [.. batch.Requests.Select(request => request.Memory)], batch.Cluster)),
         "responses.1" => Read(Protos.ResponseBatch.Parser, bytes, ResponsesOf),
         "write.1" => Read(Protos.GroupOperation.Parser, bytes, WriteOf),
         "read.1" => Read(Protos.GroupOperation.Parser, bytes, ReadOf),
@@ -128,9 +129,18 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         return encoded;
     }
 
+    private static Protos.NodeRequest Encode(NodeRequest request) => new()
+    {
+        FromNode = request.From.Value,
+        Group = request.Group.Value,
+        Request = Wrap(request.Request),
+        Cluster = request.Cluster,
+        FormerAddresses = { request.FormerAddresses },
+    };
+
     private static Protos.RequestBatch Encode(RequestBatch batch)
     {
-        var message = new Protos.RequestBatch { Group = batch.Group.Value };
+        var message = new Protos.RequestBatch { Group = batch.Group.Value, Cluster = batch.Cluster };
         message.Requests.AddRange(batch.Requests.Select(Wrap));
         return message;
     }

@@ -128,7 +128,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case LineParcel parcel:
                 Ignore(parcel.From);
                 break;
-            case NodeRequest request when !request.IsOfCluster(_settings.Cluster):
+            case NodeRequest request when request.From != default && !request.IsOfCluster(_settings.Cluster):
                 Ignore(request.From, "it belongs to another cluster");
                 break;
             case NodeRequest request when request.From == default || IsFrom(request.From) || Meet(request):
@@ -140,7 +140,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case RequestBatch batch:
                 foreach (ReadOnlyMemory<byte> request in batch.Requests)
                 {
-                    Accept(new NodeRequest(default, batch.Group, request));
+                    Accept(new NodeRequest(default, batch.Group, request, batch.Cluster));
                 }
 
                 break;
@@ -206,6 +206,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             case ClientAddress announced when _roster.Find(Sender.Path.Address) is var from && from != default:
                 _clientAddresses.OnAnnouncement(from, announced);
+                break;
+            case ReplicaPicture probed when _roster.Find(Sender.Path.Address) is var expected && expected != probed.Node:
+                // The answer to the probe of RefuseDuplicate: another node has that address now.
+                Note(expected, isUp: false);
                 break;
             case JournalProbe.Fit:
                 _ = _manifest.CheckAsync().PipeTo(Self, success: static () => OpenRegistry.Instance);
@@ -307,10 +311,27 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             return false;
         }
 
+        // A system of release 0.1.0 cannot say whom it succeeds.
+        bool isSuccessor = message.Cluster.Length == 0 || message.FormerAddresses.Contains(_roster.TextOf(report.Node));
+        if (!isSuccessor && _core?.Directory.IsDuplicate(report.Node, report.Address) == true)
+        {
+            RefuseDuplicate(report.Node, request.RequestId);
+            return false;
+        }
+
         _log.Info("{0}: {1} is at {2} now", _settings.Node, report.Node, report.Address);
         _roster.Learn(report.Node, report.Name, report.Address);
         _core?.Directory.Learn(report.Node, report.Name, report.Address);
+        Note(report.Node, isUp: true);
         return true;
+    }
+
+    private void RefuseDuplicate(NodeId node, RequestId report)
+    {
+        _roster.Refuse(Sender, report, ResponseOutcome.Refused, $"duplicate node id: {node} runs at {_roster.TextOf(node)}");
+
+        // A node counts as up until a message to it fails. If it is gone, this probe lets a later report through.
+        _roster.ActorOf(node)?.Tell(new AskReplica(_settings.Options.Config.Group), Self);
     }
 
     private void Ignore(NodeId claimed, string? reason = null)
@@ -331,7 +352,13 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_requesters is null)
+        if (!message.IsOfCluster(_settings.Cluster))
+        {
+            string reason = $"This system belongs to cluster '{message.Cluster}', the node to '{_settings.Cluster}'. "
+                + "If the cluster was restored from a backup, its data went back: restart the system with the new cluster.id.";
+            _roster.Refuse(Sender, request.RequestId, ResponseOutcome.NotAuthorized, reason);
+        }
+        else if (_requesters is null)
         {
             _roster.Refuse(Sender, request.RequestId, ResponseOutcome.Unavailable, $"{_settings.Node} has not started");
         }
@@ -369,6 +396,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             _registry.Open(Sender);
             if (isFirst)
             {
+                _roster.SetPredecessors(opened.Events.OfType<IncarnationBegan>().Select(began => began.Owner));
                 StartCore(_registry);
             }
         }

@@ -16,6 +16,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class NodeRoster : INodeDirectory
 {
+    private const int MaxFormerAddresses = 8;
     private static readonly TimeSpan RestAfterLoss = TimeSpan.FromMilliseconds(500);
 
     private readonly ExtendedActorSystem _system;
@@ -48,6 +49,13 @@ internal sealed class NodeRoster : INodeDirectory
     public string SystemName { get; }
 
     public ImmutableArray<ClusterNodeStatus> Nodes { get; private set; } = [];
+
+    /// <summary>The latest other addresses, as <c>host:port</c>, at which a system ran on this node's database.</summary>
+    public ImmutableArray<string> FormerAddresses { get; private set; } = [];
+
+    /// <param name="systems">The <see cref="SystemName"/> of each system that opened the database, oldest first.</param>
+    public void SetPredecessors(IEnumerable<string> systems) =>
+        FormerAddresses = [.. systems.Reverse().Select(name => name.Split('#')[0].Split('@')[^1]).Except([TextOf(Self)]).Take(MaxFormerAddresses)];
 
     public string TextOf(NodeId node) => _nodes.TryGetValue(node, out Known? known) ? known.Node.Address : "";
 

@@ -30,7 +30,11 @@ internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : IN
             return SendResult.TooLong;
         }
 
-        peer.Tell(new NodeRequest(roster.Self, request.Group, encoded, core().Options.Cluster.Id), roster.Door);
+        var message = new NodeRequest(roster.Self, request.Group, encoded, core().Options.Cluster.Id)
+        {
+            FormerAddresses = request.Kind == RequestKind.NodeReport ? roster.FormerAddresses : [],
+        };
+        peer.Tell(message, roster.Door);
         return SendResult.Accepted;
     }
 

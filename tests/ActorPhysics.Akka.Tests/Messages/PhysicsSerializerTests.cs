@@ -28,9 +28,9 @@ public sealed class PhysicsSerializerTests : IDisposable
         IPhysicsMessage[] messages =
         [
             new LineParcel(new NodeId(1), new GroupId(2), Bytes),
-            new NodeRequest(new NodeId(1), new GroupId(2), Bytes),
+            new NodeRequest(new NodeId(1), new GroupId(2), Bytes, "shop") { FormerAddresses = ["127.0.0.1:7101"] },
             new NodeResponse(Bytes, Bytes),
-            new RequestBatch(new GroupId(2), [Bytes, Bytes]),
+            new RequestBatch(new GroupId(2), [Bytes, Bytes], "shop"),
             new ResponseBatch([new NodeResponse(Bytes, default), new NodeResponse(Bytes, Proof), new NodeResponse(Bytes, Proof), new NodeResponse(Bytes, Bytes)]),
             new StrongWrite(Bytes, TimeSpan.FromSeconds(3)),
             new GroupRead(Bytes, TimeSpan.FromSeconds(3), ConsistencyLevel.LeaseRead),
