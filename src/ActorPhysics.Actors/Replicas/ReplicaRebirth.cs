@@ -51,7 +51,7 @@ public static class ReplicaRebirth
         ArgumentNullException.ThrowIfNull(snapshots);
         ReplicaId newcomer = recovery.Configuration.Members[0].Replica;
         ApplyAll(survivor.Replica, survivor.State);
-        survivor.State.BeginAnew(recovery.Configuration.Epoch);
+        survivor.State.BeginIncarnation(recovery.Configuration.Epoch, survivor.Replica.Configurations.Newest.Incarnation);
         SnapshotDescription snapshot = Save(survivor.State, recovery.At, recovery.Configuration, newcomer, snapshots);
 
         // No epoch of the new incarnation is below one of the old: coordinates go on ascending.

@@ -9,13 +9,19 @@ public sealed partial class ReplicatedState
     /// <param name="former">The incarnation that applied its entries.</param>
     internal void BeginRestored(ConfigEpoch generation, GroupIncarnation former)
     {
+        BeginIncarnation(generation, former);
+
+        // What has arrived of a handoff names the giver's former incarnation. The giver still has all of it.
+        _keys?.DropIncoming();
+    }
+
+    /// <summary>After a restore or a forced recovery. The former incarnation may have delivered the effects of prepared transactions, so they keep their keys.</summary>
+    internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former)
+    {
         BeginAnew(generation);
         if (Transactions is { Prepared.Count: > 0 })
         {
             _parts.Outbox.Inherit(Applied.Index, former);
         }
-
-        // What has arrived of a handoff names the giver's former incarnation. The giver still has all of it.
-        _keys?.DropIncoming();
     }
 }

@@ -1,11 +1,14 @@
 using System.Text;
+using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Tests.Replicas;
 using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Outbox;
 using static ActorPhysics.Actors.Tests.StateMachines.Handoffs.ShardReplica;
 
@@ -27,6 +30,21 @@ public sealed class OutboxPartTests
         Assert.Equal(new EffectId(new GroupIncarnation(9), _group.State.Applied, EntryOrdinal.First, 0), owed.Effect.Id);
         Assert.Equal(("world", "a", "a-2"), (owed.Effect.Destination, owed.Effect.OrderingKey, TextOf(owed.Effect)));
         Assert.Equal(_group.State.Applied, owed.Owed);
+    }
+
+    [Fact]
+    public void A_prepared_transaction_keeps_the_keys_of_its_effects_in_a_new_incarnation()
+    {
+        _group.Now = 1_000;
+        _group.Apply(CommandKind.Prepare, TestParts.Prepare(1, JsonSerializer.SerializeToUtf8Bytes(new Note("k", -1), JsonPayload.Strict)));
+        _group.State.BeginIncarnation(new ConfigEpoch(5), former: new GroupIncarnation(9));
+        _group.Restart();
+        _group.State.Incarnation = new GroupIncarnation(10);
+
+        _group.Apply(CommandKind.Finish, TestParts.Commit(1));
+        _group.Note("k", -2);
+
+        Assert.Equal([9UL, 10UL], _group.State.Outbox.Pending.Values.Select(owed => owed.Effect.Id.Incarnation.Value));
     }
 
     [Fact]
