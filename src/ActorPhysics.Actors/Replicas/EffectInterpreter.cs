@@ -357,15 +357,8 @@ internal sealed class EffectInterpreter(
                 continue;
             }
 
-            if (outcome == QueryOutcome.KeyLocked && serve.Level == ReadLevel.Lease)
-            {
-                // The lease may end while the read waits. The client falls back to a strong read.
-                ports.Replies.Refused(read.Request, Refusal.NoLease, HintAt(engine.Leader), "a transaction has locked the key");
-                continue;
-            }
-
             // No lock ends while a backup pauses the log, and the backup itself waits for a read.
-            if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0 && engine.BlockedReads.TryAdd(read, frontier, proof))
+            if (outcome == QueryOutcome.KeyLocked && engine.Pauses == 0 && engine.BlockedReads.TryAdd(read, frontier, proof, serve.AnswerBefore))
             {
                 continue;
             }

@@ -39,6 +39,9 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     private int _waiting;
     private bool _isSealed;
 
+    // Commands that are held back must not keep reads out: a backup's pause ends with a read.
+    private bool _holdsCommands;
+
     private sealed class Batch
     {
         public CommandBatchWriter Writer { get; } = new();
@@ -106,7 +109,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     public bool TryOfferRead(RequestToken request, ReadOnlySpan<byte> query, ReadLevel level, ConsistencyLevel asked, KeyRange? scope, LogTime? moment)
     {
         // Reads under way count too: they are forgotten only when they are answered.
-        if (IsFull || _slots.Count - _free.Count >= bounds.MaximumCommands)
+        if ((IsFull && !_holdsCommands) || _slots.Count - _free.Count >= bounds.MaximumCommands)
         {
             return false;
         }
@@ -178,6 +181,7 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     /// <param name="withLeaderReads">Or all reads but those that any replica may answer wait on.</param>
     public void Drain(MonotonicTime now, LogTime wallTime, bool withCommands, bool withLeaderReads, List<LineInput> inputs)
     {
+        _holdsCommands = !withCommands;
         if (withCommands)
         {
             DrainCommands(now, wallTime, inputs);

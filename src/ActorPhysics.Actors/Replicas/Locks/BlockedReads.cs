@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Buffers;
 namespace ActorPhysics.Actors.Replicas.Locks;
 
 /// <summary>
-/// Strong reads that met a write lock. A contended key is free only between two entries, which a client's retry would never hit. The read's
+/// Strong and lease reads that met a write lock. A contended key is free only between two entries, which a client's retry would never hit. The read's
 /// certificate stays good: any state at or after its frontier may answer it.
 /// </summary>
 internal sealed class BlockedReads(ReplicaPorts ports)
@@ -17,20 +17,20 @@ internal sealed class BlockedReads(ReplicaPorts ports)
 
     private readonly Queue<Blocked> _reads = new();
 
-    private sealed record Blocked(RequestIntake.PendingRead Read, Coordinate Frontier, ReadOnlyMemory<byte> Proof, MonotonicTime Deadline);
+    private sealed record Blocked(RequestIntake.PendingRead Read, Coordinate Frontier, ReadOnlyMemory<byte> Proof, MonotonicTime Deadline, MonotonicTime LeaseEnd);
 
     public bool IsEmpty => _reads.Count == 0;
 
     public bool HasExpired => _reads.TryPeek(out Blocked? oldest) && oldest.Deadline <= ports.Clock.Now;
 
-    public bool TryAdd(in RequestIntake.PendingRead read, Coordinate frontier, ReadOnlyMemory<byte> proof)
+    public bool TryAdd(in RequestIntake.PendingRead read, Coordinate frontier, ReadOnlyMemory<byte> proof, MonotonicTime leaseEnd)
     {
         if (_reads.Count >= MaxReads || read.Query.Length > MaxQueryBytes)
         {
             return false;
         }
 
-        _reads.Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, ports.Clock.Now + LockQueue.MaxWait));
+        _reads.Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, ports.Clock.Now + LockQueue.MaxWait, leaseEnd));
         return true;
     }
 
@@ -50,7 +50,11 @@ internal sealed class BlockedReads(ReplicaPorts ports)
             Blocked blocked = _reads.Dequeue();
             answer.Clear();
             QueryOutcome outcome = state.Query(blocked.Read.Query.Span, blocked.Read.Scope, answer, isLinearizable: true);
-            if (outcome == QueryOutcome.KeyLocked && now < blocked.Deadline)
+            if (!blocked.LeaseEnd.IsNever && ports.Clock.Now >= blocked.LeaseEnd)
+            {
+                ports.Replies.Refused(blocked.Read.Request, Refusal.NoLease, default, "the lease ended while the read waited for a lock");
+            }
+            else if (outcome == QueryOutcome.KeyLocked && now < blocked.Deadline)
             {
                 _reads.Enqueue(blocked);
             }

@@ -1,0 +1,69 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Locks;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Reads;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Actors.Tests.Replicas;
+
+public sealed class ReadsUnderLockTests
+{
+    private static readonly RequestToken Reader = new(1, 2);
+
+    private readonly ReplicaWorld _world = new(voters: 1);
+
+    public ReadsUnderLockTests()
+    {
+        _world.Elect();
+        Assert.True(_world.Offer(1, CommandKind.Prepare, TestParts.Prepare(1, KvCommands.Put("k", "v"u8))));
+        _world.Commit();
+    }
+
+    [Fact]
+    public void A_lease_read_is_answered_when_the_lock_ends()
+    {
+        Read(ReadLevel.Lease, ConsistencyLevel.LeaseRead);
+
+        Assert.True(_world.Offer(3, CommandKind.Finish, TestParts.Commit(1)));
+        _world.Commit();
+
+        Assert.Equal(KvOutcome.Found, KvResult.OutcomeOf(_world.Results[Reader.Request]));
+    }
+
+    [Fact]
+    public void A_lease_read_is_refused_when_its_lease_ends_first()
+    {
+        Read(ReadLevel.Lease, ConsistencyLevel.LeaseRead);
+
+        _world.Loop.Advance(TimeSpan.FromSeconds(10));
+        _world.Commit();
+
+        Assert.Equal((Reader, Refusal.NoLease), Assert.Single(_world.RefusedRequests));
+    }
+
+    [Fact]
+    public void Waiters_that_expire_during_a_backup_leave_room_for_its_read()
+    {
+        _world.Actor.PauseCommands();
+        for (int i = 0; i < IntakeBounds.Default.MaximumCommands; i++)
+        {
+            Assert.True(_world.OfferPut(10 + (ulong)i, "k"));
+        }
+
+        _world.Commit();
+        _world.Loop.Advance(LockQueue.MaxWait * 2);
+        _world.Commit();
+        Read(ReadLevel.Strong, ConsistencyLevel.StrongRead);
+
+        Assert.Equal(Reader, Assert.Single(_world.ServedReads));
+    }
+
+    private void Read(ReadLevel level, ConsistencyLevel asked)
+    {
+        Assert.True(_world.Actor.TryOfferRead(Reader, KvCommands.Get("k"), level, asked));
+        _world.Commit();
+    }
+}
