@@ -2,13 +2,16 @@ using System.Buffers.Binary;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Actors.Replicas;
 
@@ -19,7 +22,7 @@ internal sealed record Rejection(string Reason, bool IsTemporary = false);
 
 /// <summary>
 /// Keeps out of the log what the members cannot take: growth beyond a quota, and commands of a machine version that some of them lack. Only the leader
-/// decides, so settings may differ between nodes. Whatever ends a transaction, a handoff or an effect always passes.
+/// decides, so settings may differ between nodes. Whatever ends a transaction, a handoff or an effect passes every quota.
 /// </summary>
 internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPorts ports)
 {
@@ -27,6 +30,10 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
     // The last report of each peer that is connected.
     private readonly Dictionary<ReplicaId, HostReport> _peers = [];
+
+    // Peers whose shortage was reported before the group went quiescent, and how long their next report is awaited.
+    private readonly HashSet<ReplicaId> _staleShortages = [];
+    private MonotonicTime _reportsDue;
     private bool _isAnyPeerShort;
     private MonotonicTime _nextRaise;
     private MonotonicTime _nextHandover;
@@ -56,6 +63,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
     public void Hear(ReplicaId peer, HostReport report)
     {
+        _staleShortages.Remove(peer);
         if (!_peers.TryGetValue(peer, out HostReport known) || known != report)
         {
             _peers[peer] = report;
@@ -102,6 +110,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         try
         {
             return command.Kind == CommandKind.HandOut ? CheckHandOut()
+                : command.Kind == CommandKind.TakeIn ? CheckTakeIn(command)
                 : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command)
                 : null;
         }
@@ -112,9 +121,32 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     }
 
     /// <summary>Every replica packs the range itself, and different versions may pack different bytes.</summary>
-    private Rejection? CheckHandOut() => MembersWithState.Select(VersionOn).Any(version => version != 0 && version != engine.State.Definition.Version)
-        ? new Rejection($"keys do not move while members run different versions of state machine '{engine.State.Definition.Name}'", IsTemporary: true)
-        : null;
+    private Rejection? CheckHandOut()
+    {
+        // Until the raise, a member that reports no version may run an older one.
+        if (MembersWithState.Select(VersionOn).All(version => version == engine.State.Definition.Version || (version == 0 && !engine.State.AwaitsRaise)))
+        {
+            return null;
+        }
+
+        WakeGroup();
+        return new Rejection($"keys do not move until all members report the same version of state machine '{engine.State.Definition.Name}'", IsTemporary: true);
+    }
+
+    /// <summary>The giver's version arrives with the keys and would stop the members that lack it. The first piece names it.</summary>
+    private Rejection? CheckTakeIn(in CommandView command)
+    {
+        if (!HandoffCodec.TryDecode(command.Payload, out TakeIn? order, out ReadOnlyMemory<byte> piece) || order.OffsetBytes != 0)
+        {
+            return null;
+        }
+
+        using var parcel = new MemoryStream(piece.ToArray());
+        int needed = ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0;
+        return needed > engine.State.MachineVersion && MembersWithState.Select(VersionOn).Any(version => version < needed && (version != 0 || engine.State.IsVersioned))
+            ? WaitFor(needed)
+            : null;
+    }
 
     private Rejection? CheckVersion(in CommandView command) =>
         engine.State.AwaitsRaise && engine.State.VersionOf(command) is var needed && needed > engine.State.MachineVersion ? WaitFor(needed) : null;
@@ -137,7 +169,8 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         WakeGroup();
 
         // A new leader may not have applied the first attempt of this command yet, or the deletes that made room.
-        bool isTemporary = engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch || TryHandOver();
+        bool isTemporary = engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch || TryHandOver()
+            || (_staleShortages.Count > 0 && ports.Clock.Now < _reportsDue);
         return new Rejection($"Quota reached: {quota}. Reads and deletes still work.", isTemporary);
     }
 
@@ -167,6 +200,9 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     {
         if (engine.IsQuiescent)
         {
+            _staleShortages.Clear();
+            _staleShortages.UnionWith(_peers.Keys.Except(PeersWithRoom));
+            _reportsDue = ports.Clock.Now + RetryPause;
             engine.Propose(CommandKind.NoteTime, []);
         }
     }

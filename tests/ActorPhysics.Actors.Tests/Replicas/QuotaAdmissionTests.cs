@@ -1,6 +1,10 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
@@ -58,6 +62,35 @@ public sealed class QuotaAdmissionTests
         _world.Loop.RunUntilIdle();
 
         Assert.Equal(0, _capacity.ReservedBytes);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_quiescent_group_hears_its_peers_before_it_refuses_for_good(bool isStillFull)
+    {
+        var full = new HostReport(1, LacksMemory: false, LacksDisk: true);
+        var world = new ReplicaWorld(voters: 2, options: new LineOptions { QuiesceAfter = TimeSpan.FromSeconds(1) }, capacity: _capacity);
+        world.ElectWithPeer(full);
+        for (int step = 0; step < 500 && !world.Sent.OfType<Quiesce>().Any(); step++)
+        {
+            world.Loop.Advance(TimeSpan.FromMilliseconds(10));
+            world.Commit();
+            if (world.Sent.OfType<Heartbeat>().LastOrDefault() is { } heartbeat)
+            {
+                world.Receive(new HeartbeatAnswer(world.FromPeer(full), heartbeat.Round));
+            }
+        }
+
+        world.Receive(new QuiesceAccepted(world.FromPeer(full), world.Sent.OfType<Quiesce>().Last().Round));
+        Assert.True(Offer()?.IsTemporary);
+        Assert.True(Offer()?.IsTemporary);
+
+        world.Receive(new AppendAccepted(world.FromPeer(full with { LacksDisk = isStillFull }), new LogIndex(1)));
+
+        Assert.Equal<bool?>(isStillFull ? false : null, Offer()?.IsTemporary);
+
+        Rejection? Offer() => world.Actor.TryOfferCommand(new RequestToken(1, 1), new CommandView { Payload = Put }, out Rejection? rejection) ? null : rejection;
     }
 
     private byte[] Apply(in CommandView command)

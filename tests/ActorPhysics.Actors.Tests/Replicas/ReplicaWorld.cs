@@ -9,6 +9,7 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -107,6 +108,21 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         MakeDurable();
         MakeDurable();
     }
+
+    /// <summary>Wins the first election with the vote of replica 2.</summary>
+    public void ElectWithPeer(HostReport report)
+    {
+        Elect();
+        Receive(new PreVoteAnswer(FromPeer(report) with { Epoch = LeaderEpoch.None }, new LeaderEpoch(1), granted: true));
+        MakeDurable();
+        Receive(new VoteAnswer(FromPeer(report), granted: true));
+        MakeDurable();
+        Receive(new AppendAccepted(FromPeer(report), new LogIndex(1)));
+        Assert.Equal(LineRole.Leader, Actor.Role);
+    }
+
+    public Envelope FromPeer(HostReport report) =>
+        new(Configuration.Group, Configuration.Incarnation, new ReplicaId(2), new ReplicaRun(1), Actor.Replica, new LeaderEpoch(1)) { Stamp = new SenderStamp { Host = report } };
 
     public void Receive(LineMessage message)
     {

@@ -1,11 +1,16 @@
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Tests.Replicas;
 using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Actors.Tests.StateMachines;
 
@@ -52,6 +57,31 @@ public sealed class MachineVersionTests
         Raise(taker, 2);
 
         Assert.Equal("3", taker.Apply(CommandKind.User, Command).Text);
+    }
+
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Keys_move_only_when_every_member_reports_their_version(int peerVersion, bool moves)
+    {
+        ShardReplica giver = Replica(version: 2, KeyRange.All);
+        Raise(giver, 2);
+        HandOut order = giver.Order(1, ShardReplica.Range("a", null), Replica(version: 2, range: null), version: 2);
+        giver.HandOut(order);
+        var world = new ReplicaWorld(voters: 2, giver.State.Definition, ShardReplica.Keys(null));
+        world.ElectWithPeer(new HostReport { MachineVersion = peerVersion });
+
+        Assert.Equal(moves, IsAdmitted(CommandKind.HandOut, HandoffCodec.Encode(order)));
+        Assert.Equal(moves, IsAdmitted(CommandKind.TakeIn, HandoffCodec.Encode(giver.Carry(order), giver.Parcel(order))));
+        Assert.True(!moves || IsAdmitted(CommandKind.TakeIn, HandoffCodec.Encode(giver.Carry(order), giver.Parcel(order).AsSpan(0, 20))));
+
+        bool IsAdmitted(CommandKind kind, byte[] payload)
+        {
+            bool isAdmitted = world.Actor.TryOfferCommand(new RequestToken(1, 1), new CommandView { Kind = kind, Payload = payload }, out Rejection? rejection);
+            Assert.True(isAdmitted || rejection is { IsTemporary: true });
+            return isAdmitted;
+        }
     }
 
     private static void Raise(ShardReplica replica, byte version) => replica.Apply(CommandKind.RaiseVersion, [version, 0, 0, 0]);
