@@ -23,6 +23,7 @@ internal sealed class SystemClient
     private readonly ExtendedActorSystem _system;
     private readonly PhysicsSettings _settings;
     private readonly IActorRef _ownNode;
+    private readonly PendingLimits _limits = new();
 
     // Guarded by the core's gate.
     private readonly Dictionary<NodeAddress, IActorRef> _linkActors = [];
@@ -45,6 +46,8 @@ internal sealed class SystemClient
         Client = new ActorPhysicsClient(new ClientCore(options)) { IsOwnedByNode = true };
     }
 
+    public static OperationReply GroupOverloaded { get; } = new(ResponseOutcome.Overloaded, MayHaveTakenEffect: false) { Detail = "too many operations are pending for this group" };
+
     public ActorPhysicsClient Client { get; }
 
     public FrameLimit Frame { get; }
@@ -53,6 +56,14 @@ internal sealed class SystemClient
     /// <param name="target">A key of a space, or a group.</param>
     public async Task ServeAsync(PartAnchor target, GroupOperation operation, IActorRef asker, IActorRef self)
     {
+        // Operations that wait for a shard map count as one group.
+        GroupId group = target.Group == default && target.Space.Length > 0 ? OwnerOf(target.Space, target.Key).GetValueOrDefault() : target.Group;
+        if (!_limits.TryAdd(group, operation.Payload.Length))
+        {
+            Reply(asker, GroupOverloaded, self);
+            return;
+        }
+
         OperationReply reply;
         try
         {
@@ -63,6 +74,7 @@ internal sealed class SystemClient
             reply = ReplyOf(failure, operation);
         }
 
+        _limits.Remove(group, operation.Payload.Length);
         Reply(asker, reply, self);
     }
 

@@ -15,6 +15,7 @@ namespace ActorPhysics.Akka.Spaces;
 /// </summary>
 internal sealed class RegionGateway(SystemClient client, string space, IActorRef region) : UntypedActor
 {
+    private readonly PendingLimits _limits = new();
     private int _pending;
     private long _pendingBytes;
 
@@ -48,12 +49,19 @@ internal sealed class RegionGateway(SystemClient client, string space, IActorRef
 
     private async Task AskEntityAsync(GroupId owner, SpaceOperation keyed, IActorRef asker, IActorRef self)
     {
+        if (!_limits.TryAdd(owner, keyed.Operation.Payload.Length))
+        {
+            client.Reply(asker, SystemClient.GroupOverloaded, self);
+            return;
+        }
+
         Interlocked.Increment(ref _pending);
         Interlocked.Add(ref _pendingBytes, keyed.Operation.Payload.Length);
 
         // The envelope fixes the entity. Otherwise two regions with different versions of the map could pass the message back and forth.
         var envelope = new ShardingEnvelope(ShardMapExtractor.EntityOf(owner), keyed);
         OperationReply reply = await MachineCalls.AskAsync(region, keyed.Operation, envelope, MachineCalls.EntityGrace, CancellationToken.None).ConfigureAwait(false);
+        _limits.Remove(owner, keyed.Operation.Payload.Length);
         Interlocked.Decrement(ref _pending);
         Interlocked.Add(ref _pendingBytes, -keyed.Operation.Payload.Length);
         client.Reply(asker, reply, self);
