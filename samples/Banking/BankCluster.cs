@@ -126,7 +126,8 @@ internal sealed class BankCluster : IBankHost
             async () =>
             {
                 states = [.. (await GroupsAsync(withStateHash: true)).Select(group => group.Select(status => status.Replicas.First(replica => replica.IsLocal).StateHash).ToArray())];
-                return states.All(group => group.Length == IBankHost.VaultCount && group.All(state => state is not null && state.Value.At == group[0]!.Value.At));
+                return states.Length > 0
+                    && states.All(group => group.Length == IBankHost.VaultCount && group.All(state => state is not null && state.Value.At == group[0]!.Value.At));
             },
             "the replicas do not reach the same index");
         int unequal = states.Count(group => group.Distinct().Count() > 1);

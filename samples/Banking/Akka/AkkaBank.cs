@@ -83,7 +83,7 @@ internal sealed class AkkaBank : IBankHost
         await _vaults.StartAsync((int)id.Value);
 
         // A process is begun at once and ready a while later.
-        await BankHostExtensions.WaitAsync(async () => (await ReplicasAsync(id)).Length > 0, $"vault-{id.Value} does not answer", StartPatience);
+        await WaitForReplicasAsync(id);
     }
 
     public async Task<ImmutableArray<VaultView>> VaultsAsync() =>
@@ -130,16 +130,24 @@ internal sealed class AkkaBank : IBankHost
         }
     }
 
-    private async Task<ImmutableArray<ReplicaPicture>> ReplicasAsync() => [.. (await Task.WhenAll(Vaults.Select(ReplicasAsync))).SelectMany(replicas => replicas)];
+    /// <summary>Asks each vault until it answers, so that a slow vault is not taken for one without replicas.</summary>
+    private async Task<ImmutableArray<ReplicaPicture>> ReplicasAsync() => [.. (await Task.WhenAll(Vaults.Select(WaitForReplicasAsync))).SelectMany(replicas => replicas)];
+
+    private async Task<ImmutableArray<ReplicaPicture>> WaitForReplicasAsync(NodeId vault)
+    {
+        ImmutableArray<ReplicaPicture> replicas = [];
+        await BankHostExtensions.WaitAsync(async () => (replicas = await ReplicasAsync(vault)).Length > 0, $"vault-{vault.Value} does not answer", StartPatience);
+        return replicas;
+    }
 
     /// <summary>Empty when the vault does not answer: it may be starting, or be gone.</summary>
     private async Task<ImmutableArray<ReplicaPicture>> ReplicasAsync(NodeId vault)
     {
         try
         {
-            return await _physics.ReplicasAsync(vault).WaitAsync(TimeSpan.FromSeconds(1));
+            return await _physics.ReplicasAsync(vault);
         }
-        catch (Exception silence) when (silence is TimeoutException or AskTimeoutException)
+        catch (AskTimeoutException)
         {
             return [];
         }
