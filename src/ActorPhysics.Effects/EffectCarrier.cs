@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Outbox;
 
@@ -12,6 +13,7 @@ namespace ActorPhysics.Effects;
 /// <param name="configured">Those that the settings name.</param>
 /// <param name="timeout">For one attempt.</param>
 /// <param name="time">The clock of that time-out.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, EffectDeliverers configured, TimeSpan timeout, TimeProvider time) : IEffectCarrier
 {
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => _ = Task.Run(async () =>

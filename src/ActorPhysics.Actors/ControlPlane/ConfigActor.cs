@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
@@ -20,12 +21,14 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// <param name="Requests">The way to the nodes, this one included.</param>
 /// <param name="Directory">Told of every node that the config group decided.</param>
 /// <param name="Clock">The wall clock tells since when nodes are absent.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigHost(NodeId Self, INodeRequests Requests, INodeDirectory Directory, IReplicaClock Clock);
 
 /// <summary>
 /// The shell of <see cref="ConfigController"/>: it lives beside a replica of the config group, is in office while that replica leads and has applied an entry of
 /// its own epoch, and turns effects into proposals to that replica and requests to nodes. Used on the loop only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarget
 {
     private const int KeptConfigurations = 4;

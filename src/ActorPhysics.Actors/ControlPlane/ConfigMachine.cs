@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Protocol.ControlPlane;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// The machine of the config group: <see cref="ConfigState"/> behind the bytes of config.proto. The state is immutable, so a capture costs nothing and the
 /// config actor beside the replica may look at it between applies.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator
 {
     /// <summary>The machine's name in settings: <c>config</c>.</summary>

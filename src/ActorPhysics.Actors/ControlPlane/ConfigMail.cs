@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
@@ -5,6 +6,7 @@ using ActorPhysics.Protocol.ControlPlane;
 namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>What the config actor's mailbox holds.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ConfigMail;
 
 /// <summary>A node reported.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
@@ -14,6 +15,7 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// </summary>
 /// <param name="configGroup">The config group's id.</param>
 /// <param name="actor">What every config actor runs with.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ControlDesk(GroupId configGroup, ConfigPolicy policy, ActorSettings actor, NodeReporter reporter, ConfigHost host) : ITimerTarget
 {
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(1);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -12,6 +13,7 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// <param name="Resident">The replica that lives here; none when none does.</param>
 /// <param name="Highest">The highest id of a replica that was ever ordered here.</param>
 /// <param name="End">The incarnation that is over; null while the group may live here.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HostingPage(GroupCharter? Charter, ReplicaId Resident, ReplicaId Highest, GroupIncarnation? End)
 {
     public static HostingPage Empty { get; } = new(null, ReplicaId.None, ReplicaId.None, null);
@@ -20,6 +22,7 @@ public sealed record HostingPage(GroupCharter? Charter, ReplicaId Resident, Repl
 /// <summary>A replica that has its place on a node.</summary>
 /// <param name="Actor">Null while it does not run.</param>
 /// <param name="IsRecovering">Whether it will run soon.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PresentReplica(ReplicaId Id, ReplicaActor? Actor, bool IsRecovering = false)
 {
     /// <summary>Whether it takes part, or will.</summary>
@@ -27,6 +30,7 @@ public readonly record struct PresentReplica(ReplicaId Id, ReplicaActor? Actor, 
 }
 
 /// <summary>Where the replicas of a node live, and the book in which it notes which ones, before it says or does anything about them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaHomes
 {
     NodeId Node { get; }
@@ -52,6 +56,7 @@ public interface IReplicaHomes
 /// <summary>
 /// Carries out the config group's orders about a node's replicas by the <see cref="HostingRules"/>: everything is in the book before it is said or acted on. A crash may come between any two steps. Orders come on the loop and are answered there.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HostingDesk(IReplicaHomes homes, IBackgroundWorker worker, IEventLoop loop) : IHostingOrders
 {
     // Groups of which an order is under way, and who waits for it; null where it is not one to host.

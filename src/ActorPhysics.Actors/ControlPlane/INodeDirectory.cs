@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>Where the nodes of the cluster are reached: those of the settings, and those of which the config group told since. Used on the loop only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeDirectory
 {
     /// <summary>All nodes that are known, in the order of their ids.</summary>

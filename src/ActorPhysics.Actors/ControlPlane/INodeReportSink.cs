@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>What the config leader makes of a node's report.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReportReception
 {
     /// <summary>This node's replica of the config group does not lead: the reporter asks elsewhere.</summary>
@@ -18,6 +20,7 @@ public enum ReportReception
 }
 
 /// <summary>Where the reports of nodes end: the config actor. Used on the loop only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeReportSink
 {
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>A replica that lives on the node and takes part.</summary>
 /// <param name="Commands">How many it has applied in this run of the node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReportedReplica(ReplicaActor Actor, long Commands);
 
 /// <summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -10,9 +11,11 @@ namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>What a node says of itself in every report.</summary>
 /// <param name="Address">Where it is reached, as <c>host:port</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReportingNode(NodeId Node, string Name, string Address, ZoneName Zone, int Weight);
 
 /// <summary>How reports travel: over the connections of nodes, or as a stranger's call to a node that does not know this one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReportRoad
 {
     /// <summary>Sends a report; false when there is no way to that node, and then nothing is answered.</summary>
@@ -32,6 +35,7 @@ public interface IReportRoad
 /// beginning with the config group's founding members; to a node that does not know this one yet it speaks as a client would, and so becomes known.
 /// Answers teach it where the other nodes are. On the loop.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeReporter : ITimerTarget
 {
     private const int MostHops = 3;

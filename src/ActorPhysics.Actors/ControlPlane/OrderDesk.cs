@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -9,6 +10,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>Somebody who waits for the answer to a request that is for a node itself. Answered once, on the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IOrderAsker
 {
     /// <summary>Whether it is another node, and no client.</summary>
@@ -27,6 +29,7 @@ public interface IOrderAsker
 }
 
 /// <summary>Carries out what the config group, or an operator, orders about a node's replicas. On the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IHostingOrders
 {
     /// <summary>Orders a replica of a group to live here from now on.</summary>
@@ -46,6 +49,7 @@ public interface IHostingOrders
 /// <param name="courier">Brings the parcels of handoffs.</param>
 /// <param name="reporter">Knows where the config leader was last; null without a config group.</param>
 /// <param name="reports">Where reports end, while this node has a replica of the config group.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OrderDesk(
     GroupId configGroup, Func<GroupId, ReplicaActor?> find, IHostingOrders hosting, HandoffCourier courier, Func<NodeReporter?> reporter, Func<INodeReportSink?> reports)
 {

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
@@ -5,6 +6,7 @@ using ActorPhysics.Wire.ControlPlane;
 namespace ActorPhysics.Actors.ControlPlane;
 
 /// <summary>What a node says to a report that another one sends it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReportDesk
 {
     /// <summary>The answer of the config actor beside this node's replica; null when it does not lead, or there is none.</summary>

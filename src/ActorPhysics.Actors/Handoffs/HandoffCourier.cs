@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -11,10 +12,12 @@ namespace ActorPhysics.Actors.Handoffs;
 /// <param name="PieceBytes">Of one piece; it becomes one command of the taker's log.</param>
 /// <param name="BytesPerSecond">What the node's couriers together may fetch.</param>
 /// <param name="MostCarried">Parcels under way at once; others wait for their turn.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CourierBounds(int PieceBytes, long BytesPerSecond, int MostCarried);
 
 /// <summary>How a fetch ended: <see cref="ResponseOutcome.Ok"/> only when the taker owns the keys, by an applied entry.</summary>
 /// <param name="Detail">One sentence for people; empty when it is done.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CourierEnd(ResponseOutcome Outcome, string Detail);
 
 /// <summary>
@@ -22,6 +25,7 @@ public readonly record struct CourierEnd(ResponseOutcome Outcome, string Detail)
 /// entry was applied. It remembers nothing that matters: how far a parcel has come stands in the taker's own state, so whoever begins anew goes on there.
 /// Lives on one loop and uses ports only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HandoffCourier
 {
     private readonly SortedDictionary<GroupId, ParcelRun> _runs = [];

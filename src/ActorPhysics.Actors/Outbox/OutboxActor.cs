@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
@@ -18,12 +19,14 @@ namespace ActorPhysics.Actors.Outbox;
 /// <param name="Self">The node that it lives on.</param>
 /// <param name="Requests">The way through the own door to the group.</param>
 /// <param name="Carrier">Brings effects to the outside world.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OutboxHost(NodeId Self, INodeRequests Requests, IEffectCarrier Carrier);
 
 /// <summary>
 /// The shell of <see cref="OutboxDispatcher"/>: it lives beside a replica whose group has effects, delivers while that replica leads and has applied an entry of
 /// its own epoch, and tells the group how they ended by commands of its log. Used on the loop only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
 {
     private static readonly TimeSpan OrderPatience = TimeSpan.FromSeconds(5);

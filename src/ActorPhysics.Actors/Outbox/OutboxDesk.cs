@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Actors.Outbox;
 /// Gives an outbox actor to every group that a node leads and that has effects; most have none. An actor that failed is made anew when its group moves again: it
 /// keeps nothing that its successor could miss. Used on the loop only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OutboxDesk(IEventLoop loop, Supervisor supervisor, OutboxPolicy policy, OutboxHost host, IRandomSource random)
 {
     /// <summary>A replica applied something, or its role changed.</summary>

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Actors.Outbox;
 
 /// <summary>What the outbox actor's mailbox holds.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class OutboxMail;
 
 /// <summary>The replica beside the actor applied something, or its role changed.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -19,6 +20,7 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
 }
 
 /// <summary>Brings effects to the outside world. Used on the loop only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IEffectCarrier
 {
     /// <summary>Begins an attempt.</summary>

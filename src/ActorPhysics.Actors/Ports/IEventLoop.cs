@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.Ports;
@@ -7,6 +8,7 @@ namespace ActorPhysics.Actors.Ports;
 /// while another is (seed §2.1: one total order per object). The real loop owns a thread, the simulated one a virtual clock, the
 /// Akka one an actor; an actor cannot tell which it has.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IEventLoop
 {
     /// <summary>The time at which the current iteration began. It does not move while an actor runs.</summary>
@@ -41,6 +43,7 @@ public interface IEventLoop
 }
 
 /// <summary>What an actor hands to its loop: run one bounded batch of work.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRunnable
 {
     /// <summary>Must not block and must not throw: an actor's faults go to its supervisor.</summary>
@@ -48,12 +51,14 @@ public interface IRunnable
 }
 
 /// <summary>What another thread hands to a loop: a completion, a frame, an administrative question.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILoopWork
 {
     void RunOnLoop();
 }
 
 /// <summary>Receives the timers that were set in its name.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITimerTarget
 {
     /// <param name="timer">The handle that setting it returned; it is spent.</param>
@@ -62,6 +67,7 @@ public interface ITimerTarget
 }
 
 /// <summary>Names one set timer. <c>default</c> names none. A spent handle never names a later timer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TimerHandle(uint Slot, uint Generation)
 {
     public static TimerHandle None => default;

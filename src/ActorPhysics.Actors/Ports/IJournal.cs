@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 
 namespace ActorPhysics.Actors.Ports;
@@ -12,6 +13,7 @@ namespace ActorPhysics.Actors.Ports;
 /// different threads at once.
 /// </para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IJournal
 {
     /// <summary>The streams that the journal knows of, in ascending order.</summary>
@@ -52,6 +54,7 @@ public interface IJournal
 /// Hears what became of appends: for one stream in the order of the appends, on the journal's thread (or, for a journal without a
 /// thread, before <see cref="IJournal.Append"/> returns). It must return quickly and never block: it holds up every group of the node.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IJournalCallback
 {
     /// <summary>The records of this append, and all before them in their stream, survive a crash.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>
 /// Hears of work, timers and runnables that threw although they must not. The loop goes on with the rest: one faulty object never stops
 /// the others on its loop.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILoopFaultListener
 {
     /// <param name="source">The object that threw.</param>

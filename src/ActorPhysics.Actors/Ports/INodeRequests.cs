@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Actors.Ports;
 /// <summary>
 /// Asks other nodes what clients can ask, and what only nodes ask each other. Requests to the own node take the same door. Used on the loop only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeRequests
 {
     /// <summary>Sends a request, or refuses it at once when too many to that node are under way.</summary>
@@ -28,6 +30,7 @@ public interface INodeRequests
 /// <param name="Outcome">How it ended.</param>
 /// <param name="Result">What the request asked for; empty for most.</param>
 /// <param name="Detail">One line for people.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Result, string Detail)
 {
     public bool IsDone => Outcome == ResponseOutcome.Ok;

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>
 /// Where random bits come from: an operating system's generator, or one seed for a whole simulated run. Not for secrets.
 /// An implementation is used from one loop only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRandomSource
 {
     /// <summary>64 independent, uniformly distributed bits.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 
@@ -8,6 +9,7 @@ namespace ActorPhysics.Actors.Ports;
 /// snapshot exists for readers only when it is complete and durable. Implementations throw their host's storage exception when the
 /// medium fails; a damaged snapshot is a notice, not an exception.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotStore
 {
     /// <summary>Starts a snapshot aside; an unfinished one of the same name is thrown away.</summary>
@@ -50,6 +52,7 @@ public interface ISnapshotStore
 }
 
 /// <summary>Writes one snapshot. Disposing it before <see cref="Complete"/> leaves it unfinished, to be resumed or thrown away.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotWriter : IDisposable
 {
     SnapshotName Name { get; }
@@ -67,6 +70,7 @@ public interface ISnapshotWriter : IDisposable
 }
 
 /// <summary>A verified snapshot. It stays readable while it is open, even when it is deleted meanwhile (where the system allows that).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotReader : IDisposable
 {
     SnapshotName Name { get; }
@@ -82,6 +86,7 @@ public interface ISnapshotReader : IDisposable
 }
 
 /// <summary>Content to which somebody comes back. Safe to use from several threads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISnapshotContent
 {
     /// <summary>Reads bytes that were verified once. The medium may have lost them since: who reads them knows what they were.</summary>
@@ -89,7 +94,9 @@ public interface ISnapshotContent
 }
 
 /// <summary>A snapshot that was found damaged, and how.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotNotice(SnapshotName Name, string Detail);
 
 /// <summary>The outcome of opening a snapshot: a reader, or none, and the damage met on the way.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotOpening(ISnapshotReader? Reader, IReadOnlyList<SnapshotNotice> Notices);

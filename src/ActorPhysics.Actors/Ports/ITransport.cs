@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Handshake;
 
@@ -8,6 +9,7 @@ namespace ActorPhysics.Actors.Ports;
 /// over the same connection; it may be lost. Used on the loop only.
 /// </summary>
 /// <typeparam name="TMessage">An immutable message. The real transport encodes it at once, the Akka one sends the object itself.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITransport<in TMessage>
 {
     /// <summary>Whether a message to this node would leave now. The answer may be out of date when it is read.</summary>
@@ -18,6 +20,7 @@ public interface ITransport<in TMessage>
 }
 
 /// <summary>Hears of connections with other nodes. Called on the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerListener
 {
     /// <summary>The peer proved its identity. <paramref name="run"/> differs from the last one heard if it was restarted meanwhile.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Actors.Ports;
 /// Names one replica's stream of records in its node's journal. All streams of a node share the journal and its fsyncs; each has
 /// sequences of its own. <c>default</c> names no stream.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct JournalStreamId(GroupId Group, ReplicaId Replica) : IComparable<JournalStreamId>
 {
     public int CompareTo(JournalStreamId other)
@@ -22,6 +24,7 @@ public readonly record struct JournalStreamId(GroupId Group, ReplicaId Replica) 
 /// The number of a record in its stream. The first record is 1 and each next one is one more, so that a missing record shows.
 /// <c>default</c> is 0, the place before the first record.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct JournalSequence(ulong Value) : IComparable<JournalSequence>
 {
     /// <summary>The place before the first record.</summary>
@@ -47,6 +50,7 @@ public readonly record struct JournalSequence(ulong Value) : IComparable<Journal
 }
 
 /// <summary>The caller's name for one append; the journal hands it back and never interprets it. <c>default</c> is an ordinary ticket.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PersistTicket(ulong Value)
 {
     public PersistTicket Next => new(checked(Value + 1));
@@ -60,6 +64,7 @@ public readonly record struct PersistTicket(ulong Value)
 /// </summary>
 /// <param name="Head">Where the payload begins.</param>
 /// <param name="Rest">Where it goes on, so that what lies in two places need not be copied into one; often empty.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct JournalRecord(ReadOnlyMemory<byte> Head, ReadOnlyMemory<byte> Rest, bool Guarded)
 {
     public JournalRecord(ReadOnlyMemory<byte> payload, bool guarded)

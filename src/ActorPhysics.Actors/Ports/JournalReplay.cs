@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>A record as read back, with its place in the stream.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplayedRecord(JournalSequence Sequence, ReadOnlyMemory<byte> Payload, bool Guarded);
 
 /// <summary>What a journal holds of one stream, and how sure it is of that.</summary>
@@ -10,6 +13,7 @@ public readonly record struct ReplayedRecord(JournalSequence Sequence, ReadOnlyM
 /// <param name="DeletedThrough">The last sequence given up by <see cref="IJournal.DeleteThrough"/>; zero when there is none.</param>
 /// <param name="Verdict">Whether the records are all that was ever acknowledged.</param>
 /// <param name="Guarded">The latest guarded payload; it is known even when its record was deleted.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JournalReplay(
     JournalStreamId Stream,
     IReadOnlyList<ReplayedRecord> Records,
@@ -22,6 +26,7 @@ public sealed record JournalReplay(
 }
 
 /// <summary>Tells an ordinary crash from damage (protocol-aware recovery, FAST '18: the two must not be treated alike).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record JournalVerdict
 {
     private JournalVerdict()
@@ -47,6 +52,7 @@ public abstract record JournalVerdict
 }
 
 /// <summary>What is known of the latest guarded record of a stream.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LatestGuarded
 {
     private LatestGuarded()

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Security.Cryptography;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
@@ -6,6 +7,7 @@ using ActorPhysics.Core.Boundaries;
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>Computes a <see cref="SnapshotChecksum"/> while content comes by. Every store uses this one, or the members of a group would not believe each other's snapshots.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotHash : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

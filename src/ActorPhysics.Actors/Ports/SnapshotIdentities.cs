@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Actors.Ports;
@@ -6,6 +7,7 @@ namespace ActorPhysics.Actors.Ports;
 /// Names a snapshot: whose it is and through which log position it holds the effects. Of one replica's snapshots the one with the
 /// higher index is the newer. <c>default</c> names no snapshot.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotName(GroupId Group, ReplicaId Replica, LogPosition Position)
 {
     public override string ToString() => $"{Group}/{Replica} at {Position}";

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Actors.Ports;
 
 /// <summary>The age of one replica's snapshots.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SnapshotOrder
 {
     /// <summary>Positive when the first is newer. The index decides: it is group-wide, and a snapshot holds only what is committed.</summary>

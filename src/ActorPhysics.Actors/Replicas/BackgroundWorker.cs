@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using ActorPhysics.Actors.Ports;
 
 namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>One thread for blocking work on snapshots: nothing of it may hold up an event loop, and one job at a time bounds its memory.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BackgroundWorker : IBackgroundWorker, IDisposable
 {
     // A job that rests takes a fifth of a processor, which a node under full load can spare.

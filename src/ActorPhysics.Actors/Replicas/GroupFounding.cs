@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
@@ -10,6 +11,7 @@ using ActorPhysics.Core.Quorums;
 namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>What a group begins from that settings name. Every node derives the same from the same settings, whatever hosts it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GroupFounding
 {
     /// <summary>The replica of the founding that lives on a node. Replicas that come later have higher ids than all of these.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.ControlPlane;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>How an order to host or to discard a replica, or to retire a group, ended.</summary>
 /// <param name="Detail">One sentence for people; empty when it was done.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HostingAnswer(ResponseOutcome Outcome, string Detail)
 {
     public static HostingAnswer Done => new(ResponseOutcome.Ok, "");
@@ -26,12 +28,14 @@ public readonly record struct HostingAnswer(ResponseOutcome Outcome, string Deta
 /// </param>
 /// <param name="Charter">Null for a group of the settings.</param>
 /// <param name="Over">Why the group is over; null while it may live here.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KnownGroup(GroupId Group, GroupConfiguration? Origin, GroupCharter? Charter, string? Over);
 
 /// <summary>
 /// By what a node judges orders about its replicas before it does anything. A node holds one replica of a group at a time; ids are never used again; a group that
 /// is over never comes back; and whoever speaks of another incarnation than the node knows has to wait until one of the two has heard more.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HostingRules
 {
     /// <summary>Why the order is not about the group that the node knows; null when it is.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 
 namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>Runs blocking work off the event loops, one job after another in the order given.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBackgroundWorker
 {
     /// <summary>Runs <see cref="IBackgroundJob.Run"/> elsewhere, then posts the job back to <paramref name="home"/>, also when it threw.</summary>
@@ -15,6 +17,7 @@ public interface IBackgroundWorker
 }
 
 /// <summary>A piece of blocking work and what follows on the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IBackgroundJob : ILoopWork
 {
     /// <summary>Whether the job before it may rest meanwhile. Asked on any thread.</summary>

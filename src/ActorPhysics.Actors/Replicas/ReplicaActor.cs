@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
@@ -29,6 +30,7 @@ namespace ActorPhysics.Actors.Replicas;
 /// <param name="Journal">Shared by all replicas of the node.</param>
 /// <param name="Snapshots">Shared by all replicas of the node.</param>
 /// <param name="Worker">Where blocking snapshot work runs.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaHost(
     IJournal Journal,
     ISnapshotStore Snapshots,
@@ -46,6 +48,7 @@ public sealed record ReplicaHost(
 /// A replica as an actor: its mailbox is drained in batches, each message becomes an input of the stepper, and the effects of a batch are
 /// interpreted once. A broken invariant stops it alone; its journal is kept and it is never resumed blindly.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 {
     private readonly ReplicaEngine _engine;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.StateMachines;
@@ -22,6 +23,7 @@ namespace ActorPhysics.Actors.Replicas;
 /// A replica between its stepper and its world, the same under every host: it steps each input, collects the effects, and has them
 /// interpreted once at the end of a batch. One thread of control at a time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicaEngine
 {
     private readonly LineReplica _replica;

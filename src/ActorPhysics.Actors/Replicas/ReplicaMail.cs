@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
@@ -10,9 +11,11 @@ using ActorPhysics.Protocol.Line.Records;
 namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>What a replica's mailbox holds. Commands and reads of clients do not pass through it: they are copied at the door.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ReplicaMail;
 
 /// <summary>A peer's message, and the node whose connection brought it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerMail(LineMessage message, NodeId from) : ReplicaMail
 {
     public LineMessage Message { get; } = message;
@@ -20,6 +23,7 @@ public sealed class PeerMail(LineMessage message, NodeId from) : ReplicaMail
 }
 
 /// <summary>A peer's node came or went.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerLinkMail(NodeId node, bool connected) : ReplicaMail
 {
     public NodeId Node { get; } = node;
@@ -27,6 +31,7 @@ public sealed class PeerLinkMail(NodeId node, bool connected) : ReplicaMail
 }
 
 /// <summary>An operator's or the stopping node's wish to hand leadership over.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransferMail(RequestToken request, NodeId target) : ReplicaMail
 {
     public RequestToken Request { get; } = request;
@@ -36,6 +41,7 @@ public sealed class TransferMail(RequestToken request, NodeId target) : ReplicaM
 }
 
 /// <summary>An operator's or the config actor's order to change who belongs to the group.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipMail(RequestToken request, ConfigEpoch expected, MembershipTarget target) : ReplicaMail
 {
     public RequestToken Request { get; } = request;

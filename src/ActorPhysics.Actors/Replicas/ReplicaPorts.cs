@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
@@ -23,6 +24,7 @@ namespace ActorPhysics.Actors.Replicas;
 /// <param name="Replies">Where its clients' answers go.</param>
 /// <param name="Observer">Who watches it, for logs and metrics.</param>
 /// <param name="Clock">Time now: the monotonic one between batches, and the wall clock that the leader writes into entries.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaPorts(
     IRecordLog Log,
     IReplicaSnapshots Snapshots,
@@ -37,6 +39,7 @@ public sealed record ReplicaPorts(
 }
 
 /// <summary>"Append these records, tell me when they are durable": a write-ahead journal's stream, or <c>PersistAllAsync</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRecordLog
 {
     /// <summary>
@@ -53,6 +56,7 @@ public interface IRecordLog
 }
 
 /// <summary>Materializes and restores state aside; each answer comes back through <see cref="ReplicaEngine.Step"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaSnapshots
 {
     /// <summary>Writes the capture and disposes it, then brings <see cref="SnapshotCaptured"/> or <see cref="SnapshotCaptureFailed"/>.</summary>
@@ -71,12 +75,14 @@ public interface IReplicaSnapshots
 }
 
 /// <summary>One pending timer of each kind; it fires through <see cref="ReplicaEngine.Step"/> as <see cref="TimerFired"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaTimers
 {
     void Set(LineTimer timer, MonotonicTime due);
 }
 
 /// <summary>The clocks a host lends. The steppers never see them.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaClock
 {
     /// <summary>Monotonic time as it is at this very moment, for the check that a lease still holds after the state was read.</summary>
@@ -87,6 +93,7 @@ public interface IReplicaClock
 }
 
 /// <summary>Where answers go. Every request that was taken in is answered exactly once through one of these calls.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IRequestReplies
 {
     /// <param name="outcome">Valid during the call.</param>
@@ -107,9 +114,11 @@ public interface IRequestReplies
 }
 
 /// <summary>Who leads, as far as a replica knows. An older epoch's hint must not overrule a newer one's. <c>default</c> knows nobody.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LeaderHint(NodeId Node, LeaderEpoch Epoch);
 
 /// <summary>Watches a replica; it must not call back.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaObserver
 {
     void RoleChanged(GroupConfiguration configuration, RoleChanged change);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
@@ -16,6 +17,7 @@ namespace ActorPhysics.Actors.Replicas;
 /// Writes the first replica of a group that begins anew from a survivor's log (docs/design/recovery.md): a state with every entry of that log applied, as a
 /// snapshot, and a journal that begins with the word of it. The survivor's own journal stays as it was. It blocks, and no actor of the group may run.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplicaRebirth
 {
     /// <summary>The survivor's entries that it does not know to be committed, in runs of equal epochs.</summary>

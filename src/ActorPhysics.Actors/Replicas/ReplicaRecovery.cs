@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Founding;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>What a replica starts from.</summary>
 /// <param name="Notices">What recovery met on the way, for the operator.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecoveredState(RecoveredReplica Replica, ReplicatedState State, IReadOnlyList<string> Notices)
 {
     /// <summary>Whether the snapshot under the log is missing, so that the replica's first record will discard the log.</summary>
@@ -30,6 +32,7 @@ public sealed class UnrecoverableReplicaException(string message) : Exception(me
 /// Reads a replica back: the journal's events are folded, the newest snapshot that verifies is restored, and what is damaged is said. It
 /// blocks, and runs before the replica's actor exists.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReplicaRecovery
 {
     /// <exception cref="UnrecoverableReplicaException">A record was written by a later version, or the settings contradict the journal.</exception>

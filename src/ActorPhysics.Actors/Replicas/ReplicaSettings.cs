@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Actors.Replicas;
 /// <summary>What a replica is, as configured.</summary>
 /// <param name="KeptSnapshots">How many state snapshots stay on disk; at least 2, because the log is trimmed to the one before the newest.</param>
 /// <param name="Keys">The keys that the group was born with, as its charter says; null for a group outside of any space.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaSettings(
     ReplicaId Self,
     StateMachineDefinition Machine,

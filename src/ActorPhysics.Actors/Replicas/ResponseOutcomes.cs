@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Effects;
@@ -7,6 +8,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>How what a replica says of a request is spelled on the wire. Whoever stands at a node's door says it like this.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ResponseOutcomes
 {
     public static ResponseOutcome Of(CommandStatus status) => status switch

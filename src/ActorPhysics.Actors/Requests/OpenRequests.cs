@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Requests;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Actors.Requests;
 /// What a node has asked other nodes and not heard yet: it keeps the promises of <see cref="INodeRequests"/> for whoever sends the requests. Each ends once, on
 /// the loop, and never within the call that began it. Lives on one loop.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OpenRequests(IEventLoop loop) : ITimerTarget, IRunnable
 {
     /// <summary>Requests to one node under way.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
@@ -18,6 +19,7 @@ namespace ActorPhysics.Actors.Requests;
 
 /// <summary>Why a request went no further than to the door of a replica.</summary>
 /// <param name="Leader">Who could serve it; <c>default</c> when nobody else could, or is known.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RequestRefusal(ResponseOutcome Outcome, string Detail, LeaderHint Leader = default)
 {
     /// <summary>The response's result; see <see cref="ClientResponse.IsUndecodable"/>.</summary>
@@ -29,6 +31,7 @@ public sealed record RequestRefusal(ResponseOutcome Outcome, string Detail, Lead
 /// </summary>
 /// <param name="maxCommandBytes">The size of a command.</param>
 /// <param name="knows">Whether a node can be reached from here.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> knows)
 {
     /// <param name="token">The replica answers to it, if it takes the request.</param>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core;
 
@@ -15,6 +16,7 @@ public readonly record struct ActorName(string Value)
 /// <param name="Supervisor">Who is told of its faults.</param>
 /// <param name="Mailbox">How many messages may wait.</param>
 /// <param name="MaxBatchMessages">How many messages it handles before the others on its loop have their turn. At least 1.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ActorSettings(ActorName Name, IEventLoop Loop, Supervisor Supervisor, MailboxBounds Mailbox, int MaxBatchMessages)
 {
     public static ActorSettings WithDefaults(ActorName name, IEventLoop loop, Supervisor supervisor) =>
@@ -26,6 +28,7 @@ public sealed record ActorSettings(ActorName Name, IEventLoop Loop, Supervisor S
 /// batch led to once, at its end: batching of appends, fsyncs and network writes emerges under load and adds no delay when idle.
 /// A message handler is never <c>async</c> and hands no reference to its state to another thread.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class Actor<TMessage> : IRunnable, ISupervised
 {
     private readonly ActorSettings _settings;

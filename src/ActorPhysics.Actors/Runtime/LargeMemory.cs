@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace ActorPhysics.Actors.Runtime;
@@ -6,6 +7,7 @@ namespace ActorPhysics.Actors.Runtime;
 /// Memory for what is read at once when a node starts. On Linux it is asked for in pages of 2 MiB where the system leaves that to the program (madvise(2)): a page costs the same first
 /// touch whatever its size, and on virtual machines that touch is what takes most of the time.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LargeMemory
 {
     /// <summary>Below this much there is nothing to gain.</summary>

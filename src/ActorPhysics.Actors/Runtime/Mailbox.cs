@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Actors.Runtime;
 
 /// <summary>Who sent a message, in ascending order of how badly the actor needs it when its mailbox is nearly full.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MailClass
 {
     /// <summary>A client's request: refused first, at the door, with a hint to retry.</summary>
@@ -22,6 +24,7 @@ public enum MailClass
 /// <param name="Requests">Room for all classes.</param>
 /// <param name="PeerReserve">Further room for peers and signals.</param>
 /// <param name="SignalReserve">Further room for signals alone.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MailboxBounds(int Requests, int PeerReserve, int SignalReserve)
 {
     public static MailboxBounds Default => new(4096, 1024, 256);
@@ -39,6 +42,7 @@ public readonly record struct MailboxBounds(int Requests, int PeerReserve, int S
 /// A bounded queue in one order for all classes of mail. It starts small and grows up to its bounds, so thousands of idle actors cost
 /// little. Used on one loop only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Mailbox<T>
 {
     private readonly MailboxBounds _bounds;

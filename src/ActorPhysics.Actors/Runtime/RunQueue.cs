@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 
 namespace ActorPhysics.Actors.Runtime;
@@ -6,6 +7,7 @@ namespace ActorPhysics.Actors.Runtime;
 /// The runnables of one loop that asked for a turn, first come, first served. Every loop, real or simulated, uses this one, so they
 /// agree on the order of turns.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RunQueue
 {
     private readonly Queue<IRunnable> _waiting = new();

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.Runtime;
 
 /// <summary>What a supervisor knows of an actor.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISupervised
 {
     ActorName Name { get; }
@@ -21,6 +23,7 @@ public sealed record ActorFailure(ActorName Actor, string? Invariant, Exception 
 }
 
 /// <summary>Hears of failures, on the loop of the actor that failed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISupervisionListener
 {
     void ActorFailed(ActorFailure failure);
@@ -30,6 +33,7 @@ public interface ISupervisionListener
 /// Watches the actors of one loop. An actor that throws is stopped, alone, and never resumed: its state may be wrong, and what it holds
 /// on disk is kept for diagnosis (seed §7.2). Coming back is a decision of whoever starts a new actor from durable state.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Supervisor(ISupervisionListener listener)
 {
     private readonly List<ActorFailure> _failures = [];

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Actors.Runtime;
 /// The timers of one loop: a binary heap over (due time, order of setting), so equal due times fire in the order they were set on every
 /// run. Setting and cancelling take O(log n) and, once grown, allocate nothing.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TimerQueue
 {
     private const int NotInHeap = -1;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Buffers;
@@ -5,6 +6,7 @@ using ActorPhysics.Wire.Buffers;
 namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>How one command of the trunk ended.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct AppliedCommand
 {
     public CommandStatus Status { get; init; }
@@ -23,6 +25,7 @@ public readonly ref struct AppliedCommand
 /// The outcomes of an entry's commands by ordinal, in one pooled buffer. Its owner hands it to <see cref="ReplicatedState.ApplyCommands"/>
 /// again and again; each filling drops the one before.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AppliedBatch : IDisposable
 {
     /// <summary>Results beyond this total are dropped and marked <see cref="CommandStatus.ResultTooLarge"/>, in bytes. Part of the protocol.</summary>

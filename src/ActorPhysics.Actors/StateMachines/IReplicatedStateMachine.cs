@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
@@ -54,6 +55,7 @@ public enum MachineOutcome
 }
 
 /// <summary>How a group met a query.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum QueryOutcome
 {
     /// <summary>The machine answered.</summary>

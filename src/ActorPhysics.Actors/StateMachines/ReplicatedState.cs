@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.StateMachines.Past;
@@ -23,6 +24,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// digest. They move together and are captured together, so no crash can separate them. Used by one thread at a time.
 /// <para>A broken invariant leaves a state that nobody can vouch for; every later call throws the same exception again.</para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ReplicatedState
 {
     private readonly IReplicatedStateMachine _machine;

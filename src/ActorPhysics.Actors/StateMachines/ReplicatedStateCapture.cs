@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// A replicated state as it was when <see cref="Applied"/> was its last entry. Immutable: any one thread may write or hash it while the
 /// state moves on. Disposed once.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicatedStateCapture : IDisposable
 {
     private IStateCapture _machine;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Globalization;
 using System.IO.Hashing;
 using ActorPhysics.Core.Coordinates;
@@ -55,6 +56,7 @@ public readonly record struct StateDigest(ulong Value)
 /// A hash of a whole replicated state: machine, sessions, position, digest. Equal on replicas that applied the same position. XXH3 with 64
 /// bits. <c>default</c> is no state's hash in particular.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StateHash(ulong Value)
 {
     public override string ToString() => Value.ToString("x16", CultureInfo.InvariantCulture);

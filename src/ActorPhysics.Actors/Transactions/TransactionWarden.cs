@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core;
@@ -16,6 +17,7 @@ namespace ActorPhysics.Actors.Transactions;
 /// Looks after the transactions of the groups that a node leads: whatever was prepared or decided there and is not over after a while, because its client died or
 /// gave up, it brings to its end. Others may be at the same transaction; see <see cref="TransactionSettlement"/>. Lives on one loop and uses ports only.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransactionWarden : ITimerTarget
 {
     private const int MostRuns = 64;

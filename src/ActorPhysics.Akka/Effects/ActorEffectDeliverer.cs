@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Effects;
@@ -15,6 +16,7 @@ public sealed record DeliverEffect(EffectDelivery Delivery) : INoSerializationVe
 
 /// <summary>Hands effects to an actor.</summary>
 /// <param name="actor">One of this system, or a selection of one: what a delivery proves does not travel as an object.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ActorEffectDeliverer(ICanTell actor) : IEffectDeliverer
 {
     public Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation) =>

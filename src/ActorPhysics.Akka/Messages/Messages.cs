@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Line.Messages;
@@ -7,6 +8,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Akka.Messages;
 
 /// <summary>What <see cref="PhysicsSerializer"/> writes and reads; nothing else of this library leaves the process or enters the journal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPhysicsMessage;
 
 /// <summary>A message between replicas on its way out. It arrives as a <see cref="LineParcel"/>: only its receiver knows the group that can read it.</summary>

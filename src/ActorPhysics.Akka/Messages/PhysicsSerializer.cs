@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
@@ -21,6 +22,7 @@ namespace ActorPhysics.Akka.Messages;
 /// Protocol Buffers for everything of this library that leaves a process or enters the journal. The manifest names the message and its version; no type
 /// name travels, and nothing is read that is not listed here.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>Part of the journal's format: never to be changed.</summary>

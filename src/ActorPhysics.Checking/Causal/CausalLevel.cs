@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace ActorPhysics.Checking.Causal;
 
@@ -31,6 +32,7 @@ public enum CausalLevel
 }
 
 /// <summary>Names of the levels, and how they imply each other.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class CausalLevels
 {
     private static readonly ImmutableArray<(CausalLevel Level, string Name)> Table =

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 
 namespace ActorPhysics.Checking.Isolation;
 
@@ -37,6 +38,7 @@ public enum IsolationLevel
 }
 
 /// <summary>Names of the levels, how they imply each other, and what each forbids.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class IsolationLevels
 {
     private static readonly ImmutableArray<(IsolationLevel Level, string Name, ImmutableArray<IsolationLevel> Implies)> Table =

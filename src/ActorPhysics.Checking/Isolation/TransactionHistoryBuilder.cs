@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace ActorPhysics.Checking.Isolation;
@@ -7,6 +8,7 @@ namespace ActorPhysics.Checking.Isolation;
 /// Takes transactions one after another, each as <see cref="Begin"/>, its micro-operations, <see cref="End"/>. Lists that were read are
 /// folded into a tree at once, so memory grows with what was written, not with what was read.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransactionHistoryBuilder
 {
     // A row of each column, and what the tables that number keys and elements take for one.

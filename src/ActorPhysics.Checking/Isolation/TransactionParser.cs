@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Checking.Histories;
 
 namespace ActorPhysics.Checking.Isolation;
 
 /// <summary>What the micro-operations of a history work on.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransactionObjects
 {
     /// <summary>Lists: <c>["append", k, v]</c> and <c>["r", k, [v …]]</c>, where a committed read of nothing saw the empty list.</summary>
@@ -14,6 +16,7 @@ public enum TransactionObjects
 }
 
 /// <summary>Reads transactions of Jepsen's micro-operations out of a history's operations.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransactionParser
 {
     /// <param name="fault">Which operation is no transaction, and why; null on success.</param>

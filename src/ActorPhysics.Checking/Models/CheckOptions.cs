@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Checking.Isolation;
 
 namespace ActorPhysics.Checking.Models;
@@ -39,6 +40,7 @@ public sealed record CheckOptions
 public delegate void RunParts(int count, Action<int> part);
 
 /// <summary>Ways to run independent parts without threads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class CheckParts
 {
     public static void InOrder(int count, Action<int> part)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Core.Boundaries;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Core.Boundaries;
 /// <param name="TrimmedThrough">T: the last entry that is gone from the log.</param>
 /// <param name="StableRead">S: the last index through which bounded-staleness reads may be answered.</param>
 /// <param name="SnapshotThrough">The last index that the newest durable snapshot contains.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BoundariesView(
     LogIndex Appended,
     LogIndex Durable,

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
@@ -41,6 +42,7 @@ public abstract record ReadEvidence(
 }
 
 /// <summary>A round of confirmations that began after the read was asked for.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReadIndexEvidence(
     GroupId Group,
     GroupIncarnation Incarnation,
@@ -60,6 +62,7 @@ public sealed record ReadIndexEvidence(
 /// <param name="Promise">How long, on its own clock, each voter keeps its promise.</param>
 /// <param name="DriftBound">How wrong any clock's rate may be.</param>
 /// <param name="ServedAt">When the leader answered the read, read from the clock after the state was.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseEvidence(
     GroupId Group,
     GroupIncarnation Incarnation,

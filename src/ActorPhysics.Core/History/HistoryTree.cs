@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 
@@ -13,6 +14,7 @@ namespace ActorPhysics.Core.History;
 /// Entries of one epoch are one unbroken piece, so the tree costs memory per epoch, not per entry. Histories that cannot all be true
 /// yield <see cref="Contradictions"/>, each of which names the broken invariant.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryTree
 {
     private readonly EpochGraph _graph;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 
@@ -9,6 +10,7 @@ namespace ActorPhysics.Core.Membership;
 /// log and raises ConfigEpoch by one: <c>Settled → Learning → Joint → Settled</c>. What concerns learners alone is one step, and what needs
 /// nobody new is two. Any leader can take the next step, because the target is part of the configuration.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Reconfiguration
 {
     /// <summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Hosting.Journal;
 
 /// <summary>What a journal has done since it was opened.</summary>
 /// <param name="Batches">Batches written, each with one fsync.</param>
 /// <param name="Records">Records appended.</param>
 /// <param name="WrittenBytes">Bytes written to segments.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct JournalStatistics(long Batches, long Records, long WrittenBytes);
 
 /// <summary>Counts on the log thread, read by any.</summary>

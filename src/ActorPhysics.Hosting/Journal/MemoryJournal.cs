@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 
 namespace ActorPhysics.Hosting.Journal;
@@ -6,6 +7,7 @@ namespace ActorPhysics.Hosting.Journal;
 /// A journal for the crash-stop model, where an acknowledgement means <em>appended</em>: a replica that restarts does not come back
 /// under its old identity, so nothing has to survive. Outcomes are told before <see cref="Append"/> returns.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemoryJournal : IJournal, IDisposable
 {
     private readonly object _gate = new();

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Storage;
 using Microsoft.Data.Sqlite;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Hosting.Journal;
 /// thread commits whatever is queued as one transaction. SQLite takes a damaged end of its own log for an unfinished write; so the
 /// number of the last acknowledged batch is kept beside it, and an end that is missing is noticed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SqliteJournal : IJournal, IDisposable
 {
     internal const string FileName = "journal.sqlite";

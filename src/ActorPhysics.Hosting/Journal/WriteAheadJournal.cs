@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Storage;
 using Microsoft.Extensions.Logging;
@@ -9,6 +10,7 @@ namespace ActorPhysics.Hosting.Journal;
 /// The journal of a node on files of its own: segments that were written with zeros before use, shared by all streams, and one thread
 /// that writes whatever is queued as one batch and fsyncs once for all of it. docs/design/journal.md tells the format and its reasons.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteAheadJournal : IJournal, IDisposable
 {
     internal static readonly JournalFault ClosedFault = new(JournalFaultKind.Closed, "The journal is closed.");

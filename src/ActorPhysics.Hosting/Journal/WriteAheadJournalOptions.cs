@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Hosting.Journal;
 
 /// <summary>Settings of a <see cref="WriteAheadJournal"/>; the defaults suit a node with a disk of its own.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteAheadJournalOptions
 {
     /// <summary>The smallest segment, in bytes.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>What a process that runs a node ends with.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ExitCodes
 {
     public const int Done = 0;

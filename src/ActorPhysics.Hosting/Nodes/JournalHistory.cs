@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
@@ -10,6 +11,7 @@ using ActorPhysics.Wire.Journal;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Reads the history tree from the journals of stopped nodes: what was ever appended, what became trunk, what was pruned.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class JournalHistory
 {
     /// <param name="dataFolders">The data folders of the nodes; each adds what its replicas saw.</param>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Storage;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Hosting.Snapshots;
 /// Snapshots in a folder, a file each. A snapshot is written aside, fsynced, renamed, and its folder fsynced: a crash at any moment
 /// leaves the old ones and at most an unfinished new one. docs/design/journal.md tells the format.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FileSnapshotStore : ISnapshotStore
 {
     /// <summary>The default size of a chunk: what one checksum covers and what is in memory at a time.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
@@ -5,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 namespace ActorPhysics.Hosting.Snapshots;
 
 /// <summary>Snapshots that end with the process, for the crash-stop model and for tests.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemorySnapshotStore : ISnapshotStore
 {
     private readonly object _gate = new();

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Hosting.Storage;
 /// A node's data folder, held by this process alone. It remembers whose it is, so that a node started with another node's folder, or
 /// with that of another cluster, does not speak in a stranger's name. Disposing it lets the next process in.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DataFolder : IDisposable
 {
     private const string LockName = "folder.lock";

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using Microsoft.Extensions.Configuration;
 
@@ -17,6 +18,7 @@ public static class HoconConfigurationExtensions
 }
 
 /// <summary>A HOCON file as a source of .NET configuration.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconConfigurationSource : IConfigurationSource
 {
     public required string Path { get; init; }
@@ -29,6 +31,7 @@ public sealed class HoconConfigurationSource : IConfigurationSource
 }
 
 /// <summary>Holds a HOCON file's values under <c>:</c>-separated keys and remembers the line of each.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconConfigurationProvider(HoconConfigurationSource source) : ConfigurationProvider
 {
     private readonly Dictionary<string, SourceLocation> _locations = new(StringComparer.OrdinalIgnoreCase);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Net.Sockets;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Runtime;
@@ -8,6 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>Wants one call at the end of the iteration in which it asked: a connection with output to send.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IFlushable
 {
     void Flush();
@@ -19,6 +21,7 @@ public interface IFlushable
 /// connection with output. A request thus crosses no thread and meets no lock on its way from one socket to another (DESIGN §2: a hop
 /// costs more than an fsync saves).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable
 {
     private readonly EventLoopOptions _options;

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>How an <see cref="EventLoop"/> spends its time.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record EventLoopOptions
 {
     /// <summary>The thread's name.</summary>

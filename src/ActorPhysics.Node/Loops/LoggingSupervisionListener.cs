@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Runtime;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>Writes each failed actor to the log, with the invariant that it broke.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoggingSupervisionListener(ILogger logger) : ISupervisionListener
 {
     public void ActorFailed(ActorFailure failure)

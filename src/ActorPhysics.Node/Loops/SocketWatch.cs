@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Net.Sockets;
 
 namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>What a socket is ready for, or what its owner waits for. Errors and hang-ups count as what was waited for.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Readiness
 {
     None = 0,
@@ -12,6 +14,7 @@ public enum Readiness
 }
 
 /// <summary>Owns a polled socket. Called on the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReadinessHandler
 {
     /// <summary>An operation will not block: it succeeds, or fails at once with the socket's error.</summary>
@@ -19,6 +22,7 @@ public interface IReadinessHandler
 }
 
 /// <summary>One socket under a loop's watch. It belongs to that loop, and is disposed there before its socket is closed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SocketWatch : IDisposable
 {
     private readonly SocketPoller _poller;

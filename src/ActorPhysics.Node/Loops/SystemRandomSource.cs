@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 using ActorPhysics.Actors.Ports;
 
 namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>Random bits of a generator that the operating system seeded: no two nodes draw the same time-outs. One per loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SystemRandomSource : IRandomSource
 {
     private readonly Random _random = new();

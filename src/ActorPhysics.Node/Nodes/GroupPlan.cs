@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
@@ -17,6 +18,7 @@ namespace ActorPhysics.Hosting.Nodes;
 public sealed class NodeStartException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>What a group is in the protocol's terms. Every node derives the same from the same settings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GroupPlan
 {
     /// <summary>The cluster's number in handshakes, derived from its name.</summary>

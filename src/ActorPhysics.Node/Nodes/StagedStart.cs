@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>How far a node's start has come.</summary>
 /// <param name="Started">Groups whose replica has begun.</param>
 /// <param name="Total">Groups that the node holds a replica of.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StartProgress(int Started, int Total)
 {
     public bool IsDone => Started == Total;

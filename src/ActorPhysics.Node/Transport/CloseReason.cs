@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>Whose doing the end of a connection was.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CloseKind
 {
     /// <summary>This side wanted it: it stops, or another connection took this one's place.</summary>
@@ -32,6 +34,7 @@ public enum CloseKind
 /// <param name="Kind">Whose doing it was.</param>
 /// <param name="Detail">One line for people.</param>
 /// <param name="LastWords">What the peer is told before the connection closes, or what it told this side; null for silence.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CloseReason(CloseKind Kind, string Detail, Goodbye? LastWords = null)
 {
     /// <summary>This side ends; the peer is told.</summary>

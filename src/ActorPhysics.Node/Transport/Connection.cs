@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Hosting.Transport;
 /// A bidirectional stream of frames, plain or TLS, that belongs to one loop and is used only there. Both buffers are bounded, every wait
 /// for the peer has an end, and whatever the peer does wrong ends this connection with one logged reason and harms nothing else.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposable
 {
     private const int KeepOutputBytes = 256 * 1024;

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>Takes over the connections of clients once their hello has been accepted. Called on the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClientHost
 {
     /// <summary>Must set <see cref="Connection.Handler"/>.</summary>
@@ -17,6 +19,7 @@ public interface IClientHost
 /// Handles accepted connections until they have said who they are: the first frame must be a hello, and it must be acceptable. Peers and
 /// clients come through the same port and part here.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Gatekeeper(LocalNode local, TransportOptions options, PeerConnections peers, IClientHost clients) : IConnectionHandler
 {
     public void FrameArrived(Connection connection, in Frame frame)

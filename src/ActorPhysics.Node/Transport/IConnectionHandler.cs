@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>Owns what a connection carries. Called on the connection's loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IConnectionHandler
 {
     /// <summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>What became of a message given to a connection.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SendResult
 {
     /// <summary>It lies in the output buffer and leaves at the end of the iteration, if the connection lives.</summary>
@@ -19,6 +21,7 @@ public enum SendResult
 }
 
 /// <summary>Writes messages of one kind into frames.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IFrameEncoder<TMessage>
     where TMessage : allows ref struct
 {

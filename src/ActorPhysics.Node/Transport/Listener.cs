@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -12,6 +13,7 @@ namespace ActorPhysics.Hosting.Transport;
 /// who it is. The number of connections is bounded by the options and by the limit of open files. Past the bound a few more may say hello,
 /// so that clients are told why they are refused and peers still get in.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Listener(
     EventLoop loop,
     TransportOptions options,

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Handshake;
 
@@ -9,6 +10,7 @@ namespace ActorPhysics.Hosting.Transport;
 /// <param name="Run">This run of it, drawn at random at start.</param>
 /// <param name="Software">Product and version, for the peer's log.</param>
 /// <param name="Versions">The protocol versions that it speaks.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LocalNode(ClusterId Cluster, NodeId Node, ProcessRun Run, string Software, VersionRange Versions)
 {
     internal Hello Introduce(TransportOptions options) =>

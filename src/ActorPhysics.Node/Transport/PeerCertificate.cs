@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Security.Cryptography.X509Certificates;
 
 namespace ActorPhysics.Hosting.Transport;
@@ -6,6 +7,7 @@ namespace ActorPhysics.Hosting.Transport;
 /// The identities that a peer has proved by its certificate: the DNS names in it or, where there are none, its common name.
 /// <c>default</c> proves nothing.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct PeerCertificate
 {
     private readonly string[]? _names;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
@@ -9,6 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>Handles the frames of one kind that peers send. Called on the loop.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerFrameHandler
 {
     /// <returns>Null, or why the body is malformed, which ends the connection.</returns>
@@ -19,6 +21,7 @@ public interface IPeerFrameHandler
 /// The connections of a node with its peers: one for each pair, over which all groups talk. The node with the lower id dials, so two
 /// nodes never race to connect; it dials again, with growing waits, as long as the peer is configured. Lives on one loop.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerConnections
 {
     private readonly Dictionary<NodeId, Peer> _peers = [];

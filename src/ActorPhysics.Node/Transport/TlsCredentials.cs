@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -13,6 +14,7 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Own, X509Certific
 /// The certificates of a node, read from files and read again when those change, so that short-lived certificates need no restart. Used
 /// from any thread, when a connection is made.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TlsCredentials
 {
     private readonly TlsOptions _options;

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>Mutual TLS between nodes, and for clients. All files are read again when they change.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TlsOptions
 {
     /// <summary>This node's certificate and, unless <see cref="KeyPath"/> is given, its private key: PEM, or PKCS#12 if it ends in .pfx or .p12.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Wire.Frames;
 
 namespace ActorPhysics.Hosting.Transport;
 
 /// <summary>The bounds of a node's connections.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransportOptions
 {
     /// <summary>The longest frame body sent or accepted, in bytes.</summary>

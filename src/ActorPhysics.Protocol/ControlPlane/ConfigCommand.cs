@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -12,6 +13,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// What the config group can be asked to decide. What the config actor asks for is idempotent, or names its change, so that a repetition is refused or
 /// unchanged; people's clients send theirs in a session, because splitting once more is another wish. The hierarchy is closed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ConfigCommand
 {
     private protected ConfigCommand()
@@ -20,60 +22,78 @@ public abstract record ConfigCommand
 }
 
 /// <summary>A node is part of the cluster, with this name, address, zone and weight. Again with others: they are replaced.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RegisterNode(NodeId Node, string Name, string Address, ZoneName Zone, int Weight) : ConfigCommand;
 
 /// <summary>A node shall be emptied, or may be given replicas again.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DrainNode(NodeId Node, bool Drain) : ConfigCommand;
 
 /// <summary>A node is no part of the cluster any more. Refused while it holds anything.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveNode(NodeId Node) : ConfigCommand;
 
 /// <summary>The config actor has not heard of a node since then, or hears of it again (null).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NoteNode(NodeId Node, LogTime? AbsentSince) : ConfigCommand;
 
 /// <summary>A space shall exist. Again with equal settings: unchanged.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CreateSpace(SpaceSettings Settings) : ConfigCommand;
 
 /// <summary>A space and everything in it shall be gone.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeleteSpace(string Name) : ConfigCommand;
 
 /// <summary>A shard shall become two, the new one beginning at <paramref name="At"/>; null: in the middle, which only a space sharded by hash has.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SplitShard(string Space, ShardId Shard, KeyPoint? At) : ConfigCommand;
 
 /// <summary>A shard shall have the keys of its right neighbour, which ends.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MergeShards(string Space, ShardId Left) : ConfigCommand;
 
 /// <summary>A group's placement shall change.</summary>
 /// <param name="ByOperator">Whether a person asked for it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BeginMove(PlacementMove Move, bool ByOperator) : ConfigCommand;
 
 /// <summary>A move ended; its group's configuration is now this one.</summary>
 /// <param name="Configuration">The group's settled configuration.</param>
 /// <param name="GivenUp">Why it was given up, for people; null when it was done.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FinishMove(GroupId Group, ChangeId Change, GroupConfiguration Configuration, string? GivenUp) : ConfigCommand;
 
 /// <summary>Enough of a group's first replicas live: it serves. A handoff that waits for it as its taker goes on.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NoteServing(GroupId Group) : ConfigCommand;
 
 /// <summary>A group's settled configuration was seen to be another than the one on record: somebody changed it without the config group.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NoteConfiguration(GroupConfiguration Configuration) : ConfigCommand;
 
 /// <summary>The giver has handed out.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NoteFrozen(HandoffId Handoff, HandoffFreeze Freeze) : ConfigCommand;
 
 /// <summary>The taker owns the keys: the next version of the map says so.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PublishHandoff(HandoffId Handoff) : ConfigCommand;
 
 /// <summary>The giver has released the parcel.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FinishHandoff(HandoffId Handoff) : ConfigCommand;
 
 /// <summary>The taker could not be founded, or an operator thought better of it. Refused once the giver may have handed out.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CancelHandoff(HandoffId Handoff) : ConfigCommand;
 
 /// <summary>No replica of a retiring group is left.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForgetGroup(GroupId Group) : ConfigCommand;
 
 /// <summary>How a command ended. All refusals leave the state untouched.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ConfigOutcome
 {
     Done = 0,
@@ -91,6 +111,7 @@ public enum ConfigOutcome
 /// <summary>What a command led to.</summary>
 /// <param name="Change">The change that now carries it out, where it takes more than this entry: of a move a <see cref="ChangeId"/>, of a split or merge a <see cref="HandoffId"/>.</param>
 /// <param name="Detail">One sentence for people where the outcome alone does not say it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigResult(ConfigOutcome Outcome, ulong Change, string Detail)
 {
     public static ConfigResult Done { get; } = new(ConfigOutcome.Done, 0, "");
@@ -105,6 +126,7 @@ public sealed record ConfigResult(ConfigOutcome Outcome, ulong Change, string De
 }
 
 /// <summary>What can be asked of the config group. The hierarchy is closed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ConfigQuery
 {
     private protected ConfigQuery()
@@ -113,21 +135,27 @@ public abstract record ConfigQuery
 }
 
 /// <summary>All nodes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskNodes : ConfigQuery;
 
 /// <summary>All spaces, with their maps' versions but without the maps.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskSpaces : ConfigQuery;
 
 /// <summary>One space with its map, unless the asker has that version already.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskSpace(string Name, ShardMapVersion Known) : ConfigQuery;
 
 /// <summary>The groups of a space (empty: all), from one id on, at most so many.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskGroups(string Space, GroupId From, int Most) : ConfigQuery;
 
 /// <summary>The handoffs under way.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AskHandoffs : ConfigQuery;
 
 /// <summary>The answer to a <see cref="ConfigQuery"/>. The hierarchy is closed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ConfigAnswer
 {
     private protected ConfigAnswer()
@@ -136,21 +164,26 @@ public abstract record ConfigAnswer
 }
 
 /// <summary>The answer to <see cref="AskNodes"/>, with the number of replicas that each node is to hold by the state of now.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodesAnswer(ImmutableArray<NodeAnswer> Nodes) : ConfigAnswer;
 
 public sealed record NodeAnswer(NodeRecord Node, int Replicas);
 
 /// <summary>The answer to <see cref="AskSpaces"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SpacesAnswer(ImmutableArray<SpaceSummary> Spaces) : ConfigAnswer;
 
 public sealed record SpaceSummary(SpaceId Space, SpaceSettings Settings, SpaceStage Stage, ShardMapVersion Version, int Shards);
 
 /// <summary>The answer to <see cref="AskSpace"/>; the map is null when the asker has it, and the summary too when there is no such space.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SpaceAnswer(SpaceSummary? Summary, ShardMap? Map) : ConfigAnswer;
 
 /// <summary>The answer to <see cref="AskGroups"/>.</summary>
 /// <param name="More">Whether there are more behind the last.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GroupsAnswer(ImmutableArray<GroupRecord> Groups, bool More) : ConfigAnswer;
 
 /// <summary>The answer to <see cref="AskHandoffs"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HandoffsAnswer(ImmutableArray<Handoff> Handoffs) : ConfigAnswer;

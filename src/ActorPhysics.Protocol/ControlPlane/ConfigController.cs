@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -9,6 +10,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// Sees to it that what the config group decided is carried out (docs/design/space-runtime.md). It acts while its replica leads the config group, and on applied
 /// state alone: whatever it orders was decided for good, or is refused by whoever has moved on. It remembers nothing that its successor could miss.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConfigController
 {
     private readonly ControlDesk _desk;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -8,15 +9,18 @@ using ActorPhysics.Protocol.Ownership;
 namespace ActorPhysics.Protocol.ControlPlane;
 
 /// <summary>What the config actor asks of the world. The hierarchy is closed; effects hold data only.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ConfigEffect;
 
 /// <summary>Put the command into the config group's log. Its outcome shows in the next state; it is asked for again if it does not.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ProposeCommand(ConfigCommand command) : ConfigEffect
 {
     public ConfigCommand Command { get; } = command;
 }
 
 /// <summary>Send an order to a node, then step <see cref="OrderEnded"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SendOrder(OrderNumber number, NodeId to, NodeOrder order) : ConfigEffect
 {
     public OrderNumber Number { get; } = number;
@@ -25,12 +29,14 @@ public sealed class SendOrder(OrderNumber number, NodeId to, NodeOrder order) : 
 }
 
 /// <summary>Step <see cref="TimeCame"/> then; it replaces the former time.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WakeAt(MonotonicTime due) : ConfigEffect
 {
     public MonotonicTime Due { get; } = due;
 }
 
 /// <summary>Matches an order's end to the order, within one stay in office. <c>default</c> is no order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct OrderNumber(ulong Value) : IComparable<OrderNumber>
 {
     public OrderNumber Next => new(checked(Value + 1));
@@ -42,6 +48,7 @@ public readonly record struct OrderNumber(ulong Value) : IComparable<OrderNumber
 /// What the config actor tells a node or a group's leader to do. Each rests on what the config group decided for good, or names the ConfigEpoch, handoff or
 /// incarnation that it is about: an order of a deposed config leader does no harm. The hierarchy is closed.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record NodeOrder(GroupId Group);
 
 /// <summary>Hold this replica from now on.</summary>
@@ -50,21 +57,27 @@ public abstract record NodeOrder(GroupId Group);
 /// <param name="Incarnation">
 /// The one that the group is in now. A node that knows of another one holds nothing until it has heard of the recovery, or the config group has.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HostOrder(GroupCharter Charter, ReplicaId Replica, GroupIncarnation Incarnation) : NodeOrder(Charter.Group);
 
 /// <summary>The group of this incarnation is over: its replica ends, and what it kept is deleted.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RetireOrder(GroupId Group, GroupIncarnation Incarnation, string Reason) : NodeOrder(Group);
 
 /// <summary>Change the group's members, if its ConfigEpoch is this one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ChangeMembersOrder(GroupId Group, ConfigEpoch Expected, MembershipTarget Target) : NodeOrder(Group);
 
 /// <summary>Let another voter lead.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransferOrder(GroupId Group, NodeId Target) : NodeOrder(Group);
 
 /// <summary>Hand the range out, if the group's ConfigEpoch is this one.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HandOutOrder(Handoff Handoff, ConfigEpoch Expected, GroupIncarnation TakerIncarnation) : NodeOrder(Handoff.Giver);
 
 /// <summary>Fetch the parcel from one of these nodes and take it in.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FetchOrder(Handoff Handoff, GroupIncarnation GiverIncarnation, ImmutableArray<NodeId> Sources) : NodeOrder(Handoff.Taker)
 {
     // A giver that began anew may have to hand out once more: that is another parcel.
@@ -75,7 +88,9 @@ public sealed record FetchOrder(Handoff Handoff, GroupIncarnation GiverIncarnati
 }
 
 /// <summary>Prepare no transaction any more, and tell whether all are over: the group's space is deleted.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CloseOrder(GroupId Group) : NodeOrder(Group);
 
 /// <summary>Drop the parcel: the taker owns the keys.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReleaseOrder(GroupId Giver, HandoffId Handoff) : NodeOrder(Giver);

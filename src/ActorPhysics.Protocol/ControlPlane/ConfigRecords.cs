@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -31,6 +32,7 @@ public enum SpaceStage
 }
 
 /// <summary>A space and where its keys are.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SpaceRecord(SpaceId Space, SpaceDescription Description, ShardMap Map, SpaceStage Stage);
 
 public enum GroupStage
@@ -127,6 +129,7 @@ public sealed record Handoff(
     HandoffFreeze? Freeze);
 
 /// <summary>The whole state of the config group as plain data, each list in the order of its ids: what a snapshot holds.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigParts
 {
     public ImmutableArray<NodeRecord> Nodes { get; init; } = [];

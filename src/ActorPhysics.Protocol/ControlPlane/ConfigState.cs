@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
@@ -14,6 +15,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// Invariant: every shard's group is on record and serves or is being founded; a space has at most one handoff under way; a group has at most one move, and
 /// none while it takes part in a handoff; ids are given in ascending order and never twice.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigState
 {
     private ConfigState()

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -6,6 +7,7 @@ using ActorPhysics.Protocol.Ownership;
 namespace ActorPhysics.Protocol.ControlPlane;
 
 /// <summary>Whether the parts of a charter fit together. What comes from outside passes here before anything is founded on it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class GroupCharterRules
 {
     private const int MostNameCharacters = 128;

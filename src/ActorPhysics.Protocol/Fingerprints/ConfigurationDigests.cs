@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -5,6 +6,7 @@ using ActorPhysics.Core.Quorums;
 namespace ActorPhysics.Protocol.Fingerprints;
 
 /// <summary>What counts of configurations: who belongs to them, in which role, and the quorums, under whatever names.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ConfigurationDigests
 {
     /// <summary>The configuration that a group was founded with never changes within a search: of it, its epoch alone counts.</summary>

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace ActorPhysics.Protocol.Fingerprints;
 
 /// <summary>A 128-bit hash of everything that decides how a state behaves from here on. The same on every machine and in every process.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Fingerprint(ulong High, ulong Low) : IComparable<Fingerprint>
 {
     public int CompareTo(Fingerprint other)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Protocol.Fingerprints;
 /// What counts of the line protocol's immutable data. A proof counts by what it proves: which of several quorums proved it makes no difference
 /// to anything that follows.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LineDigests
 {
     public static void Add(this StateDigest digest, LogEntry entry)

@@ -1,7 +1,10 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Protocol.Fingerprints;
 
 /// <summary>What a search can know will not be asked of a replica any more, so that states which differ only in it are one.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum MootPoints
 {
     None = 0,

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Protocol.Fingerprints;
 /// <param name="renaming">The names under which the state is seen.</param>
 /// <param name="asOf">The earliest time of the next input: an age or a deadline counts only relative to it.</param>
 /// <param name="moot">What the search knows will not be asked for any more.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StateDigest(ReplicaRenaming renaming, MonotonicTime asOf, MootPoints moot = MootPoints.None)
 {
     private const ulong FirstSeed = 0x243F6A8885A308D3;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -23,6 +24,7 @@ namespace ActorPhysics.Protocol.Line;
 /// certificates for every move that cannot be taken back. It has one entry point, reads no clock, no chance and no storage, and does
 /// nothing but append effects. A refused input changes nothing.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class LineReplica : IRoleSwitch
 {
     private readonly ReplicaState _state;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Protocol.Line;
 /// A replica as its journal tells it: the fold of its history events. Everything here is durable, because the host made it so before it
 /// handed it over (what a restart reads may have been page cache that never reached the disk).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RecoveredReplica
 {
     private readonly GroupConfiguration _founding;

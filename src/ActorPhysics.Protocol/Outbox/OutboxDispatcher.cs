@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.State;
@@ -12,6 +13,7 @@ namespace ActorPhysics.Protocol.Outbox;
 /// Invariants: an effect is under way only once; effects of one ordering key leave one after the other, each when the end of the one before is part of the state;
 /// an end is told only after the receiver said so.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OutboxDispatcher
 {
     /// <summary>What a receiver says is kept in the state, and travels in a command with up to <see cref="OutboxPolicy.MostEnds"/> others.</summary>

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Protocol.Ownership;
 
 /// <summary>Why a group does not do what an order asks for; nothing has changed then. The numbers are part of the wire format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum HandoffRefusal : byte
 {
     None = 0,
@@ -45,6 +48,7 @@ public enum HandoffRefusal : byte
 /// <summary>What a group makes of an order. <c>default</c> lets it proceed.</summary>
 /// <param name="IsRepetition">It was obeyed before; the answer is the first one.</param>
 /// <param name="Reason">One sentence for people; null unless refused.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HandoffVerdict(HandoffRefusal Refusal, bool IsRepetition, string? Reason)
 {
     public static HandoffVerdict Proceed => default;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -6,10 +7,12 @@ using ActorPhysics.Core.Space;
 namespace ActorPhysics.Protocol.Ownership;
 
 /// <summary>A range that a group has given away and keeps as a parcel until it is told that the taker owns it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OutgoingHandoff(HandoffId Id, KeyRange Range, HandoffParty Taker, ShardMapVersion Version, ParcelSeal Seal);
 
 /// <summary>A range whose parcel is arriving. The group owns it only when the whole parcel is absorbed.</summary>
 /// <param name="ReceivedBytes">How far the parcel has come.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IncomingHandoff(HandoffId Id, KeyRange Range, HandoffParty Giver, ShardMapVersion Version, ParcelSeal Seal, long ReceivedBytes)
 {
     public bool IsWhole => ReceivedBytes == Seal.LengthBytes;
@@ -20,9 +23,11 @@ public sealed record IncomingHandoff(HandoffId Id, KeyRange Range, HandoffParty 
 }
 
 /// <summary>Where a range went.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct GivenRange(HandoffId Id, KeyRange Range, GroupId To, ShardMapVersion Version, ParcelSeal Seal);
 
 /// <summary>The last handoff that a group absorbed, so that a late repetition of its pieces is known for what it is.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TakenRange(HandoffId Id, ParcelSeal Seal);
 
 /// <summary>
@@ -33,6 +38,7 @@ public readonly record struct TakenRange(HandoffId Id, ParcelSeal Seal);
 /// Invariants: the owned range fits the kind; there is at most one outgoing and one incoming handoff; nothing is handed out while something is coming in;
 /// <see cref="Since"/> only rises.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeyOwnership
 {
     /// <summary>So many of the ranges given away are remembered, the newest; an older one is found in the shard map by then.</summary>

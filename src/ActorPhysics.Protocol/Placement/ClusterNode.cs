@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
@@ -5,6 +6,7 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Protocol.Placement;
 
 /// <summary>What is known of a node. Closed: <see cref="NodeAlive"/>, <see cref="NodeAbsent"/>, <see cref="NodeDraining"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record NodeCondition
 {
     private protected NodeCondition()
@@ -13,15 +15,18 @@ public abstract record NodeCondition
 }
 
 /// <summary>It serves, and may be given replicas.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeAlive : NodeCondition
 {
     public static NodeAlive Instance { get; } = new();
 }
 
 /// <summary>Nobody has heard of it since; whether it comes back is not known.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeAbsent(LogTime Since) : NodeCondition;
 
 /// <summary>It serves, and an operator wants it empty.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeDraining : NodeCondition
 {
     public static NodeDraining Instance { get; } = new();
@@ -31,6 +36,7 @@ public sealed record NodeDraining : NodeCondition
 /// A node as the planner sees it. Of two nodes, one of twice the <paramref name="Weight"/> is given twice the replicas; it is between 1 and
 /// <see cref="HighestWeight"/>.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterNode(NodeId Node, FailureDomainId Zone, int Weight, NodeCondition Condition)
 {
     /// <summary>Keeps shares exact in 64 bits.</summary>

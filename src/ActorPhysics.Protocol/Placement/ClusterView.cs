@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Protocol.Placement;
@@ -7,6 +8,7 @@ namespace ActorPhysics.Protocol.Placement;
 /// A cluster at one moment: its nodes, its groups and the moves under way. What exists is consistent in itself. Immutable.
 /// </summary>
 /// <remarks>Invariant: nodes and groups ascend by id; members of a group live on different known nodes; a group has at most one move under way.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterView
 {
     internal const int Nowhere = -1;

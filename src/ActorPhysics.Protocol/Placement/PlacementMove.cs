@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 
@@ -42,6 +43,7 @@ public abstract record PlacementMove
 }
 
 /// <summary>The group grows by a member on the node: as a learner first, in its role when it has caught up.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AddReplica : PlacementMove
 {
     public AddReplica(GroupId group, NodeId to, MemberRole role, PlacementReason reason)
@@ -53,6 +55,7 @@ public sealed record AddReplica : PlacementMove
 }
 
 /// <summary>The group shrinks by its member on the node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RemoveReplica : PlacementMove
 {
     public RemoveReplica(GroupId group, NodeId from, PlacementReason reason)
@@ -62,6 +65,7 @@ public sealed record RemoveReplica : PlacementMove
 }
 
 /// <summary>A member on one node takes the place and role of that on another, in one joint change, after it has caught up as a learner.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplaceReplica : PlacementMove
 {
     public ReplaceReplica(GroupId group, NodeId from, NodeId to, PlacementReason reason)
@@ -73,6 +77,7 @@ public sealed record ReplaceReplica : PlacementMove
 }
 
 /// <summary>Another voter leads.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransferLeader : PlacementMove
 {
     public TransferLeader(GroupId group, NodeId from, NodeId to, PlacementReason reason)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Placement;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Protocol.Placement;
 /// Time: the number of members, and for each move the number of zones. Repair comes first, then surplus, drain, zones, balance of replicas, of leaders; what is
 /// less urgent is not begun while a limit holds something more urgent back. See docs/design/space.md for what is guaranteed.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementPlanner
 {
     /// <summary>The next moves.</summary>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Protocol.Sessions;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// not keep their results.
 /// </summary>
 /// <param name="window">How far a number may be ahead of the oldest one that is not over. At least 1.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandNumbers(int window)
 {
     private readonly bool[] _finished = new bool[window];

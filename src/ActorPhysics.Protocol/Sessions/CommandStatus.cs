@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Protocol.Sessions;
 
 /// <summary>
 /// How a command of the trunk ended. It is decided by the log alone, so it is the same on every replica; the numbers are part of the wire
 /// format and of snapshots. <c>default</c> (0) is no status and is never recorded.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CommandStatus : byte
 {
     None = 0,

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Core.Coordinates;
@@ -5,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 namespace ActorPhysics.Protocol.Sessions;
 
 /// <summary>Where a command took effect: its entry's coordinate and its ordinal within that entry. It names the command for ever.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CommandPlace(Coordinate Coordinate, EntryOrdinal Ordinal)
 {
     public override string ToString() => $"{Coordinate}#{Ordinal}";

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 
 namespace ActorPhysics.Protocol.Sessions;
@@ -6,6 +7,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// The random 64 bits by which a client opens a session. A client draws a fresh one for each session, so that a repeated open command is
 /// recognized as a repetition. <c>default</c> (0) is refused.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionNonce(ulong Value)
 {
     public override string ToString() => Value.ToString("x16", CultureInfo.InvariantCulture);
@@ -16,6 +18,7 @@ public readonly record struct SessionNonce(ulong Value)
 /// which the session was opened, so a nonce that is opened again after its session was evicted gets another id, and late commands of the
 /// old session stay refused. <c>default</c> (0) is "no session": the command is applied each time it is in the log.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionId(ulong Value) : IComparable<SessionId>
 {
     public static SessionId None => default;
@@ -25,6 +28,7 @@ public readonly record struct SessionId(ulong Value) : IComparable<SessionId>
 }
 
 /// <summary>Numbers the commands of one session from 1. <c>default</c> (0) precedes the first.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct CommandSequence(ulong Value) : IComparable<CommandSequence>
 {
     public static CommandSequence None => default;

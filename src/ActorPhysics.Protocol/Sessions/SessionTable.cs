@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// enters. A session keeps the first result of each sequence that its client has not declared completed, in a bounded window.
 /// <para>Sessions are ordered by their last use; as log time never goes back, the order of use is also the order of expiry.</para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionTable
 {
     private readonly Dictionary<SessionId, LinkedListNode<Session>> _byId = [];

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -55,6 +56,7 @@ public enum AbortReason : byte
 /// <param name="Read">The keys that it only looked at.</param>
 /// <param name="Commands">For the state machine, in order.</param>
 /// <param name="Results">What they result in, one each.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PreparedPart(
     TransactionPartId Id,
     CommandPlace Place,
@@ -77,6 +79,7 @@ public sealed record PreparedPart(
 /// <param name="Reason">Why it was aborted; none otherwise.</param>
 /// <param name="Detail">The machine's words, for people; empty for most.</param>
 /// <param name="Results">One for each command; empty when aborted.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FinishedPart(
     TransactionPartId Id, SpaceKey Key, PartState State, LogTime Time, AbortReason Reason, string Detail, ImmutableArray<ReadOnlyMemory<byte>> Results)
 {
@@ -88,4 +91,5 @@ public sealed record FinishedPart(
 }
 
 /// <summary>A decision to commit that the home keeps until every part has heard of it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OpenDecision(TransactionId Id, LogTime Time, ImmutableArray<PartAnchor> Parts);

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 
 namespace ActorPhysics.Protocol.Transactions;
 
 /// <summary>The bounds of transactions. They decide what a group answers, so they are part of the protocol and the same on every replica.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransactionLimits
 {
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Protocol.Transactions;
 /// <summary>Something that a transaction has read and that must still be so when it commits.</summary>
 /// <param name="Query">For the state machine; it names one key.</param>
 /// <param name="Expected">By what the answer is recognized; see <c>AnswerDigest</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransactionCheck(ReadOnlyMemory<byte> Query, ReadOnlyMemory<byte> Expected);
 
 /// <summary>What a transaction does in one group: executed at once when that is all of it, prepared otherwise.</summary>
@@ -16,6 +18,7 @@ public sealed record TransactionCheck(ReadOnlyMemory<byte> Query, ReadOnlyMemory
 /// <param name="Checks">What must be so.</param>
 /// <param name="Commands">What happens then, in order; none for a part that only looks.</param>
 /// <param name="Parts">Where all parts are found, the home first; empty for a transaction of one part.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PartOrder(
     TransactionPartId Id, SpaceKey Key, ImmutableArray<TransactionCheck> Checks, ImmutableArray<ReadOnlyMemory<byte>> Commands, ImmutableArray<PartAnchor> Parts);
 
@@ -26,14 +29,17 @@ public sealed record PartOrder(
 /// <param name="Time">When it committed: the latest of the times at which its parts were prepared. <c>default</c> when aborted.</param>
 /// <param name="Reason">Why it was aborted; none otherwise.</param>
 /// <param name="Detail">For people; empty for most.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FinishOrder(TransactionPartId Id, SpaceKey Key, bool IsCommitted, LogTime Time, AbortReason Reason, string Detail);
 
 /// <summary>Names a part: to probe it, so that it never will be prepared unless it is, or to settle its transaction at the home.</summary>
 /// <param name="Id">Which part of which transaction.</param>
 /// <param name="Key">The part's own key.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NamedPart(TransactionPartId Id, SpaceKey Key);
 
 /// <summary>Why a group did nothing, and keeps nothing of the request; the numbers are part of the wire format.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TransactionObstacle : byte
 {
     None = 0,

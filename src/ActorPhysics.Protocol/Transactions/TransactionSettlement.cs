@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -5,6 +6,7 @@ using ActorPhysics.Core.Transactions;
 namespace ActorPhysics.Protocol.Transactions;
 
 /// <summary>What is to be done next to settle a transaction.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SettlementStep
 {
     /// <summary>Learn whether the part is prepared, and bury it if it is not.</summary>
@@ -18,6 +20,7 @@ public enum SettlementStep
 }
 
 /// <summary>One request to the group of a part.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SettlementOrder(SettlementStep Step, PartNumber Part);
 
 /// <summary>
@@ -27,6 +30,7 @@ public readonly record struct SettlementOrder(SettlementStep Step, PartNumber Pa
 /// seen that never will be. As a prepared part stays so until it hears the decision, and the home decides before any part is told, both were never seen of one
 /// transaction.</para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransactionSettlement
 {
     private readonly PartState[] _states;

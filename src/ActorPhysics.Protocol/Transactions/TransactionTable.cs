@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Protocol.Transactions;
 /// <para>Invariant <c>TransactionAtomicity</c>: the first thing that a group notes of a part, prepared or aborted, stands until the home has decided, and a
 /// part ends once.</para>
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransactionTable
 {
     private readonly SortedDictionary<TransactionPartId, PreparedPart> _prepared = [];
@@ -194,9 +196,11 @@ public sealed class TransactionTable
 }
 
 /// <summary>A range that takes no new prepares until then, in log time.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HandoffBar(KeyRange Range, ShardingKind Kind, LogTime Until);
 
 /// <summary>A transaction table as it was at one moment; immutable.</summary>
 /// <param name="Finished">How parts ended; their order is part of the state.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TransactionTableCapture(
     ImmutableArray<PreparedPart> Prepared, ImmutableArray<OpenDecision> Open, IEnumerable<FinishedPart> Finished, ForgottenParts Forgotten, HandoffBar? Bar);

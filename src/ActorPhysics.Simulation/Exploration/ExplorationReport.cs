@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core;
 
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>How a search ended.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ExplorationVerdict
 {
     /// <summary>Every state of the scope was visited, and no invariant is broken in any.</summary>
@@ -25,6 +27,7 @@ public enum ExplorationVerdict
 /// <param name="ReplicaStates">Of how many states of single replicas all those of the group are made: for each the shipped stepper ran.</param>
 /// <param name="Messages">How many distinct messages were sent.</param>
 /// <param name="Bytes">What states and table take.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ExplorationProgress(
     int Depth, long Frontier, long Distinct, long Transitions, long Duplicates, int ReplicaStates, int Messages, long Bytes);
 
@@ -32,6 +35,7 @@ public sealed record ExplorationProgress(
 /// <param name="Bound">Which limit was reached, when one was.</param>
 /// <param name="Violation">The broken invariant, when one is.</param>
 /// <param name="Trace">A shortest way to the violation; empty without one.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ExplorationReport(
     ExplorationScope Scope,
     ExplorationVerdict Verdict,

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace ActorPhysics.Simulation.Exploration;
 /// States are expanded level by level in batches: workers first expand slices of the frontier, then each takes in what belongs to some shards of
 /// the visited table. Slices and shards are the same for any number of workers, and so are counts, order and traces.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Explorer
 {
     private const int SliceStates = 1024;

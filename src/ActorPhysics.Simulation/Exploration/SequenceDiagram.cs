@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>Draws a trace in text: a column for each replica, an arrow for each message, and beside it what it says and what became of its receiver.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SequenceDiagram
 {
     private const int ColumnWidth = 8;

@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Simulation.Exploration;
 
 /// <summary>What happened at one step of a trace.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TraceEvent
 {
     /// <summary>A message arrived.</summary>
@@ -23,4 +25,5 @@ public enum TraceEvent
 /// <param name="From">The sender of the message, if it is about one.</param>
 /// <param name="What">The message or the action, in words.</param>
 /// <param name="After">The replica after the step, in words.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TraceStep(TraceEvent Event, ReplicaId Replica, ReplicaId From, string What, string After);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
@@ -27,6 +28,7 @@ namespace ActorPhysics.Simulation.Runs;
 /// everything that the plan says goes wrong; then a core of a quorum is healed and must come back to life (after FoundationDB's and TigerBeetle's
 /// simulators).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SimulationRun : IProcessWorld, IClientWorld
 {
     // A run has some ten thousand.

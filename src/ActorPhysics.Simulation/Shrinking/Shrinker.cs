@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
@@ -12,6 +13,7 @@ namespace ActorPhysics.Simulation.Shrinking;
 /// time, and brings every setting to its calm value, again and again until nothing more can be taken away or the budget is spent. The
 /// same failing run and budget give the same result.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Shrinker
 {
     private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);

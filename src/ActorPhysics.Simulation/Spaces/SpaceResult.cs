@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Simulation.Runs;
 
 namespace ActorPhysics.Simulation.Spaces;
 
 /// <summary>What came of a run of a sharded space.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SpaceResult
 {
     public required SpacePlan Plan { get; init; }

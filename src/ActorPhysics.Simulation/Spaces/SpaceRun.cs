@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
@@ -34,6 +35,7 @@ namespace ActorPhysics.Simulation.Spaces;
 /// One run of a sharded space: many groups of the shipped replica actors on shared nodes, clients that route by key, shards that are split, merged and moved
 /// under faults. Every group has the monitors of a run of one group; what goes beyond one group is judged by <see cref="SpaceJudge"/> over all their logs.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SpaceRun : IProcessWorld, IClientWorld
 {
     private const long MostEvents = 5_000_000;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Causality;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
@@ -6,6 +7,7 @@ using ActorPhysics.Simulation.Workloads;
 namespace ActorPhysics.Simulation.Traces;
 
 /// <summary>Runs a plan and keeps the causal order of what happened: who could have known of what, and what only seemed to be earlier.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ShiVizTrace
 {
     /// <summary>Runs the plan and writes the log that ShiViz draws.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Linearizability;
@@ -14,6 +15,7 @@ namespace ActorPhysics.Simulation.Workloads;
 /// <typeparam name="TState">The specification's states.</typeparam>
 /// <typeparam name="TOperation">What is asked.</typeparam>
 /// <typeparam name="TResult">What is answered.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class SpecifiedWorkload<TState, TOperation, TResult> : IWorkload
     where TState : IEquatable<TState>
     where TOperation : notnull

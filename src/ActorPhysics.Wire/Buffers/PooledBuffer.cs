@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 
 namespace ActorPhysics.Wire.Buffers;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Wire.Buffers;
 /// time. Spans and memories that it hands out are valid until the next write or <see cref="Dispose"/>; whoever passes one to a pending
 /// I/O operation leaves the buffer alone until that operation has ended, or the pool gives its array to somebody else.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
     private const int SmallestBytes = 256;

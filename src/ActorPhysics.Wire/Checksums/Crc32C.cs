@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Wire.Checksums;
 /// The Castagnoli checksum (CRC-32C, RFC 3720 appendix B.4) that guards frames, journal records and snapshots: processors compute it in
 /// hardware. <c>default</c> is the checksum of no bytes, so appending to it starts a new one.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Crc32C(uint Value)
 {
     /// <summary>The checksum of <paramref name="bytes"/>.</summary>

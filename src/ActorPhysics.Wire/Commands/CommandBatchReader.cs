@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
@@ -5,6 +6,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Commands;
 
 /// <summary>Reads the commands of an entry's payload in order; nothing is copied. After the last one, <see cref="Refusal"/> tells an end from a fault.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct CommandBatchReader(ReadOnlySpan<byte> batch)
 {
     private ProtoReader _fields = new(batch);

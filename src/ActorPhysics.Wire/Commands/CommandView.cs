@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Protobuf;
@@ -6,6 +7,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Commands;
 
 /// <summary>One command as its client encoded it: client.proto's <c>Command</c>. The payload lies in the buffer that was read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct CommandView
 {
     /// <summary>The session's id, or the nonce of an open command.</summary>

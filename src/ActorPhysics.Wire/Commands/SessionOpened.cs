@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Protobuf;
 
@@ -10,6 +11,7 @@ namespace ActorPhysics.Wire.Commands;
 /// <param name="Session">Names the session in the client's further commands.</param>
 /// <param name="WindowCommands">A sequence may be at most this far ahead of the completed-through mark.</param>
 /// <param name="IdleTimeoutMs">The session expires after that much log time without a command or keep-alive.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionOpened(SessionId Session, uint WindowCommands, ulong IdleTimeoutMs)
 {
     public static bool TryRead(ReadOnlySpan<byte> encoded, out SessionOpened opened)

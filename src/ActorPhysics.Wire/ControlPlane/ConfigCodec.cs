@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Protobuf;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Wire.ControlPlane;
 /// Commands, queries and snapshots are refused when they carry anything that this version does not know, even a single field: a replica that decided about
 /// the half that it understands would part from those that understand the whole. Results and answers of a newer version are read without what is new in them.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ConfigCodec
 {
     /// <summary>Room for a space that is founded with some ten thousand keys between its shards.</summary>

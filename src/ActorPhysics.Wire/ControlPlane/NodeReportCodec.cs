@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -14,6 +15,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.ControlPlane;
 
 /// <summary>The reports of nodes as the operation of a request.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeReportCodec
 {
     /// <param name="report">The report.</param>

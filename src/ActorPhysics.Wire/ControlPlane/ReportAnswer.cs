@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
@@ -14,6 +15,7 @@ namespace ActorPhysics.Wire.ControlPlane;
 /// <param name="SendEverything">Whether its next report shall be a whole one.</param>
 /// <param name="Nodes">The nodes of the cluster; empty when the reporter knows them.</param>
 /// <param name="NodesDigest">Names that list, so that it is not sent again; 0 when nothing is said of nodes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReportAnswer(bool SendEverything, ImmutableArray<ClusterNodeStatus> Nodes, ulong NodesDigest)
 {
     /// <summary>Names a list of nodes. Equal lists have equal digests; never 0.</summary>

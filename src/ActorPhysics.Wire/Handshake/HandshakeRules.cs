@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Wire.Handshake;
 
 /// <summary>What a side concludes from the other's hello: the version to speak, or the goodbye to send before closing.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record HandshakeVerdict
 {
     private HandshakeVerdict()
@@ -17,6 +19,7 @@ public abstract record HandshakeVerdict
 }
 
 /// <summary>The one gateway for hellos; both sides of a connection apply it (DESIGN §8, mixed versions: pitfall 68).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HandshakeRules
 {
     /// <summary>Judges the other side's hello.</summary>

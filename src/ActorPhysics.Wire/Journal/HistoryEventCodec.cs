@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
@@ -15,6 +16,7 @@ namespace ActorPhysics.Wire.Journal;
 /// <summary>
 /// The events of a replica's journal as journal.proto. A record that this version cannot read is never skipped: the history would have a hole.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HistoryEventCodec
 {
     private const int EntriesAppendedField = 2;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -10,6 +11,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Journal;
 
 /// <summary>The recovery of a group as bytes: in the journal, in a node's list of replicas, and told from node to node.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class RecoveryCodec
 {
     public static byte[] Encode(GroupRecovery recovery)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Wire.Journal;
 /// The header of a state snapshot's file: its position and the configuration in force there. Equal inputs give equal bytes, so a received
 /// copy has the checksum of the original.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SnapshotHeaderCodec
 {
     public static ReadOnlyMemory<byte> Encode(LogPosition position, GroupConfiguration configuration)

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
@@ -17,6 +18,7 @@ namespace ActorPhysics.Wire.Line;
 /// Messages between replicas as frames of kind <see cref="FrameKind.LineMessages"/>. What is decoded is a claim: it becomes a message only
 /// through a gateway that knows who sent the frame.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class LineMessageCodec
 {
     private const int MessagesField = 1;

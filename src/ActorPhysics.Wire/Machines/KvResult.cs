@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Text;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
@@ -118,6 +119,7 @@ public sealed class KvResult
 }
 
 /// <summary>Encodes the <c>kv</c> machine's results; used by the machine itself.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KvResults
 {
     private const int ItemField = 5;

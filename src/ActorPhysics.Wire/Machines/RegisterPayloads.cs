@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
@@ -6,6 +7,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>What is asked of the <c>register</c> machine; the numbers are the fields of machines.proto's <c>RegisterRequest</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RegisterOperation
 {
     None = 0,
@@ -15,6 +17,7 @@ public enum RegisterOperation
 }
 
 /// <summary>One request to the <c>register</c> machine, a command or (for a read) a query.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct RegisterRequest
 {
     /// <summary>A register's value has 0 to this many bytes.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protobuf;
@@ -7,6 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Outbox;
 
 /// <summary>The commands for a group's outbox, and what a node says of it (outbox.proto). Reading yields false for what is no such message.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OutboxCodec
 {
     public static byte[] Encode(OutboxOrder order)

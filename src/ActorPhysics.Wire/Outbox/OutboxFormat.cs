@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Certificates;
@@ -7,6 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Outbox;
 
 /// <summary>An outbox in snapshots, and the part of one that travels in parcels: rows of outbox.proto's <c>OutboxItem</c>, each after its length.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OutboxFormat
 {
     /// <summary>Writes a whole outbox; equal ones give equal bytes.</summary>

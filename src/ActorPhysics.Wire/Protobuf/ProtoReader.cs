@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.ComponentModel;
 
 namespace ActorPhysics.Wire.Protobuf;
 
@@ -8,6 +9,7 @@ namespace ActorPhysics.Wire.Protobuf;
 /// wire type than asked for included, makes the reader <see cref="Failed"/> and ends the visit; values read after that are zero.
 /// Groups are refused. Nested messages are visited by the caller's own code, so nesting is as deep as that code is.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
 {
     private const int TagTypeBits = 3;
@@ -224,6 +226,7 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
 }
 
 /// <summary>How a field's value is laid out; the low three bits of its tag.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WireType
 {
     Varint = 0,

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Numerics;
 using System.Text;
 
@@ -10,6 +11,7 @@ namespace ActorPhysics.Wire.Protobuf;
 /// first to learn the length that precedes a nested message, then to write it; the two can therefore never disagree. As in proto3, a
 /// scalar or bytes field that has its default value is omitted.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IProtoSink
 {
     /// <summary>A varint field, omitted when zero.</summary>
@@ -37,6 +39,7 @@ public interface IProtoSink
 }
 
 /// <summary>How a <typeparamref name="TMessage"/> becomes fields.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IProtoEncoder<TMessage>
     where TMessage : allows ref struct
 {
@@ -45,6 +48,7 @@ public interface IProtoEncoder<TMessage>
 }
 
 /// <summary>Counts the bytes that an encoder would write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public struct ProtoCounter : IProtoSink
 {
     /// <summary>The bytes counted so far.</summary>
@@ -87,6 +91,7 @@ public struct ProtoCounter : IProtoSink
 }
 
 /// <summary>Writes fields into a span that is known to be long enough: the counter said so.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
 {
     private const int TagTypeBits = 3;
@@ -176,6 +181,7 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
 }
 
 /// <summary>Sizes of encoded fields, in bytes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ProtoSize
 {
     public static int Tag(int field) => Varint((ulong)field << 3);
@@ -196,6 +202,7 @@ public static class ProtoSize
 }
 
 /// <summary>Puts encoded messages into buffers.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ProtoEncoding
 {
     /// <summary>Appends a message.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Protobuf;
@@ -8,6 +9,7 @@ namespace ActorPhysics.Wire.Requests;
 /// Collects requests into frames of one connection. A frame stays open until <see cref="Flush"/>, or until it is full enough, so that
 /// what is written between two flushes shares a header and a system call.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientRequestBatch(FrameWriter frames)
 {
     private const int RequestsField = 1;
@@ -68,6 +70,7 @@ public sealed class ClientRequestBatch(FrameWriter frames)
 /// Collects responses into frames of one connection. A proof is written once per frame and shared by the responses that came under it:
 /// a batch that commits together is acknowledged together.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientResponseBatch(FrameWriter frames)
 {
     private const int ProofsField = 1;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Wire.Requests;
 /// One request as it lies in a frame, or is about to. It borrows the bytes of its operation, so it cannot outlive them: whoever queues
 /// the request copies <see cref="Operation"/>. Only the envelope is checked here; the operation's own reader checks the rest.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct ClientRequest
 {
     public RequestId RequestId { get; init; }

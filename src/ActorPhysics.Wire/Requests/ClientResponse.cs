@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Protobuf;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Wire.Requests;
 /// One response as it lies in a frame, or is about to. It borrows its bytes, so it cannot outlive them. <c>default</c> answers request 0
 /// with an empty success.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct ClientResponse
 {
     public RequestId RequestId { readonly get; init; }
@@ -186,6 +188,7 @@ public ref struct ClientResponse
 }
 
 /// <summary>A coordinate as fields of client.proto's <c>EntryCoordinate</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CoordinateEncoder : IProtoEncoder<Coordinate>
 {
     private CoordinateEncoder()

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Ownership;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Wire.Requests;
 /// <summary>Tells the node of a taker's leader to bring a parcel.</summary>
 /// <param name="Order">What the pieces belong to.</param>
 /// <param name="Sources">Nodes that hold replicas of the giver, the likeliest first.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FetchHandoffOperation(TakeIn Order, ImmutableArray<NodeId> Sources)
 {
     private const int MostSources = 256;
@@ -47,6 +49,7 @@ public sealed record FetchHandoffOperation(TakeIn Order, ImmutableArray<NodeId> 
 }
 
 /// <summary>Asks a node for a piece of a parcel that its replica of the giver keeps.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReadParcelOperation(HandoffId Handoff, long OffsetBytes, int MaxBytes)
 {
     /// <summary>Reads the operation; false when it is malformed.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Protobuf;
@@ -5,6 +6,7 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Requests;
 
 /// <summary>A query of the state machine at a level of consistency. It borrows the query's bytes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct ReadOperation
 {
     public ReadOnlySpan<byte> Query { get; init; }
@@ -84,6 +86,7 @@ public readonly ref struct ReadOperation
 
 /// <summary>Asks a node what it knows of its groups; the answer's result is an encoded <see cref="NodeStatus"/>.</summary>
 /// <param name="WithStateHash">Whether to hash each applied state, which costs time in proportion to it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StatusOperation(bool WithStateHash)
 {
     /// <summary>Reads the operation; false when it is malformed.</summary>
@@ -121,6 +124,7 @@ public readonly record struct StatusOperation(bool WithStateHash)
 }
 
 /// <summary>Asks the leader of a group to hand over to the replica on <paramref name="Target"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TransferOperation(NodeId Target)
 {
     /// <summary>Reads the operation; false when it is malformed or names no node.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Membership;
@@ -16,6 +17,7 @@ namespace ActorPhysics.Wire.Requests;
 /// <param name="HighestConfigEpoch">No ConfigEpoch above this one was seen anywhere.</param>
 /// <param name="IsDryRun">Say what would happen, and change nothing.</param>
 /// <param name="AcceptsLoss">Whether the operator accepts that what others committed beyond the survivor's log is lost.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RecoverGroupOperation(
     GroupIncarnation Incarnation, ReplicaId Replica, LogPosition Tail, ConfigEpoch HighestConfigEpoch, bool IsDryRun, bool AcceptsLoss)
 {

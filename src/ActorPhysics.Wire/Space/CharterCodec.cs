@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -10,6 +11,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Space;
 
 /// <summary>Charters as bytes, in orders and in a node's list of replicas. Equal charters give equal bytes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class CharterCodec
 {
     public static byte[] Encode(GroupCharter charter)

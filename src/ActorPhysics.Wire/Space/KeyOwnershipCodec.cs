@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
@@ -7,6 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Space;
 
 /// <summary>What a group owns, as bytes: in snapshots, in digests and in status reports. Equal ownership gives equal bytes.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyOwnershipCodec
 {
     public static byte[] Encode(KeyOwnership ownership)
@@ -29,6 +31,7 @@ public static class KeyOwnershipCodec
 }
 
 /// <summary>The range that the asker of a read without a key believes the group to own. Never empty bytes, so that those can stand for "not said".</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class KeyScopeCodec
 {
     public static byte[] Encode(KeyRange scope) => new Protos.KeyScope { Range = SpaceMapping.ToMessage(scope) }.ToByteArray();
@@ -43,6 +46,7 @@ public static class KeyScopeCodec
 /// <summary>What a parcel says of itself.</summary>
 /// <param name="Machine">The name of the state machine whose state it holds a part of.</param>
 /// <param name="MachineVersion">The version of that state's format.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ParcelHeader(
     HandoffId Id, SpaceId Space, ShardingKind Kind, KeyRange Range, ShardMapVersion Version, HandoffParty Taker, Core.Coordinates.GroupId Giver, string Machine, int MachineVersion)
 {

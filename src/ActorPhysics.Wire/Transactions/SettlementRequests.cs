@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
@@ -5,6 +6,7 @@ using ActorPhysics.Wire.Commands;
 namespace ActorPhysics.Wire.Transactions;
 
 /// <summary>What a settlement asks of groups as commands, and what their answers mean to it; for clients, nodes and simulations alike.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class SettlementRequests
 {
     /// <summary>The command that an order stands for.</summary>

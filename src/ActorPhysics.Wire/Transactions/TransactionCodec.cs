@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -8,6 +9,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Transactions;
 
 /// <summary>The payloads of the commands by which transactions are carried out (transactions.proto). Reading yields false for what is no such order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransactionCodec
 {
     public static byte[] Encode(PartOrder order)

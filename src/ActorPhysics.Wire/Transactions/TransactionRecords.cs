@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.ComponentModel;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
@@ -7,6 +8,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Wire.Transactions;
 
 /// <summary>What a group remembers of transactions, item by item, as its snapshots hold it: <c>TransactionRecord</c>s of transactions.proto, each behind its length.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class TransactionRecords
 {
     /// <summary>The length that precedes each item, little-endian.</summary>

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace ActorPhysics.Hosting.Configuration.Hocon;
 
 /// <summary>One text of a configuration. Later inputs win over earlier ones, as if all were one file.</summary>
 /// <param name="Name">What errors call it, usually a path.</param>
 /// <param name="Text">HOCON text.</param>
 /// <param name="Directory">Where its includes are looked up; empty means the current directory.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HoconInput(string Name, string Text, string Directory = "");
 
 /// <summary>
@@ -11,6 +14,7 @@ public sealed record HoconInput(string Name, string Text, string Directory = "")
 /// substitution from the configuration and from environment variables, concatenation, merging and <c>+=</c>.
 /// Left out on purpose: includes from URLs and class paths, and <c>.properties</c> files.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class HoconReader
 {
     /// <exception cref="ConfigurationException">

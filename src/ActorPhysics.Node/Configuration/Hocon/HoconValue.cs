@@ -1,8 +1,10 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace ActorPhysics.Hosting.Configuration.Hocon;
 
 /// <summary>A value of a read configuration: immutable, free of substitutions, and aware of where it was written.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class HoconValue
 {
     private protected HoconValue(SourceLocation location) => Location = location;
@@ -15,6 +17,7 @@ public abstract class HoconValue
 }
 
 /// <summary>A string, number or boolean: HOCON leaves it to the reader of a key which of them its text means.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconScalar(SourceLocation location, string text) : HoconValue(location)
 {
     /// <summary>The text without its quotes, escapes resolved.</summary>
@@ -24,11 +27,13 @@ public sealed class HoconScalar(SourceLocation location, string text) : HoconVal
 }
 
 /// <summary>The unquoted word <c>null</c>: the key is present and has no value.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconNull(SourceLocation location) : HoconValue(location)
 {
     public override string Kind => "null";
 }
 
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconArray(SourceLocation location, IReadOnlyList<HoconValue> items) : HoconValue(location)
 {
     public IReadOnlyList<HoconValue> Items { get; } = items;
@@ -40,9 +45,11 @@ public sealed class HoconArray(SourceLocation location, IReadOnlyList<HoconValue
 /// <param name="Key">One key segment, never a dotted path.</param>
 /// <param name="Location">Where the key was last written.</param>
 /// <param name="Value">The value after merging and substitution.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HoconField(string Key, SourceLocation Location, HoconValue Value);
 
 /// <summary>Fields in the order in which their keys first appear; keys are unique and compare ordinally.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HoconObject : HoconValue
 {
     private readonly OrderedDictionary<string, HoconField> _fields = new(StringComparer.Ordinal);

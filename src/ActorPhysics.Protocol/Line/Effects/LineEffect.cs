@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -10,12 +11,14 @@ using ActorPhysics.Protocol.Reads;
 namespace ActorPhysics.Protocol.Line.Effects;
 
 /// <summary>What a step asks of the world. The set of subtypes is closed, and effects hold data only, no functions.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class LineEffect;
 
 /// <summary>
 /// Append the records to the journal; when they and all earlier ones are durable, send the messages and step <see cref="RecordsDurable"/>.
 /// The messages travel inside so that no interpreter can send them early. No records: the messages wait for the earlier ones.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Persist(RecordNumber first, IReadOnlyList<HistoryEvent> records, IReadOnlyList<LineMessage> thenSend) : LineEffect
 {
     public RecordNumber First { get; } = first;
@@ -27,12 +30,14 @@ public sealed class Persist(RecordNumber first, IReadOnlyList<HistoryEvent> reco
 }
 
 /// <summary>Send now; nothing durable stands behind this message.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Send(LineMessage message) : LineEffect
 {
     public LineMessage Message { get; } = message;
 }
 
 /// <summary>Apply these trunk entries, contiguous and in order, then step <see cref="EntriesApplied"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ApplyEntries(IReadOnlyList<EntryToApply> entries, CommitCertificate certificate, EpochRuns runs) : LineEffect
 {
     public IReadOnlyList<EntryToApply> Entries { get; } = entries;
@@ -45,9 +50,11 @@ public sealed class ApplyEntries(IReadOnlyList<EntryToApply> entries, CommitCert
 }
 
 /// <summary>An entry on the trunk, its configuration epoch, and the requests that wait for its results by ordinal (empty on followers).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct EntryToApply(LogEntry Entry, ConfigEpoch ConfigEpoch, IReadOnlyList<RequestToken> Waiting);
 
 /// <summary>Answer these reads from the applied state, which includes everything through <paramref name="frontier"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ServeReads(ReadLevel level, IReadOnlyList<RequestToken> requests, LogIndex frontier, ReadCertificate? certificate) : LineEffect
 {
     public ReadLevel Level { get; } = level;
@@ -65,6 +72,7 @@ public sealed class ServeReads(ReadLevel level, IReadOnlyList<RequestToken> requ
 }
 
 /// <summary>These requests end without a result.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RefuseRequests(IReadOnlyList<RequestToken> requests, Refusal refusal, ReplicaId leaderHint, string? detail = null) : LineEffect
 {
     public IReadOnlyList<RequestToken> Requests { get; } = requests;
@@ -78,6 +86,7 @@ public sealed class RefuseRequests(IReadOnlyList<RequestToken> requests, Refusal
 }
 
 /// <summary>Why a request ends without a result.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Refusal
 {
     /// <summary>Nothing happened: this replica does not lead.</summary>
@@ -106,6 +115,7 @@ public enum Refusal
 }
 
 /// <summary>A requested leadership transfer is done: a later epoch began, whose leader may not be known yet, or the target leads already.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransferCompleted(RequestToken request, ReplicaId leader) : LineEffect
 {
     public RequestToken Request { get; } = request;
@@ -116,12 +126,14 @@ public sealed class TransferCompleted(RequestToken request, ReplicaId leader) : 
 /// From now on the replica counts, votes and feeds by this configuration, which may still be wet: a pruned one is followed by its predecessor.
 /// The host learns from it where the members live.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConfigurationChanged(Core.Membership.GroupConfiguration configuration) : LineEffect
 {
     public Core.Membership.GroupConfiguration Configuration { get; } = configuration;
 }
 
 /// <summary>Step <see cref="TimerFired"/> at <paramref name="due"/>; it replaces the pending timer of the same kind.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SetTimer(LineTimer timer, MonotonicTime due) : LineEffect
 {
     public LineTimer Timer { get; } = timer;
@@ -129,6 +141,7 @@ public sealed class SetTimer(LineTimer timer, MonotonicTime due) : LineEffect
 }
 
 /// <summary>Capture the applied state as it is now (A = <paramref name="position"/>), write it aside while the group goes on, then step <see cref="SnapshotCaptured"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CaptureSnapshot(LogPosition position, Core.Membership.GroupConfiguration configuration) : LineEffect
 {
     public LogPosition Position { get; } = position;
@@ -136,9 +149,11 @@ public sealed class CaptureSnapshot(LogPosition position, Core.Membership.GroupC
 }
 
 /// <summary>The snapshot being written is waited for: it should take no longer than it has to.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HastenCapture : LineEffect;
 
 /// <summary>Read a chunk of a durable snapshot for a peer, then step <see cref="SnapshotChunkRead"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadSnapshotChunk(ReplicaId peer, SnapshotDescription snapshot, ulong offsetBytes, int maximumBytes) : LineEffect
 {
     public ReplicaId Peer { get; } = peer;
@@ -151,6 +166,7 @@ public sealed class ReadSnapshotChunk(ReplicaId peer, SnapshotDescription snapsh
 /// Write a received chunk aside, then step <see cref="SnapshotChunkStored"/>; after the last one verify the whole, make it durable, restore a
 /// state machine from it beside the living one, and step <see cref="SnapshotPrepared"/> instead.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoreSnapshotChunk(SnapshotDescription snapshot, ulong offsetBytes, ReadOnlyMemory<byte> bytes) : LineEffect
 {
     public SnapshotDescription Snapshot { get; } = snapshot;
@@ -159,24 +175,28 @@ public sealed class StoreSnapshotChunk(SnapshotDescription snapshot, ulong offse
 }
 
 /// <summary>Put the prepared state machine in the living one's place: the replica's applied state is now the snapshot.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AdoptSnapshot(SnapshotDescription snapshot) : LineEffect
 {
     public SnapshotDescription Snapshot { get; } = snapshot;
 }
 
 /// <summary>The journal records through <paramref name="through"/> are no longer needed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiscardRecords(RecordNumber through) : LineEffect
 {
     public RecordNumber Through { get; } = through;
 }
 
 /// <summary>Snapshots below <paramref name="keep"/> are no longer needed, but the store may keep older ones as a reserve.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DiscardSnapshots(LogPosition keep) : LineEffect
 {
     public LogPosition Keep { get; } = keep;
 }
 
 /// <summary>For logs and metrics: the replica's role, epoch or known leader changed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoleChanged(LineRole role, LeaderEpoch epoch, ReplicaId leader, string reason) : LineEffect
 {
     public LineRole Role { get; } = role;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
@@ -10,6 +11,7 @@ namespace ActorPhysics.Protocol.Line.Log;
 /// The retained part of one replica's log: everything above <see cref="Base"/>, through <see cref="End"/>.
 /// Invariant: indices are consecutive, epochs never fall, and the base keeps its epoch, so that the first append after a trim can match.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryLog
 {
     // It starts small and grows: most groups of a node with thousands hold a few entries.

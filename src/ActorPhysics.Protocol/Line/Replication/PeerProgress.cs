@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -8,6 +9,7 @@ using ActorPhysics.Protocol.Line.State;
 namespace ActorPhysics.Protocol.Line.Replication;
 
 /// <summary>How the leader feeds a peer.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReplicationMode
 {
     /// <summary>The peer's log end is unknown: one append at a time, until one matches.</summary>
