@@ -1,0 +1,2 @@
+- { name: Manual, href: ../ }
+- { name: API reference, href: ~/api/toc.yml }

@@ -1,0 +1,66 @@
+- { name: Overview, href: ../README.md }
+- { name: All pages, href: index.md }
+- name: Begin
+- { name: Getting started, href: start.md }
+- { name: Concepts, href: concepts.md }
+- { name: When to choose something else, href: alternatives.md }
+- name: Build
+- { name: Write a machine, href: writing-a-machine.md }
+- { name: Evolve a machine, href: evolving-a-machine.md }
+- { name: Test a machine, href: testing-your-state-machine.md }
+- { name: Transactions, href: transactions.md }
+- { name: Effects, href: operations/effects.md }
+- name: Run
+- { name: In Akka.NET, href: akka.md }
+- { name: Call from Akka.NET, href: akka-client.md }
+- { name: Standalone, href: standalone.md }
+- { name: On Kubernetes, href: operations/kubernetes.md }
+- name: Operate
+  href: operations/README.md
+  items:
+    - href: operations/monitoring.md
+    - href: operations/backup.md
+    - href: operations/upgrades.md
+    - href: operations/capacity.md
+    - href: operations/nodes.md
+    - href: operations/membership.md
+    - href: operations/spaces.md
+    - href: operations/halted-replicas.md
+    - href: operations/recovery.md
+- { name: Secure, href: operations/security.md }
+- { name: Tune, href: operations/tuning.md }
+- name: Look up
+- { name: API by task, href: api.md }
+- { name: Command line, href: command-line.md }
+- { name: Settings, href: operations/settings.md }
+- { name: Serialization, href: serialization.md }
+- { name: Limits, href: limits.md }
+- { name: Stored formats, href: formats.md }
+- { name: Measurements, href: performance/README.md }
+- { name: Glossary, href: GLOSSARY.md }
+- name: Look inside
+- { name: Architecture, href: architecture.md }
+- { name: Pitfalls, href: pitfalls.md }
+- { name: Coverage, href: COVERAGE.md }
+- { name: Mutants, href: MUTANTS.md }
+- name: Design notes
+  items:
+    - href: design/backup.md
+    - href: design/bad-commands.md
+    - href: design/checking.md
+    - href: design/exploration.md
+    - href: design/identity.md
+    - href: design/journal.md
+    - href: design/line-protocol.md
+    - href: design/loops-and-transport.md
+    - href: design/membership.md
+    - href: design/outbox.md
+    - href: design/quiescence.md
+    - href: design/recovery.md
+    - href: design/simulation.md
+    - href: design/snapshot-reads.md
+    - href: design/space.md
+    - href: design/space-runtime.md
+    - href: design/speed.md
+    - href: design/transactions.md
+    - href: design/wire-and-client.md
