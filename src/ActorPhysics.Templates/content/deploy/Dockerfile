@@ -11,4 +11,4 @@ ENV ASPNETCORE_HTTP_PORTS=8080 Physics__ConnectionString="Data Source=/data/node
 USER 1654:1654
 VOLUME /data
 EXPOSE 8080
-ENTRYPOINT ["/app/ReplicatedService"]
+ENTRYPOINT ["/app/Replicated-Service"]
