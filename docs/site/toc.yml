@@ -1,2 +1,2 @@
 - { name: Manual, href: ../ }
-- { name: API reference, href: ~/api/toc.yml }
+- { name: API reference, uid: ActorPhysics.Akka }

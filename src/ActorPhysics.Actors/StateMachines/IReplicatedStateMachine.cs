@@ -8,7 +8,7 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>
 /// A deterministic state machine at the level of bytes: what the runtime runs on every replica. Users usually write a
 /// <see cref="StateMachine{TCommand,TResult,TQuery,TAnswer}"/> instead.
-/// <para>The contract, because replicas agree on commands and each computes the state by itself (seed §1.1, §2.2):</para>
+/// <para>The contract, because replicas agree on commands and each computes the state by itself:</para>
 /// <list type="bullet">
 /// <item>The result and the next state are functions of the state, the context and the command's bytes alone: no clock, random source,
 /// culture, environment, thread, identity hash, nor the order of a hash-ordered collection. Floating point only where every replica runs
@@ -84,7 +84,7 @@ public interface IStateCapture : IDisposable
     void WriteTo(Stream output);
 }
 
-/// <summary>What a command may know besides its own bytes; equal on every replica.</summary>
+/// <summary>A command's place and time in the log; the same on every replica.</summary>
 /// <param name="Coordinate">The entry that carries the command.</param>
 /// <param name="Ordinal">The command's place within the entry.</param>
 /// <param name="Time">The entry's time; it never goes back along the log.</param>
@@ -102,12 +102,12 @@ public readonly record struct ApplyContext(Coordinate Coordinate, EntryOrdinal O
     public EffectBuffer? Effects { get; init; }
 
     /// <summary>
-    /// Asks to have something done in the outside world: a payment, an email, a message. It becomes part of the replicated state together with what the command
-    /// changes, and is delivered by the group's leader when the entry is committed, as often as it takes, each time under the same identity
+    /// Emits an effect on another system, such as a payment or an email. It becomes part of the replicated state together with what the command
+    /// changes, and is delivered by the group's leader when the entry is committed, with the same idempotency key in every retry
     /// (docs/design/outbox.md). A refused command has no effects.
     /// </summary>
     /// <param name="destination">The name of the deliverer, as the hosts registered it.</param>
-    /// <param name="orderingKey">Effects of one key leave one after the other, in order; empty: in no order.</param>
+    /// <param name="orderingKey">Effects with the same key are delivered in order; empty for no ordering.</param>
     /// <param name="payload">Copied.</param>
     public void Emit(string destination, string orderingKey, ReadOnlySpan<byte> payload)
     {

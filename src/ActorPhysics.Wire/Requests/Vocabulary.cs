@@ -37,7 +37,7 @@ public enum RequestKind
     Backup = 31,
 }
 
-/// <summary>The rows of the read/write matrix (seed §5.4) that a reply can belong to.</summary>
+/// <summary>The consistency of a read or a write.</summary>
 public enum ConsistencyLevel
 {
     /// <summary>Not an answer from the history, such as a status or a refusal.</summary>
