@@ -137,7 +137,7 @@ internal sealed class AkkaOptionsReader
         return enclosing.Contains(value) || sources.Any(string.IsNullOrEmpty) ? new HoconObject(default, [])
             : value.IsObject() ? new HoconObject(default, value.GetObject().Items.Select(item => new HoconField(item.Key, default, TreeOf(item.Value, path))))
             : value.IsString() ? ValueOf(value.GetString())
-            : new HoconArray(default, [.. value.GetArray().Select(item => TreeOf(item, path))]);
+            : new HoconArray(default, [.. value.GetArray().Where(item => item.Values.Count > 0).Select(item => TreeOf(item, path))]);
     }
 
     private static HoconValue ValueOf(string? text) => text is null ? new HoconNull(default) : new HoconScalar(default, text);

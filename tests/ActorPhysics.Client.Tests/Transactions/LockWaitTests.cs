@@ -16,11 +16,10 @@ public sealed class LockWaitTests
     private const ulong Older = 1, Younger = ulong.MaxValue / 4;
 
     [Theory]
-    [InlineData(Younger, new[] { 1 }, false)]
-    [InlineData(Younger, new[] { 1, 1 }, true)]
+    [InlineData(Younger, new[] { 1 }, true)]
     [InlineData(Older, new[] { 1, 1, 1, 2, 2, 2 }, false)]
     [InlineData(Older, new[] { 1, 1, 1, 1, 1, 1 }, true)]
-    public async Task A_younger_holder_is_settled_when_met_again_and_an_older_one_only_after_it_held_the_key_for_a_second(ulong start, int[] holders, bool isSettled)
+    public async Task A_younger_holder_is_settled_at_once_and_an_older_one_only_after_it_held_the_key_for_a_second(ulong start, int[] holders, bool isSettled)
     {
         var group = new SlowGroup(new Queue<TransactionId>(holders.Select(name => new TransactionId(new LogTime(start), (uint)name))));
         var client = new TransactionClient(group);

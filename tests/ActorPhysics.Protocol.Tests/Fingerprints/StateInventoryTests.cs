@@ -65,6 +65,7 @@ public sealed class StateInventoryTests
         ["RepairDesk.reads"] = "the leader's own, hashed there",
         ["RepairDesk.state"] = "wiring",
         ["RepairSeeker.state"] = "wiring",
+        ["ReplicaState.Host"] = "only passed on to the leader's host, and no search sets it",
         ["ReplicaState.Allowance"] = "only delays timers, and no search sets it",
         ["ReplicaState.Effects"] = "belongs to the step under way",
         ["ReplicaState.Now"] = "times count relative to the next input",
@@ -116,6 +117,7 @@ public sealed class StateInventoryTests
         "ReplicaState.HeardUntil", "ReplicaState.LatestCommit", "ReplicaState.Leader", "ReplicaState.Log", "ReplicaState.Lost", "ReplicaState.Metadata", "ReplicaState.PromisedUntil", "ReplicaState.Run", "ReplicaState.Self", "ReplicaState.Snapshot",
         "ReplicaState.VoteFloor", "ReplicaState.VotedFor", "ReplicaState._promiseRecord", "ReplicaState._trunkRecorded",
         "Retainer._appliedBytes", "Retainer._appliedEntries", "Retainer._capturing", "Retainer._checkpoint", "Retainer._hastened", "Retainer._previousSnapshot", "Retainer._unreadable",
+        "Retainer._requested", "Retainer._urgent",
         "WetCommands._entries",
         "SnapshotReceiver._nextOffset", "SnapshotReceiver._receiving", "SnapshotReceiver._sender", "SnapshotReceiver._storing",
     ];
