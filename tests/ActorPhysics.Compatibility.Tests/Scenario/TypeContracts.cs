@@ -17,7 +17,9 @@ internal static class TypeContracts
     private static readonly string[] Libraries = ["Actors", "Akka", "Checking", "Client", "Core", "Effects", "Hosting", "Protocol", "Receivers", "Simulation", "Wire"];
 
     public static string[] Describe() =>
-        [.. Libraries.SelectMany(library => Assembly.Load($"ActorPhysics.{library}").GetExportedTypes()).SelectMany(Describe).Distinct().Order(StringComparer.Ordinal)];
+        [.. Libraries.Select(library => Assembly.Load($"ActorPhysics.{library}"))
+            .SelectMany(assembly => assembly.GetExportedTypes().Concat(assembly.GetForwardedTypes().Where(type => type.IsVisible)))
+            .SelectMany(Describe).Distinct().Order(StringComparer.Ordinal)];
 
     private static IEnumerable<string> Describe(Type type)
     {

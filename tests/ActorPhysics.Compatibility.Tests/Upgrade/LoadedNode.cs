@@ -34,7 +34,7 @@ internal static class LoadedNode
         var outcomes = new ConcurrentQueue<string>();
         using var ended = new SemaphoreSlim(0);
         Task load = AddAsync();
-        while (await Console.In.ReadLineAsync() is { } line)
+        while (await Console.In.ReadLineAsync(CancellationToken.None) is { } line)
         {
             switch (line)
             {
@@ -58,7 +58,7 @@ internal static class LoadedNode
             }
         }
 
-        await stopNode().WaitAsync(Patience);
+        await stopNode().WaitAsync(Patience, CancellationToken.None);
         Environment.Exit(0);
 
         async Task AddAsync()
