@@ -131,6 +131,40 @@ public sealed class LockQueueTests
         Assert.Equal([11UL, 2UL], _world.RefusedRequests.Select(refused => refused.Request.Request));
     }
 
+    [Theory]
+    [InlineData(4096, 1)]
+    [InlineData(8, 1024 * 1024)]
+    public void A_command_past_the_waiter_limit_does_not_wait(int limit, int valueBytes)
+    {
+        byte[] put = KvCommands.Put("k", new byte[valueBytes]);
+        _world.AppliedRequests.Clear();
+        for (int i = 0; i < limit; i++)
+        {
+            Assert.True(_world.Offer(1000 + (ulong)i, CommandKind.User, put));
+        }
+
+        Assert.True(_world.OfferPut(1, "k"));
+        _world.Commit();
+
+        Assert.Equal((new RequestToken(1, 1), CommandStatus.KeyLocked), Assert.Single(_world.AppliedRequests));
+        Assert.Empty(_world.RefusedRequests);
+    }
+
+    [Fact]
+    public void A_read_past_the_waiter_limit_does_not_wait()
+    {
+        for (ulong i = 0; i < 1024; i++)
+        {
+            Assert.True(_world.Actor.TryOfferRead(new RequestToken(2, i), KvCommands.Get("k"), ReadLevel.Strong, ConsistencyLevel.StrongRead));
+        }
+
+        Read(1);
+        Assert.Equal(new RequestToken(1, 1), Assert.Single(_world.ServedReads));
+
+        Finish(Holder);
+        Assert.Equal(1025, _world.ServedReads.Count);
+    }
+
     private TransactionAnswer Vote(ulong number) => TestParts.Answer(_world.Results[number]);
 
     private void Prepare(params ulong[] numbers)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -40,6 +41,24 @@ public sealed class InboxTests
         Inbox<int> read = StateCapture.ReadJson<Inbox<int>>(snapshot);
         Assert.Equal((InboxVerdict.Repeated, 2), (read.Look("a", "y"u8, out int first), first));
         Assert.Equal(2, read.Next);
+    }
+
+    [Fact]
+    public void Past_a_million_answers_the_oldest_is_forgotten()
+    {
+        // The inbox counts its Order. Padding that is much faster than recording a million answers.
+        Inbox<int> inbox = Inbox<int>.Empty.With(At(0), "oldest", "a"u8, 1).With(At(0), "second", "a"u8, 2);
+        ImmutableSortedDictionary<long, string>.Builder order = inbox.Order.ToBuilder();
+        while (order.Count < 999_999)
+        {
+            order.Add(order.Count, "padding");
+        }
+
+        inbox = new Inbox<int>(inbox.Answers, order.ToImmutable(), order.Count).With(At(0), "at", "a"u8, 3);
+        Assert.Equal(InboxVerdict.Repeated, inbox.Look("oldest", "a"u8, out _));
+
+        inbox = inbox.With(At(0), "past", "a"u8, 4);
+        Assert.Equal("at past second", string.Join(' ', inbox.Answers.Keys));
     }
 
     private static ApplyContext At(ulong ms) => new(default, EntryOrdinal.First, new LogTime(ms));

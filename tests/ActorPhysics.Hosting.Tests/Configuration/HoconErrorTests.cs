@@ -120,6 +120,7 @@ public sealed class HoconErrorTests
         var error = Assert.Throws<ConfigurationException>(() => HoconReader.ReadText("a = 1234567", "f", options));
 
         Assert.Equal("f: the text is longer than 10 characters", error.Message);
+        Assert.NotNull(HoconReader.ReadText("a = 123456", "f", options));
     }
 
     [Fact]

@@ -31,6 +31,37 @@ public sealed class TransactionTests
         Assert.Equal(("10", "5"), (_left.Read("a"), _left.Read("b")));
     }
 
+    [Theory]
+    [InlineData(0, 4)]
+    [InlineData(1, 3)]
+    public void A_part_keeps_4_MiB_of_results(int excessBytes, int kept)
+    {
+        const int MiB = 1024 * 1024;
+        byte[] GetWithResultOf(string key, int bytes)
+        {
+            _left.Plain(KvCommands.Put(key, new byte[MiB]));
+            int overhead = _left.Plain(KvCommands.Get(key)).Result.Length - MiB;
+            _left.Plain(KvCommands.Put(key, new byte[bytes - overhead]));
+            return KvCommands.Get(key);
+        }
+
+        byte[] get = GetWithResultOf("a", MiB);
+        TransactionAnswer answer = _left.Execute(Id(1), "a", get, get, get, GetWithResultOf("b", MiB + excessBytes));
+
+        Assert.Equal((PartState.Committed, 4), (answer.State, answer.Results.Length));
+        Assert.Equal(kept * MiB, answer.Results.Sum(result => result.Length));
+    }
+
+    [Theory]
+    [InlineData(59_999UL, true)]
+    [InlineData(60_000UL, false)]
+    public void A_part_must_be_prepared_in_under_60_seconds(ulong ageMs, bool isPrepared)
+    {
+        _left.Live(2 * TransactionLimits.HorizonMs);
+
+        Assert.Equal(isPrepared, _left.Prepare(Id(1, _left.Shard.Now - ageMs), 0, _both, KvCommands.Put("a", "x"u8)).State == PartState.Prepared);
+    }
+
     [Fact]
     public void A_repeated_execution_tells_the_first_outcome_and_changes_nothing()
     {
