@@ -6,17 +6,22 @@ using Akka.Cluster;
 namespace ActorPhysics.Akka.Clustering;
 
 /// <summary>Joins the Akka cluster with the known nodes as seed nodes, for an application that forms no cluster of its own. Consensus does not depend on it.</summary>
-internal sealed class ClusterJoiner(PhysicsSettings settings) : UntypedActor
+internal sealed class ClusterJoiner(PhysicsSettings settings) : UntypedActor, IWithTimers
 {
+    // A sole founder that restarts must hear of the running nodes before it forms a cluster of its own.
+    private static readonly TimeSpan DiscoveryWait = TimeSpan.FromSeconds(15);
+
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly SortedDictionary<NodeId, string> _nodes = new(settings.Nodes.ToDictionary(node => node.Node, node => node.Address));
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
         IActorRef self = Self;
         _cluster.RegisterOnMemberUp(() => self.Tell(PoisonPill.Instance));
         Context.System.EventStream.Subscribe(Self, typeof(NodeDiscovered));
-        Join();
+        Timers.StartSingleTimer(nameof(Join), nameof(Join), settings.Options.Cluster.Discovery is null ? TimeSpan.Zero : DiscoveryWait);
     }
 
     protected override void OnReceive(object message)
@@ -24,6 +29,11 @@ internal sealed class ClusterJoiner(PhysicsSettings settings) : UntypedActor
         if (message is NodeDiscovered { Node: var node } && _nodes.GetValueOrDefault(node.Node) != node.Address)
         {
             _nodes[node.Node] = node.Address;
+            Timers.Cancel(nameof(Join));
+            Join();
+        }
+        else if (message is nameof(Join))
+        {
             Join();
         }
     }

@@ -31,6 +31,13 @@ internal static class SystemChecks
             throw new PhysicsConfigurationException("actorphysics.dispatcher must have thread-count = 1: a node's actors share state without locks");
         }
 
+        // The role tells the other members how this one counts. If that is false, both sides of a partition can survive.
+        if (system.Settings.HasCluster && Cluster.Get(system).Settings is var cluster
+            && cluster.Roles.Contains(ReplicaAwareDowning.ProviderRole) && cluster.DowningProviderType != typeof(ReplicaAwareDowning))
+        {
+            throw new PhysicsConfigurationException("a split-brain resolver was configured after WithActorPhysics: configure clustering first");
+        }
+
         PluginChecks.CheckClass(config, settings.Journal);
         PluginChecks.CheckClass(config, settings.SnapshotStore);
         string?[] warnings =

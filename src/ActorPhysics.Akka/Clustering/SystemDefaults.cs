@@ -7,11 +7,11 @@ namespace ActorPhysics.Akka.Clustering;
 internal static class SystemDefaults
 {
     private const string ProviderKey = "akka.cluster.downing-provider-class";
+    private const string StrategyKey = "akka.cluster.split-brain-resolver.active-strategy";
 
     private const string Remoting = """
         akka.remote {
           retry-gate-closed-for = 100 ms        # a restarted node is heard at once
-          use-passive-connections = off         # else it may never hear a peer that dialled it at the same moment
           dot-netty.tcp.batching.enabled = off  # batching delays each message of a write by up to 40 ms
         }
         """;
@@ -26,7 +26,7 @@ internal static class SystemDefaults
             roles.Add(ReplicaAwareDowning.ReplicaRole);
         }
 
-        if (!config.HasPath(ProviderKey) && !config.HasPath("akka.cluster.auto-down-unreachable-after") && CountsAllMembers(config))
+        if (!config.HasPath(ProviderKey) && !config.HasPath(StrategyKey) && !config.HasPath("akka.cluster.auto-down-unreachable-after") && CountsAllMembers(config))
         {
             roles.Add(ReplicaAwareDowning.ProviderRole);
             config = config.WithFallback($"{ProviderKey} = \"{typeof(ReplicaAwareDowning).AssemblyQualifiedName}\"");
@@ -37,7 +37,7 @@ internal static class SystemDefaults
 
     /// <summary>Whether the resolver's strategy is Akka's default.</summary>
     public static bool CountsAllMembers(Config config) =>
-        config.GetString("akka.cluster.split-brain-resolver.active-strategy", "keep-majority") == "keep-majority" && string.IsNullOrEmpty(config.GetString(ReplicaAwareDowning.RoleKey));
+        config.GetString(StrategyKey, "keep-majority") == "keep-majority" && string.IsNullOrEmpty(config.GetString(ReplicaAwareDowning.RoleKey));
 
     // The settings are not validated yet, and this must not throw.
     private static bool MayHoldReplicas(Config config) =>

@@ -43,7 +43,8 @@ internal static class TypedOptions
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
 
         // With Akka's default on Linux, a node that is started twice shares its port and fences the running one.
-        return WithRemoting(config, self).WithFallback($"{Tcp} {{ maximum-frame-size = 4 MiB, tcp-reuse-addr = off }}");
+        // With passive connections, a restarted node may never hear a peer that dialled it at the same moment.
+        return WithRemoting(config, self).WithFallback($"{Tcp} {{ maximum-frame-size = 4 MiB, tcp-reuse-addr = off }}\nakka.remote.use-passive-connections = off");
     }
 
     private static void Check(ActorPhysicsOptions options, Config application)
@@ -74,8 +75,9 @@ internal static class TypedOptions
     private static Config WithRemoting(Config config, long self)
     {
         Config? own = config.GetValue("actorphysics.cluster.nodes")?.GetArray().Select(node => node.ToConfig()).FirstOrDefault(node => node.GetString("id") == $"{self}");
+        bool hasPublicHost = config.GetString($"{Tcp}.public-hostname") is { Length: > 0 };
         return HostPort.TryParse(own?.GetString("address") ?? "", out HostPort address)
-            ? config.WithFallback($"akka.actor.provider = cluster\n{Tcp} {{ hostname = {Quote(address.Host)}, port = {address.Port} }}")
+            ? config.WithFallback($"akka.actor.provider = cluster\n{Tcp} {{ hostname = {Quote(hasPublicHost ? "0.0.0.0" : address.Host)}, port = {address.Port} }}")
             : config;
     }
 

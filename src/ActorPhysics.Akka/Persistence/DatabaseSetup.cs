@@ -32,7 +32,11 @@ internal sealed class DatabaseSetup(Config early) : Setup
         MultiDataOptionsSetup options = system.Settings.Setup.Get<MultiDataOptionsSetup>().Value;
         PluginDatabase journal = PluginDatabase.Of(system.Settings.Config, PluginDatabase.Journal);
         PluginDatabase snapshots = PluginDatabase.Of(system.Settings.Config, PluginDatabase.SnapshotStore);
-        bool IsOurs(string plugin) => !options.TryGetDataOptionsFor(IdOf(system, plugin), out DataOptions? present) || Derived.TryGetValue(present!, out _);
+
+        // As in release 0.1.0, the application's DataOptionsSetup chooses the database of every provider but SQLite.
+        bool hasSharedOptions = system.Settings.Setup.Get<DataOptionsSetup>().HasValue;
+        bool IsOurs(string plugin) => (!hasSharedOptions || (plugin == journal.Plugin ? journal : snapshots).IsSqlite)
+            && (!options.TryGetDataOptionsFor(IdOf(system, plugin), out DataOptions? present) || Derived.TryGetValue(present!, out _));
         bool IsUsed(PluginDatabase database) => IsOurs(database.Plugin) && (database.Plugin == settings.Journal || database.Plugin == settings.SnapshotStore);
 
         lock (options)

@@ -39,6 +39,7 @@ public sealed class DowningSpecs
     [InlineData("", 0)]
     [InlineData(OwnResolver, 1)]
     [InlineData("akka.cluster.split-brain-resolver.active-strategy = keep-oldest", 1)]
+    [InlineData("akka.cluster.split-brain-resolver.active-strategy = keep-majority", 1)]
     [InlineData(ReplicaAwareDowning.RoleKey + " = web", 1)]
     [InlineData(ReplicaAwareDowning.RoleKey + " = shop", 0)]
     public async Task A_resolver_that_can_down_healthy_voters_gets_a_warning(string settings, int warnings)
