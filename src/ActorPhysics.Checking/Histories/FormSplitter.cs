@@ -56,6 +56,11 @@ internal sealed class FormSplitter(HistoryFormat format)
 
             if (_inForm && Closes(b))
             {
+                if (_carriedLength + i + 1 - start > MaxFormBytes)
+                {
+                    break;
+                }
+
                 form = Whole(piece[start..(i + 1)]);
                 piece = piece[(i + 1)..];
                 _inForm = false;
