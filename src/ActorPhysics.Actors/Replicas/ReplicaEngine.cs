@@ -44,7 +44,7 @@ public sealed class ReplicaEngine
         _replica = new LineReplica(self, options, recovered, randomSeed);
         _intake = new RequestIntake(intake);
         Locks = new LockQueue(this, _intake, ports);
-        BlockedReads = new BlockedReads(ports);
+        BlockedReads = new BlockedReads(ports, _replica);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
         Admission = new Admission(this, self, ports);
         Admission.RefreshReport();

@@ -64,6 +64,9 @@ public sealed class SpaceRunTests
     [InlineData(704)]
     public void What_the_config_group_once_left_undone_is_done(ulong seed) => RunClean([SpaceSwarm.Draw(seed)]);
 
+    [Fact]
+    public void A_lease_read_that_waits_for_a_lock_is_not_answered_after_a_transfer() => RunClean([SpaceSwarm.Draw(8)]);
+
     [Theory]
     [Trait("Design", "12")]
     [InlineData(false, false)]

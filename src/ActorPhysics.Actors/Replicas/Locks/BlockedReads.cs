@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Wire.Buffers;
 
@@ -10,14 +11,14 @@ namespace ActorPhysics.Actors.Replicas.Locks;
 /// Strong and lease reads that met a write lock. A contended key is free only between two entries, which a client's retry would never hit. The read's
 /// certificate stays good: any state at or after its frontier may answer it.
 /// </summary>
-internal sealed class BlockedReads(ReplicaPorts ports)
+internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
 {
     private const int MaxReads = 1024;
     private const int MaxQueryBytes = 16 * 1024;
 
     private readonly Queue<Blocked> _reads = new();
 
-    private sealed record Blocked(RequestIntake.PendingRead Read, Coordinate Frontier, ReadOnlyMemory<byte> Proof, MonotonicTime Deadline, MonotonicTime LeaseEnd);
+    private sealed record Blocked(RequestIntake.PendingRead Read, Coordinate Frontier, ReadOnlyMemory<byte> Proof, MonotonicTime Deadline, MonotonicTime LeaseEnd, LeaderEpoch Epoch);
 
     public bool IsEmpty => _reads.Count == 0;
 
@@ -30,7 +31,7 @@ internal sealed class BlockedReads(ReplicaPorts ports)
             return false;
         }
 
-        _reads.Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, ports.Clock.Now + LockQueue.MaxWait, leaseEnd));
+        _reads.Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, ports.Clock.Now + LockQueue.MaxWait, leaseEnd, replica.Epoch));
         return true;
     }
 
@@ -50,7 +51,7 @@ internal sealed class BlockedReads(ReplicaPorts ports)
             Blocked blocked = _reads.Dequeue();
             answer.Clear();
             QueryOutcome outcome = state.Query(blocked.Read.Query.Span, blocked.Read.Scope, answer, isLinearizable: true);
-            if (!blocked.LeaseEnd.IsNever && ports.Clock.Now >= blocked.LeaseEnd)
+            if (!blocked.LeaseEnd.IsNever && !HoldsLeaseFor(blocked))
             {
                 ports.Replies.Refused(blocked.Read.Request, Refusal.NoLease, default, "the lease ended while the read waited for a lock");
             }
@@ -72,4 +73,8 @@ internal sealed class BlockedReads(ReplicaPorts ports)
             ports.Replies.Refused(blocked.Read.Request, Refusal.Unavailable, default, "the replica no longer serves reads");
         }
     }
+
+    // A leadership transfer ends a lease before its time.
+    private bool HoldsLeaseFor(Blocked read) =>
+        ports.Clock.Now < read.LeaseEnd && replica is { RoleKind: LineRole.Leader, IsHandingOver: false } && replica.Epoch == read.Epoch;
 }
