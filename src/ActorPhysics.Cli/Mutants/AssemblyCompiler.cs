@@ -32,7 +32,7 @@ internal sealed class AssemblyCompiler(Checkout checkout)
             options.AddRange(Sources(project, replaced, scratch).Select(path => $"\"{path}\""));
             string response = Path.Combine(scratch.FullName, "options.rsp");
             await File.WriteAllLinesAsync(response, options, cancellation);
-            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, ["-noconfig", "@" + response], Patience, cancellation);
+            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, ["-shared", "-noconfig", "@" + response], Patience, cancellation);
             if (compiler.ExitCode != 0)
             {
                 throw new MutantException($"{project} does not compile: {compiler.Output.Trim()} {compiler.Errors.Trim()}");
