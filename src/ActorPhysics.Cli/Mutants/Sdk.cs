@@ -18,11 +18,10 @@ internal static class Sdk
 
     public static string Compiler => LatestCompiler.Value;
 
-    /// <summary>The assemblies of the framework and of packages; none of this repository.</summary>
+    /// <summary>The assemblies of the framework and of the packages that mutated projects use. Some of Akka.NET's dependencies redefine the compiler's attributes.</summary>
     public static IEnumerable<string> PlatformAssemblies() => ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
         .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
-        .Where(path => !Path.GetFileName(path).StartsWith("ActorPhysics.", StringComparison.OrdinalIgnoreCase)
-            && !Path.GetFileName(path).Equals("actorphysics.dll", StringComparison.OrdinalIgnoreCase));
+        .Where(path => Path.GetFileName(path).Split('.')[0] is "System" or "Microsoft" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib");
 
     /// <summary>The generators that a project's sources need: none, unless it writes logs; then those of the framework too.</summary>
     public static IEnumerable<string> GeneratorsOf(string projectFolder)
