@@ -165,7 +165,7 @@ public sealed class CheckCommandTests : IDisposable
 
     [Theory]
     [InlineData("ap check --memory 16")]
-    [InlineData("DOTNET_GCHeapHardLimit=0x3000000 ap check")]
+    [InlineData("DOTNET_GCHeapHardLimit=3000000 ap check")] // Hexadecimal. Native AOT ignores a value that starts with 0x.
     public async Task An_endless_history_is_undecided_when_it_fills_the_memory(string command)
     {
         CliResult result = await Cli.ShellAsync(_folder.FullName, $"yes '{Fresh}' | {command} --model register -");
