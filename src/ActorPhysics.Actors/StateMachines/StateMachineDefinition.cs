@@ -57,6 +57,19 @@ public sealed class StateMachineDefinition
 
     internal SnapshotVerifier Verifier => _verifier.Value;
 
+    /// <summary>Makes an instance on a store; null for a machine that cannot run on disk.</summary>
+    internal Func<StateStore, IReplicatedStateMachine>? CreateOnStore { get; init; }
+
+    /// <summary>Defines a machine that keeps all its state in a <see cref="StateStore"/>, so that its groups may have <c>storage = disk</c>.</summary>
+    /// <param name="create">
+    /// Makes an instance on a store, which may have entries already. The instance's <c>Capture</c> and <c>Restore</c> must be those of the store.
+    /// </param>
+    public static StateMachineDefinition OnStore(string name, int version, Func<StateStore, IReplicatedStateMachine> create)
+    {
+        ArgumentNullException.ThrowIfNull(create);
+        return new(name, version, () => create(new StateStore())) { CreateOnStore = create, VerifiesSnapshots = false };
+    }
+
     public IReplicatedStateMachine Create() => _verifier.IsValueCreated ? Verifier.Create() : _create();
 
     /// <summary>Why a group of this machine cannot be born with these keys; null when it can.</summary>

@@ -1,0 +1,191 @@
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.Stores;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>
+/// An ordered map of byte strings that holds all of a machine's state: in memory, or on disk in a group with <c>storage = disk</c>. Both behave alike.
+/// Keys are ordered by their bytes. A range includes <c>from</c> and excludes <c>to</c>; an empty <c>to</c> is no bound. For one thread at a time.
+/// </summary>
+/// <seealso cref="StateMachineDefinition.OnStore"/>
+public sealed class StateStore
+{
+    public const int MaxKeyBytes = 1024 * 1024;
+    public const int MaxValueBytes = 256 * 1024 * 1024;
+
+    // About what a change takes in memory besides its key and value.
+    private const int ChangeOverheadBytes = 96;
+
+    // Null in memory.
+    private readonly IStoreView? _disk;
+
+    // Null in memory and in a fork, whose changes never reach the disk.
+    private readonly IStoreTable? _table;
+    private readonly IDisposable? _lease;
+
+    // Everything that is not on disk. A null value hides a key that is.
+    private CowTree<byte[]?> _recent;
+    private long _recentBytes;
+
+    /// <summary>An empty store in memory.</summary>
+    public StateStore() => _recent = new();
+
+    internal StateStore(IStoreTable table, long count, long sizeBytes)
+        : this() => (_disk, _table, Count, SizeBytes) = (table, table, count, sizeBytes);
+
+    private StateStore(StateStore origin)
+    {
+        _disk = origin._disk?.Freeze(out _lease);
+        (_recent, Count, SizeBytes) = (origin._recent.Fork(), origin.Count, origin.SizeBytes);
+    }
+
+    public long Count { get; private set; }
+
+    /// <summary>The total length of all keys and values.</summary>
+    public long SizeBytes { get; private set; }
+
+    internal long Revision { get; private set; }
+
+    /// <summary>Reads what <see cref="Partition"/> or <see cref="Capture"/> wrote, and no further. <paramref name="each"/> gets every key with its value.</summary>
+    /// <exception cref="InvalidDataException">The bytes are no such capture.</exception>
+    public static void ReadPart(Stream part, Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> each)
+    {
+        ArgumentNullException.ThrowIfNull(part);
+        ArgumentNullException.ThrowIfNull(each);
+        StoreCapture.Read(part, each);
+    }
+
+    /// <param name="value">Stays valid when the store changes.</param>
+    public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlyMemory<byte> value)
+    {
+        byte[]? found = Find(key);
+        value = found;
+        return found is not null;
+    }
+
+    /// <exception cref="ArgumentOutOfRangeException">The key or the value is too long.</exception>
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => PutOwned(key, value.ToArray());
+
+    /// <summary>Returns false if the key was absent.</summary>
+    public bool Delete(ReadOnlySpan<byte> key)
+    {
+        if (Find(key) is not { } former)
+        {
+            return false;
+        }
+
+        Remove(key, former.Length);
+        return true;
+    }
+
+    /// <summary>Returns how many keys it deleted, and takes time in proportion to them.</summary>
+    public long DeleteRange(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        long before = Count;
+        Extract(static _ => true, from, to).Release();
+        return before - Count;
+    }
+
+    /// <summary>The cursor is valid until the store changes, and no longer than the call into the machine.</summary>
+    public StoreCursor Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to = default) => new(this, _recent, _disk, from, to);
+
+    /// <summary>An independent copy, in constant time. Changes to the copy stay in memory.</summary>
+    public StateStore Fork() => new(this);
+
+    /// <summary>What the machine's <c>Capture</c> returns.</summary>
+    public IStateCapture Capture() => new StoreCapture(Fork(), [], [], includes: null);
+
+    /// <summary>Replaces all entries with captured ones.</summary>
+    /// <exception cref="InvalidDataException">The bytes are no captured store.</exception>
+    public void Restore(Stream snapshot)
+    {
+        DeleteRange(default, default);
+        Absorb(snapshot);
+    }
+
+    /// <summary>Removes the keys that move to another shard, and returns them for its <see cref="Absorb"/>.</summary>
+    /// <param name="moves">A pure function of the key, asked about every key of the range.</param>
+    public IStateCapture Partition(Func<ReadOnlySpan<byte>, bool> moves, ReadOnlySpan<byte> from = default, ReadOnlySpan<byte> to = default)
+    {
+        ArgumentNullException.ThrowIfNull(moves);
+        return new StoreCapture(Extract(moves, from, to), from.ToArray(), to.ToArray(), moves);
+    }
+
+    /// <summary>Adds what <see cref="Partition"/> removed from another store.</summary>
+    /// <exception cref="InvalidDataException">The bytes are no such part, or one of its keys is here already.</exception>
+    public void Absorb(Stream part) => ReadPart(part, (key, value) =>
+    {
+        if (!PutOwned(key, value.ToArray()))
+        {
+            throw new InvalidDataException("A key of the part is in the store already.");
+        }
+    });
+
+    /// <summary>Keeps the array itself. Returns whether the key is new.</summary>
+    internal bool PutOwned(ReadOnlySpan<byte> key, byte[] value)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyBytes, nameof(key));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, MaxValueBytes, nameof(value));
+        byte[]? former = _recent.Exchange(key, value, out byte[]? recent) ? recent : _disk?.Get(key);
+        Count += former is null ? 1 : 0;
+        SizeBytes += value.Length + (former is null ? key.Length : -former.Length);
+        OnChanged(key.Length + value.Length);
+        return former is null;
+    }
+
+    /// <summary>Removes the matching keys of a range, and returns a fork from before that.</summary>
+    internal StateStore Extract(Func<ReadOnlySpan<byte>, bool> matches, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        StateStore before = Fork();
+        for (StoreCursor cursor = before.Scan(from, to); cursor.MoveNext();)
+        {
+            if (matches(cursor.Key))
+            {
+                Remove(cursor.Key, cursor.Value.Length);
+            }
+        }
+
+        return before;
+    }
+
+    /// <summary>Passes the recent changes to the table on disk.</summary>
+    internal void WriteBatch()
+    {
+        if (_table is not null && _recent.Count > 0)
+        {
+            _table.Write(_recent);
+            (_recent, _recentBytes) = (new(), 0);
+        }
+    }
+
+    /// <summary>Ends a fork before the garbage collector does.</summary>
+    internal void Release() => _lease?.Dispose();
+
+    private byte[]? Find(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : _disk?.Get(key);
+
+    private void Remove(ReadOnlySpan<byte> key, int valueBytes)
+    {
+        if (_disk is null)
+        {
+            _recent.Remove(key);
+        }
+        else
+        {
+            _recent.Set(key, null);
+        }
+
+        Count--;
+        SizeBytes -= key.Length + valueBytes;
+        OnChanged(key.Length);
+    }
+
+    private void OnChanged(int bytes)
+    {
+        Revision++;
+        _recentBytes += bytes + ChangeOverheadBytes;
+        if (_recentBytes >= _table?.BatchBytes)
+        {
+            WriteBatch();
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.Stores;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>Walks a range of a <see cref="StateStore"/> in ascending order. Call <see cref="MoveNext"/> before each entry.</summary>
+public sealed class StoreCursor
+{
+    private const int FirstPageEntries = 4;
+    private const int MaxPageEntries = 1024;
+
+    private readonly StateStore _store;
+    private readonly long _revision;
+    private readonly byte[] _to;
+    private readonly List<StoreEntry> _page = [];
+
+    private CowTreeCursor<byte[]?> _recent;
+    private bool _hasRecent;
+
+    // Null once the last page is read. Reading in pages leaves no native iterator to dispose.
+    private IStoreView? _disk;
+    private byte[] _nextPageKey;
+    private int _pageEntries = FirstPageEntries;
+    private int _place = -1;
+
+    // The current entry is the recent one (below 0), the one from disk (above 0), or a recent one that hides it (0).
+    private int _order;
+
+    internal StoreCursor(StateStore store, CowTree<byte[]?> recent, IStoreView? disk, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        (_store, _revision, _disk, _to) = (store, store.Revision, disk, to.ToArray());
+        _recent = recent.Scan(from);
+        _nextPageKey = disk is null ? [] : from.ToArray();
+    }
+
+    public ReadOnlySpan<byte> Key => _order <= 0 ? _recent.Key : _page[_place].Key;
+
+    public ReadOnlySpan<byte> Value => _order <= 0 ? _recent.Value : _page[_place].Value;
+
+    /// <exception cref="InvalidOperationException">The store was changed since the scan began.</exception>
+    public bool MoveNext()
+    {
+        if (_store.Revision != _revision)
+        {
+            throw new InvalidOperationException("The store was changed during a scan. Scan a fork of it instead.");
+        }
+
+        do
+        {
+            if (_order <= 0)
+            {
+                _hasRecent = _recent.MoveNext() && (_to.Length == 0 || _recent.Key.SequenceCompareTo(_to) < 0);
+            }
+
+            if (_order >= 0 && ++_place >= _page.Count)
+            {
+                ReadPage();
+            }
+
+            bool hasStored = _place < _page.Count;
+            if (!_hasRecent && !hasStored)
+            {
+                return false;
+            }
+
+            _order = !hasStored ? -1 : !_hasRecent ? 1 : _recent.Key.SequenceCompareTo(_page[_place].Key);
+        }
+        while (_order <= 0 && _recent.Value is null);
+
+        return true;
+    }
+
+    private void ReadPage()
+    {
+        _page.Clear();
+        _place = 0;
+        if (_disk is not null && _disk.Scan(_nextPageKey, _to, _pageEntries, _page))
+        {
+            _nextPageKey = [.. _page[^1].Key, 0];
+            _pageEntries = Math.Min(8 * _pageEntries, MaxPageEntries);
+        }
+        else
+        {
+            _disk = null;
+        }
+    }
+}

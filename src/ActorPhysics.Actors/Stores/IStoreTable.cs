@@ -1,0 +1,27 @@
+namespace ActorPhysics.Actors.Stores;
+
+internal readonly record struct StoreEntry(byte[] Key, byte[] Value);
+
+/// <summary>Ordered entries on disk, beneath the recent writes of a <see cref="StateMachines.StateStore"/>.</summary>
+internal interface IStoreView
+{
+    byte[]? Get(ReadOnlySpan<byte> key);
+
+    /// <summary>Adds the first entries of a range to <paramref name="page"/>; fewer if they are large. Returns whether more may follow.</summary>
+    /// <param name="to">Exclusive; empty for no bound.</param>
+    bool Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page);
+
+    /// <summary>The entries as they are now, readable from any thread.</summary>
+    /// <param name="lease">Keeps them readable until it is disposed or collected.</param>
+    IStoreView Freeze(out IDisposable? lease);
+}
+
+/// <summary>The current entries, which only the replica's own store changes.</summary>
+internal interface IStoreTable : IStoreView
+{
+    /// <summary>How many bytes of changes should be collected for one write.</summary>
+    long BatchBytes { get; }
+
+    /// <param name="changes">A null value deletes its key.</param>
+    void Write(StateMachines.BuiltIn.CowTree<byte[]?> changes);
+}
