@@ -25,6 +25,9 @@ public readonly ref struct ClientRequest
     /// <summary>The client's span as a W3C <c>traceparent</c> in ASCII; empty if the request is not traced.</summary>
     public ReadOnlySpan<byte> TraceParent { get; init; }
 
+    /// <summary>The encoded <see cref="CausalToken"/> of the client's session; empty outside a session.</summary>
+    public ReadOnlySpan<byte> Token { get; init; }
+
     /// <summary>Reads a request; false when the bytes are not one. An operation of a newer version reads as <see cref="RequestKind.Unknown"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ClientRequest request)
     {
@@ -32,7 +35,7 @@ public readonly ref struct ClientRequest
         GroupId group = default;
         uint patienceMs = 0;
         var kind = RequestKind.Unknown;
-        ReadOnlySpan<byte> operation = default, traceParent = default;
+        ReadOnlySpan<byte> operation = default, traceParent = default, token = default;
         var reader = new ProtoReader(bytes);
         while (reader.Next(out int field))
         {
@@ -47,11 +50,14 @@ public readonly ref struct ClientRequest
                 case Fields.TraceParent:
                     traceParent = reader.Bytes();
                     break;
+                case Fields.Token:
+                    token = reader.Bytes();
+                    break;
                 case Fields.PatienceMs:
                     patienceMs = reader.UInt32();
                     break;
                 case (int)RequestKind.ReplaceLostReplica or (int)RequestKind.Backup:
-                case >= (int)RequestKind.Command and <= (int)RequestKind.Quarantine:
+                case >= (int)RequestKind.Command and <= (int)RequestKind.WeakWriteQuery:
                     kind = (RequestKind)field;
                     operation = reader.Bytes();
                     break;
@@ -61,7 +67,7 @@ public readonly ref struct ClientRequest
             }
         }
 
-        request = new ClientRequest { RequestId = id, Group = group, PatienceMs = patienceMs, Kind = kind, Operation = operation, TraceParent = traceParent };
+        request = new ClientRequest { RequestId = id, Group = group, PatienceMs = patienceMs, Kind = kind, Operation = operation, TraceParent = traceParent, Token = token };
         return !reader.Failed;
     }
 
@@ -71,6 +77,7 @@ public readonly ref struct ClientRequest
         public const int Group = 2;
         public const int PatienceMs = 3;
         public const int TraceParent = 100;
+        public const int Token = 101;
     }
 
     /// <summary>The request as fields of client.proto's <c>ClientRequest</c>.</summary>
@@ -98,6 +105,7 @@ public readonly ref struct ClientRequest
             sink.UInt64(Fields.Group, message.Group.Value);
             sink.UInt64(Fields.PatienceMs, message.PatienceMs);
             sink.Bytes(Fields.TraceParent, message.TraceParent);
+            sink.Bytes(Fields.Token, message.Token);
         }
     }
 }

@@ -47,6 +47,12 @@ public ref struct ClientResponse
     /// <summary>How far <see cref="Frontier"/> is known to lie behind the commit frontier, in entries.</summary>
     public ulong KnownLagEntries { readonly get; init; }
 
+    /// <summary>An encoded <see cref="CausalToken"/> that covers this answer; empty unless the request had one.</summary>
+    public ReadOnlySpan<byte> Token { readonly get; init; }
+
+    /// <summary>For bounded staleness: how old the proof was when the read arrived, in milliseconds.</summary>
+    public ulong ProofAgeMs { readonly get; init; }
+
     /// <summary>The leader could not decode the command and did not log it. An earlier attempt that got no answer may still take effect.</summary>
     public readonly bool IsUndecodable => Outcome == ResponseOutcome.BadRequest && !Result.IsEmpty;
 
@@ -90,6 +96,8 @@ public ref struct ClientResponse
             sink.UInt64(10, message.RetryAfterMs);
             sink.Bytes(11, message.Detail);
             sink.UInt64(12, message.KnownLagEntries);
+            sink.Bytes(13, message.Token);
+            sink.UInt64(14, message.ProofAgeMs);
         }
 
         private static void EncodeCoordinate<TSink>(ref TSink sink, int field, in Coordinate coordinate)
@@ -129,6 +137,8 @@ public ref struct ClientResponse
         private uint _retryAfterMs;
         private ReadOnlySpan<byte> _detail;
         private ulong _knownLagEntries;
+        private ReadOnlySpan<byte> _token;
+        private ulong _proofAgeMs;
 
         public void Take(int field, ref ProtoReader reader)
         {
@@ -146,6 +156,8 @@ public ref struct ClientResponse
                 case 10: _retryAfterMs = reader.UInt32(); break;
                 case 11: _detail = reader.Bytes(); break;
                 case 12: _knownLagEntries = reader.UInt64(); break;
+                case 13: _token = reader.Bytes(); break;
+                case 14: _proofAgeMs = reader.UInt64(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -166,6 +178,8 @@ public ref struct ClientResponse
             RetryAfterMs = _retryAfterMs,
             Detail = _detail,
             KnownLagEntries = _knownLagEntries,
+            Token = _token,
+            ProofAgeMs = _proofAgeMs,
         };
 
         private void TakeLeader(ref ProtoReader parent)

@@ -58,7 +58,7 @@ public readonly ref struct ReadOperation
 
     private static bool IsServable(in ReadOperation read) => read.Level switch
     {
-        ConsistencyLevel.StrongRead or ConsistencyLevel.LeaseRead or ConsistencyLevel.FollowerRead or ConsistencyLevel.QuorumRead => true,
+        ConsistencyLevel.StrongRead or ConsistencyLevel.LeaseRead or ConsistencyLevel.FollowerRead or ConsistencyLevel.QuorumRead or ConsistencyLevel.Causal => true,
         ConsistencyLevel.BoundedStaleness => read.MaxLagEntries > 0 || read.MaxLagMs > 0,
         ConsistencyLevel.SnapshotRead => read.Moment != default && ReadMoments.IsOne(read.Moment),
         _ => false,

@@ -33,6 +33,9 @@ public enum RequestKind
     GroupRecovered = 16,
     ReadOutbox = 17,
     Quarantine = 18,
+    ReadPosition = 19,
+    WeakWrite = 20,
+    WeakWriteQuery = 21,
     ReplaceLostReplica = 24,
     Backup = 31,
 }
@@ -63,6 +66,12 @@ public enum ConsistencyLevel
 
     /// <summary>The state of one moment, the same for all groups and on every replica.</summary>
     SnapshotRead = 7,
+
+    /// <summary>What one replica had applied, which includes everything that the request's <see cref="CausalToken"/> covers.</summary>
+    Causal = 8,
+
+    /// <summary>A write that one replica holds in memory and forwards later. It may be lost.</summary>
+    WeakWrite = 9,
 }
 
 /// <summary>How a request ended; client.proto says what each means for the log.</summary>
