@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
@@ -18,6 +19,9 @@ public sealed class StateMachineRegistry
 
     /// <summary>In ordinal order.</summary>
     public IReadOnlyCollection<string> Names => _byName.Keys;
+
+    /// <summary>The replicated types of causal spaces.</summary>
+    public CrdtRegistry Crdts { get; } = new();
 
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public StateMachineRegistry Add(StateMachineDefinition definition)
