@@ -8,7 +8,7 @@ namespace ActorPhysics.Cli.Mutants;
 /// </summary>
 internal sealed class AssemblyCompiler(Checkout checkout)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
     /// <param name="replaced">Texts of source files, by their path from the root.</param>
     /// <param name="binaries">Holds the assemblies that the project refers to.</param>
@@ -25,14 +25,15 @@ internal sealed class AssemblyCompiler(Checkout checkout)
                 "-nologo", "-target:library", "-nullable:enable", "-langversion:latest", "-optimize+", "-deterministic+", "-debug:embedded",
                 "-unsafe+", "-nostdlib+", "-warn:0", $"-out:\"{output}\"",
             ];
-            options.AddRange(Sdk.PlatformAssemblies().Select(path => $"-r:\"{path}\""));
-            options.AddRange(checkout.ReferencesOf(project).Select(name => $"-r:\"{Path.Combine(binaries, name + ".dll")}\""));
+            options.AddRange(ReferencesOf(project, binaries).Select(path => $"-r:\"{path}\""));
             options.AddRange(Sdk.GeneratorsOf(checkout.PathOf($"src/{project}")).Select(path => $"-analyzer:\"{path}\""));
             options.AddRange(checkout.ResourcesOf(project).Select(resource => $"-resource:\"{resource.File}\",{resource.Name}"));
-            options.AddRange(Sources(project, replaced, scratch).Select(path => $"\"{path}\""));
+            options.AddRange(SourcesOf(project).Select(file => $"\"{Locate(file, replaced, scratch)}\""));
             string response = Path.Combine(scratch.FullName, "options.rsp");
             await File.WriteAllLinesAsync(response, options, cancellation);
-            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, ["-shared", "-noconfig", "@" + response], Patience, cancellation);
+
+            // Not through the compiler server: all builds on the machine share it, and a stuck one never answers.
+            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, [ "-noconfig", "@" + response], Patience, cancellation);
             if (compiler.ExitCode != 0)
             {
                 throw new MutantException($"{project} does not compile: {compiler.Output.Trim()} {compiler.Errors.Trim()}");
@@ -44,32 +45,30 @@ internal sealed class AssemblyCompiler(Checkout checkout)
         }
     }
 
-    private IEnumerable<string> Sources(string project, ImmutableSortedDictionary<string, string> replaced, DirectoryInfo scratch)
+    public IEnumerable<string> ReferencesOf(string project, string binaries) =>
+        Sdk.PlatformAssemblies().Concat(checkout.ReferencesOf(project).Select(name => Path.Combine(binaries, name + ".dll")));
+
+    /// <summary>The project's own and generated source files, by their path from the root.</summary>
+    public IEnumerable<string> SourcesOf(string project)
     {
+        string FromRoot(string path) => Path.GetRelativePath(checkout.Root, path).Replace('\\', '/');
         string folder = checkout.PathOf($"src/{project}");
-        foreach (string path in Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories).Order(StringComparer.Ordinal))
+        return Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+            .Select(FromRoot)
+            .Where(file => file.Split('/') is not [_, _, "bin" or "obj", ..])
+            .Concat(Directory.EnumerateFiles(GeneratedIn(folder), "*.cs").Select(FromRoot));
+    }
+
+    private string Locate(string file, ImmutableSortedDictionary<string, string> replaced, DirectoryInfo scratch)
+    {
+        if (!replaced.TryGetValue(file, out string? text))
         {
-            string relative = Path.GetRelativePath(checkout.Root, path).Replace('\\', '/');
-            if (relative.Split('/') is [_, _, "bin" or "obj", ..])
-            {
-                continue;
-            }
-
-            if (!replaced.TryGetValue(relative, out string? text))
-            {
-                yield return path;
-                continue;
-            }
-
-            string copy = Path.Combine(scratch.FullName, relative.Replace('/', '.'));
-            File.WriteAllText(copy, text);
-            yield return copy;
+            return checkout.PathOf(file);
         }
 
-        foreach (string path in Directory.EnumerateFiles(GeneratedIn(folder), "*.cs"))
-        {
-            yield return path;
-        }
+        string copy = Path.Combine(scratch.FullName, file.Replace('/', '.'));
+        File.WriteAllText(copy, text);
+        return copy;
     }
 
     /// <summary>Of several configurations that were built, the latest.</summary>

@@ -22,7 +22,7 @@ internal sealed class TestBuild : IDisposable
         try
         {
             Copy(new DirectoryInfo(program), build.Folder);
-            await CompileAsync(checkout, mutant, build.Folder.FullName, build.Folder, cancellation);
+            await CompileAsync(checkout, mutant, build.Folder.FullName, cancellation);
             return build;
         }
         catch
@@ -34,23 +34,7 @@ internal sealed class TestBuild : IDisposable
 
     public void Dispose() => Folder.Delete(recursive: true);
 
-    /// <summary>Only finds out whether a mutant compiles.</summary>
-    /// <param name="program">The folder of a program that holds the assemblies to compile against.</param>
-    /// <exception cref="MutantException">The mutant does not apply, or does not compile.</exception>
-    public static async Task CompileOnlyAsync(Checkout checkout, Mutant mutant, string program, CancellationToken cancellation)
-    {
-        DirectoryInfo output = Directory.CreateTempSubdirectory($"actorphysics-{mutant.Name}-");
-        try
-        {
-            await CompileAsync(checkout, mutant, program, output, cancellation);
-        }
-        finally
-        {
-            output.Delete(recursive: true);
-        }
-    }
-
-    private static async Task CompileAsync(Checkout checkout, Mutant mutant, string binaries, DirectoryInfo output, CancellationToken cancellation)
+    private static async Task CompileAsync(Checkout checkout, Mutant mutant, string binaries, CancellationToken cancellation)
     {
         ImmutableSortedDictionary<string, string> texts = checkout.Apply(mutant);
         var compiler = new AssemblyCompiler(checkout);
@@ -58,7 +42,7 @@ internal sealed class TestBuild : IDisposable
         // The one that others refer to comes first: fewer references stand below it.
         foreach (string project in texts.Keys.Select(Checkout.ProjectOf).Distinct(StringComparer.Ordinal).OrderBy(name => checkout.ReferencesOf(name).Count))
         {
-            await compiler.CompileAsync(project, texts, binaries, Path.Combine(output.FullName, project + ".dll"), cancellation);
+            await compiler.CompileAsync(project, texts, binaries, Path.Combine(binaries, project + ".dll"), cancellation);
         }
     }
 

@@ -1,6 +1,7 @@
-using System.Collections.Concurrent;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Cli.Mutants;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
 
 namespace ActorPhysics.Cli.Tests.Mutants;
 
@@ -8,6 +9,7 @@ namespace ActorPhysics.Cli.Tests.Mutants;
 public sealed class MutantFilesTests
 {
     private readonly Checkout _checkout = Checkout.Around(AppContext.BaseDirectory) ?? throw new InvalidOperationException("the tests run outside of a checkout");
+    private readonly Dictionary<string, CSharpCompilation> _projects = new(StringComparer.Ordinal);
 
     [Fact]
     public void Every_mutant_applies_exactly_once_per_hunk()
@@ -18,24 +20,14 @@ public sealed class MutantFilesTests
     }
 
     [Fact]
-    public async Task Every_mutant_compiles()
+    public void Every_mutant_compiles() => Assert.All(_checkout.Mutants(), mutant => Assert.Empty(ErrorsOf(mutant)));
+
+    [Fact]
+    public void A_mutant_that_names_a_missing_member_does_not_compile()
     {
-        var failures = new ConcurrentQueue<string>();
-        await Parallel.ForEachAsync(Batches(), async (batch, cancellation) =>
-        {
-            if (await CompileAsync(Together(batch), cancellation) is not null)
-            {
-                // Which one it is, if it is one.
-                foreach (Mutant mutant in batch)
-                {
-                    if (await CompileAsync(mutant, cancellation) is { } failure)
-                    {
-                        failures.Enqueue($"{mutant.Name}: {failure}");
-                    }
-                }
-            }
-        });
-        Assert.Empty(failures);
+        Mutant mutant = _checkout.Mutants().Single(mutant => mutant.Name == "snapshot-read-misses-late-commits");
+        Mutant stale = mutant with { Hunks = [mutant.Hunks[0] with { With = "past.Missing(time, then =>" }] };
+        Assert.Contains("'Missing'", Assert.Single(ErrorsOf(stale)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -51,39 +43,24 @@ public sealed class MutantFilesTests
     public void Each_failure_class_has_at_least_two_mutants(FailureClass failure) =>
         Assert.True(_checkout.Mutants().Count(mutant => mutant.Class == failure) >= 2);
 
-    /// <summary>Mutants that touch no file in common compile together; one by one they take a minute for a dozen.</summary>
-    private List<List<Mutant>> Batches()
+    /// <summary>Binds only the changed files, which takes a fraction of the time of a compilation.</summary>
+    private IEnumerable<string> ErrorsOf(Mutant mutant) => _checkout.Apply(mutant).GroupBy(file => Checkout.ProjectOf(file.Key), StringComparer.Ordinal).SelectMany(files =>
     {
-        var batches = new List<List<Mutant>>();
-        foreach (Mutant mutant in _checkout.Mutants())
-        {
-            if (batches.Find(batch => !FilesOf(batch).Overlaps(FilesOf([mutant]))) is { } roomy)
-            {
-                roomy.Add(mutant);
-            }
-            else
-            {
-                batches.Add([mutant]);
-            }
-        }
+        SyntaxTree[] changed = [.. files.Select(file => CSharpSyntaxTree.ParseText(file.Value, path: file.Key))];
+        CSharpCompilation project = changed.Aggregate(
+            Load(files.Key), (before, tree) => before.ReplaceSyntaxTree(before.SyntaxTrees.Single(old => old.FilePath == tree.FilePath), tree));
+        return changed.SelectMany(tree => project.GetSemanticModel(tree).GetDiagnostics())
+            .Where(found => found.Severity == DiagnosticSeverity.Error)
+            .Select(found => found.ToString());
+    });
 
-        return batches;
-    }
-
-    private static HashSet<string> FilesOf(IEnumerable<Mutant> mutants) => [.. mutants.SelectMany(mutant => mutant.Hunks, (_, hunk) => hunk.File)];
-
-    private static Mutant Together(List<Mutant> batch) => batch[0] with { Hunks = [.. batch.SelectMany(mutant => mutant.Hunks)] };
-
-    private async Task<string?> CompileAsync(Mutant mutant, CancellationToken cancellation)
+    private CSharpCompilation Load(string project)
     {
-        try
-        {
-            await TestBuild.CompileOnlyAsync(_checkout, mutant, AppContext.BaseDirectory, cancellation);
-            return null;
-        }
-        catch (MutantException failure)
-        {
-            return failure.Message;
-        }
+        var compiler = new AssemblyCompiler(_checkout);
+        return _projects[project] = _projects.GetValueOrDefault(project) ?? CSharpCompilation.Create(
+            project,
+            compiler.SourcesOf(project).Select(file => CSharpSyntaxTree.ParseText(File.ReadAllText(_checkout.PathOf(file)), path: file)),
+            compiler.ReferencesOf(project, AppContext.BaseDirectory).Select(path => MetadataReference.CreateFromFile(path)),
+            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, allowUnsafe: true));
     }
 }
