@@ -82,7 +82,7 @@ public sealed partial class ReplicatedState
         _keys = keys;
         _parts = parts;
         _past = new RecentPast(machine);
-        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts.Version, TakeEffects) : null;
+        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts.Version, parts.Writes, TakeEffects) : null;
     }
 
     /// <summary>What a witness has instead of a state: how far its log has been passed.</summary>
@@ -279,6 +279,9 @@ public sealed partial class ReplicatedState
             case CommandKind.NoteTime or CommandKind.Quarantine:
                 results.Add(CommandStatus.Applied, place, repeated: false, start);
                 break;
+            case CommandKind.TrackWrites:
+                results.Add(TrackWrites(command.Payload, results.Results), place, repeated: false, start);
+                break;
             case CommandKind.RaiseVersion:
                 results.Add(RaiseVersion(command.Payload), place, repeated: false, start);
                 break;
@@ -399,6 +402,7 @@ public sealed partial class ReplicatedState
         {
             RequireSupportedVersion();
             _past.BeginAnew(_sessions.Time);
+            _parts.Writes.Restart(_sessions.Time);
         }
 
         results.Results.Write(answer is null ? "The order cannot be read."u8 : answer.Encode());
@@ -432,7 +436,7 @@ public sealed partial class ReplicatedState
         }
     }
 
-    private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts.Version, TakeEffects);
+    private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts.Version, _parts.Writes, TakeEffects);
 
     private CommandStatus ObeyOutboxOrder(in ApplyContext context, in CommandView command, AppliedBatch results)
     {
@@ -467,6 +471,10 @@ public sealed partial class ReplicatedState
             }
 
             _parts.Outbox.Emitted.Clear();
+            if (!_parts.Writes.IsEmpty && outcome == MachineOutcome.Done)
+            {
+                RecordWrite(command);
+            }
         }
         catch (Exception fault)
         {

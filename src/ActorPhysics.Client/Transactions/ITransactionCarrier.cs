@@ -1,5 +1,7 @@
+using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
@@ -29,6 +31,11 @@ public interface ITransactionCarrier
     /// <exception cref="RequestException">There is no answer.</exception>
     Task<Reply<ReadOnlyMemory<byte>>> ReadAsync(PartAnchor anchor, ReadOnlyMemory<byte> query, CancellationToken cancellation);
 
+    /// <summary>Has the group of a key answer a query as of a moment. Only snapshot isolation needs it.</summary>
+    /// <exception cref="RequestException">There is no answer.</exception>
+    Task<Reply<ReadOnlyMemory<byte>>> ReadAtAsync(LogTime moment, PartAnchor anchor, ReadOnlyMemory<byte> query, TimeSpan timeout, CancellationToken cancellation) =>
+        throw new NotSupportedException($"{GetType().Name} does not support snapshot isolation.");
+
     /// <summary>A space's shard map: the one that is known, or, where <paramref name="isFresh"/>, one that is read from now on.</summary>
     /// <exception cref="RequestException">It could not be read.</exception>
     Task<ShardMap> MapOfAsync(string space, bool isFresh, TimeSpan timeout, CancellationToken cancellation);
@@ -52,6 +59,13 @@ internal class ClientTransactionCarrier(ActorPhysicsClient client, bool isPatien
 
     public virtual Task<Reply<ReadOnlyMemory<byte>>> ReadAsync(PartAnchor anchor, ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         client.GetCore().Submit(client.PrepareFor(anchor, RequestKind.Read, query, timeout: null, isPatient), cancellation).AsTask();
+
+    public Task<Reply<ReadOnlyMemory<byte>>> ReadAtAsync(LogTime moment, PartAnchor anchor, ReadOnlyMemory<byte> query, TimeSpan timeout, CancellationToken cancellation)
+    {
+        PendingRequest request = client.PrepareFor(anchor, RequestKind.Read, query, timeout, isPatient);
+        request.ReadLevel = ReadLevel.At(moment);
+        return client.GetCore().Submit(request, cancellation).AsTask();
+    }
 
     public Task<ShardMap> MapOfAsync(string space, bool isFresh, TimeSpan timeout, CancellationToken cancellation) =>
         client.MapOfAsync(client.RouteTo(space), isFresh, timeout, cancellation, isPatient);

@@ -24,10 +24,18 @@ public sealed class TransactionClient
     /// <returns>The outcome. An abort or an unknown outcome is returned, not thrown.</returns>
     /// <exception cref="RequestRefusedException">A space or group does not exist, or does not take transactions.</exception>
     public Task<TransactionOutcome> ExecuteAsync(IReadOnlyList<TransactionStep> steps, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        ExecuteAsync(steps, _requests.Now, timeout, cancellation);
+        ExecuteAsync(steps, _requests.Now, snapshot: default, timeout, cancellation);
 
     /// <summary>Begins a transaction that reads before it decides what to write.</summary>
-    public Transaction Begin() => new(_carrier, this, _requests.Now);
+    public Transaction Begin() => Begin(TransactionIsolation.Serializable);
+
+    /// <summary>Begins a transaction at an isolation level. A snapshot is taken by the first read; a later read throws <see cref="SnapshotLostException"/> if it is gone.</summary>
+    public Transaction Begin(TransactionIsolation isolation) => isolation switch
+    {
+        TransactionIsolation.Serializable => new(_carrier, this, _requests.Now, snapshot: null),
+        TransactionIsolation.Snapshot => new(_carrier, this, _requests.Now, new TransactionSnapshot(_carrier, _requests)),
+        _ => throw new ArgumentOutOfRangeException(nameof(isolation), isolation, "The isolation levels are Serializable and Snapshot."),
+    };
 
     /// <summary>
     /// Returns a transaction's outcome, and forces a decision if there is none. Outcomes are kept for at least a minute from the transaction's start,
@@ -58,11 +66,11 @@ public sealed class TransactionClient
         };
     }
 
-    internal Task<TransactionOutcome> ExecuteAsync(IReadOnlyList<TransactionStep> steps, LogTime start, TimeSpan? timeout, CancellationToken cancellation)
+    internal Task<TransactionOutcome> ExecuteAsync(IReadOnlyList<TransactionStep> steps, LogTime start, LogTime snapshot, TimeSpan? timeout, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(steps);
         ArgumentOutOfRangeException.ThrowIfZero(steps.Count);
-        return new TransactionRun(_carrier, _requests, steps, start, timeout ?? _carrier.RequestTimeout).RunAsync(cancellation);
+        return new TransactionRun(_carrier, _requests, steps, start, snapshot, timeout ?? _carrier.RequestTimeout).RunAsync(cancellation);
     }
 
     /// <summary>A request of the same client has met a key that a transaction holds.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 
@@ -16,7 +17,7 @@ internal sealed record TransactionParts(TransactionHandle Handle, ImmutableArray
     /// <param name="id">The transaction.</param>
     /// <param name="steps">Its steps.</param>
     /// <param name="maps">The shard map of each space that they name.</param>
-    public static TransactionParts Divide(TransactionId id, IReadOnlyList<TransactionStep> steps, IReadOnlyDictionary<string, ShardMap> maps)
+    public static TransactionParts Divide(TransactionId id, IReadOnlyList<TransactionStep> steps, IReadOnlyDictionary<string, ShardMap> maps, LogTime snapshot)
     {
         var parts = new List<Part>();
         var places = ImmutableArray.CreateBuilder<(int, int)>();
@@ -49,7 +50,7 @@ internal sealed record TransactionParts(TransactionHandle Handle, ImmutableArray
             new TransactionHandle(id, anchors),
             [
                 .. parts.Select((part, number) => new PartOrder(
-                    new TransactionPartId(id, new PartNumber((uint)number)), part.Anchor.Key, [.. part.Checks], [.. part.Commands], told)),
+                    new TransactionPartId(id, new PartNumber((uint)number)), part.Anchor.Key, [.. part.Checks], [.. part.Commands], told) { Snapshot = snapshot }),
             ],
             places.DrainToImmutable());
     }

@@ -12,7 +12,7 @@ namespace ActorPhysics.Client.Transactions;
 /// One transaction from its steps to its outcome. It is tried again, under a new name and its old age, when an older transaction made it give way or its keys had
 /// moved; a try is left only when it is known that nothing of it took effect.
 /// </summary>
-internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests requests, IReadOnlyList<TransactionStep> steps, LogTime start, TimeSpan timeout)
+internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests requests, IReadOnlyList<TransactionStep> steps, LogTime start, LogTime snapshot, TimeSpan timeout)
 {
     private readonly TimeLimit _deadline = new(carrier.Clock, timeout);
     private readonly ushort _ticksAfterStart = (ushort)(carrier.Clock.GetUtcNow().UtcTicks % TimeSpan.TicksPerMillisecond);
@@ -35,7 +35,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
                 return new TransactionOutcome(TransactionFate.Aborted, new TransactionHandle(id, [])) { Reason = AbortReason.TimedOut, Detail = "The shard map could not be read." };
             }
 
-            TransactionParts parts = TransactionParts.Divide(id, steps, maps);
+            TransactionParts parts = TransactionParts.Divide(id, steps, maps, snapshot);
             var run = new SettlementRun(requests, parts.Handle);
             await BeginAsync(parts, run, cancellation).ConfigureAwait(false);
             TransactionOutcome outcome = await ConcludeAsync(parts, run).ConfigureAwait(false);

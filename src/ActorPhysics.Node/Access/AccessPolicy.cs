@@ -39,7 +39,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
     private static AccessRole RoleFor(CommandKind kind) => kind switch
     {
         // A snapshot read advances the time of an idle group.
-        CommandKind.NoteTime => AccessRole.Read,
+        CommandKind.NoteTime or CommandKind.TrackWrites => AccessRole.Read,
         CommandKind.User or CommandKind.OpenSession or CommandKind.CloseSession or CommandKind.KeepAlive or CommandKind.Execute or CommandKind.Prepare
             or CommandKind.Finish or CommandKind.Probe or CommandKind.Settle or CommandKind.Conclude => AccessRole.Write,
         _ => AccessRole.Admin,

@@ -20,7 +20,11 @@ public sealed record TransactionCheck(ReadOnlyMemory<byte> Query, ReadOnlyMemory
 /// <param name="Parts">Where all parts are found, the home first; empty for a transaction of one part.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PartOrder(
-    TransactionPartId Id, SpaceKey Key, ImmutableArray<TransactionCheck> Checks, ImmutableArray<ReadOnlyMemory<byte>> Commands, ImmutableArray<PartAnchor> Parts);
+    TransactionPartId Id, SpaceKey Key, ImmutableArray<TransactionCheck> Checks, ImmutableArray<ReadOnlyMemory<byte>> Commands, ImmutableArray<PartAnchor> Parts)
+{
+    /// <summary>Under snapshot isolation, the moment since which nobody else may have written the keys of the commands; otherwise <c>default</c>.</summary>
+    public LogTime Snapshot { get; init; }
+}
 
 /// <summary>The decision, for one part.</summary>
 /// <param name="Id">Which part of which transaction.</param>

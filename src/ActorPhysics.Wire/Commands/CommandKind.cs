@@ -59,4 +59,9 @@ public enum CommandKind : uint
 
     /// <summary>Raises the machine version to the payload, a little-endian i32. The leader writes it once every member supports that version.</summary>
     RaiseVersion = 17,
+
+    /// <summary>
+    /// The owner of the key in the payload records write times for a while, for snapshot isolation. The result is a TransactionAnswer whose time says since when.
+    /// </summary>
+    TrackWrites = 18,
 }

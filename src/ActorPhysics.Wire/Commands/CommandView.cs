@@ -60,7 +60,7 @@ public readonly ref struct CommandView
             IsValidated = isValidated,
         };
         refusal = reader.Failed ? "The command is malformed."
-            : kind > (uint)CommandKind.RaiseVersion ? $"Command kind {kind} is unknown."
+            : kind > (uint)CommandKind.TrackWrites ? $"Command kind {kind} is unknown."
             : null;
         return refusal is null;
     }

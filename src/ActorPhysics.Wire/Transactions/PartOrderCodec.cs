@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Protobuf;
@@ -12,6 +13,7 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
     private const int ChecksField = 4;
     private const int CommandsField = 5;
     private const int PartsField = 6;
+    private const int SnapshotField = 7;
 
     private PartOrderCodec()
     {
@@ -37,6 +39,8 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
         {
             sink.Message<TransactionFields.AnchorEncoder, PartAnchor>(PartsField, part);
         }
+
+        sink.UInt64(SnapshotField, message.Snapshot.UnixMilliseconds);
     }
 
     /// <summary>Reads a part; null when the bytes are none. Its commands and checks lie in this memory.</summary>
@@ -46,6 +50,7 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
         TransactionId id = default;
         uint part = 0;
         SpaceKey key = default;
+        LogTime snapshot = default;
         var checks = new TransactionCheck[reader.Count(ChecksField)];
         var commands = new ReadOnlyMemory<byte>[reader.Count(CommandsField)];
         var parts = new PartAnchor[reader.Count(PartsField)];
@@ -60,6 +65,9 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
                 case ChecksField: checks[check++] = ReadCheck(ref reader, message); break;
                 case CommandsField: commands[command++] = TransactionFields.ReadMemory(ref reader, message); break;
                 case PartsField: parts[anchor++] = TransactionFields.ReadAnchor(ref reader); break;
+                case SnapshotField:
+                    snapshot = new LogTime(reader.UInt64());
+                    break;
                 default: reader.Skip(); break;
             }
         }
@@ -69,7 +77,10 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
             key,
             ImmutableCollectionsMarshal.AsImmutableArray(checks),
             ImmutableCollectionsMarshal.AsImmutableArray(commands),
-            ImmutableCollectionsMarshal.AsImmutableArray(parts));
+            ImmutableCollectionsMarshal.AsImmutableArray(parts))
+        {
+            Snapshot = snapshot,
+        };
     }
 
     private static TransactionCheck ReadCheck(ref ProtoReader reader, ReadOnlyMemory<byte> whole)

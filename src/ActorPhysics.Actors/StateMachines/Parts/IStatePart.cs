@@ -11,6 +11,7 @@ internal enum StatePartTag : uint
     Transactions = 1,
     Outbox = 2,
     MachineVersion = 3,
+    RecentWrites = 4,
 }
 
 /// <summary>

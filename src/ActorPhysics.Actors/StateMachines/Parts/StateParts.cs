@@ -27,7 +27,8 @@ internal sealed class StateParts
         var transactions = new TransactionsPart();
         var outbox = new OutboxPart();
         var version = new VersionPart(transactions);
-        return new StateParts(transactions, outbox, version) { Transactions = transactions, Outbox = outbox, Version = version };
+        var writes = new RecentWrites();
+        return new StateParts(transactions, outbox, version, writes) { Transactions = transactions, Outbox = outbox, Version = version, Writes = writes };
     }
 
     /// <summary>Transactions that the group takes part in.</summary>
@@ -37,6 +38,8 @@ internal sealed class StateParts
     public OutboxPart Outbox { get; private init; } = new();
 
     public VersionPart Version { get; private init; } = new(new TransactionsPart());
+
+    public RecentWrites Writes { get; private init; } = new();
 
     public CapturedParts Capture() => new([.. _parts.Where(part => !part.IsEmpty).Select(part => new CapturedPart(part.Tag, part.Capture()))]);
 

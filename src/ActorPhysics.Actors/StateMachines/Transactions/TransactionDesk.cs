@@ -20,7 +20,7 @@ namespace ActorPhysics.Actors.StateMachines.Transactions;
 /// every replica alike. See docs/design/transactions.md.
 /// </summary>
 internal sealed class TransactionDesk(
-    StateMachineDefinition definition, IReplicatedStateMachine machine, TransactionTable table, RecentPast past, VersionPart versions, EffectsTaker takeEffects)
+    StateMachineDefinition definition, IReplicatedStateMachine machine, TransactionTable table, RecentPast past, VersionPart versions, RecentWrites writes, EffectsTaker takeEffects)
 {
     private readonly PartJudge _judge = new(definition, machine, takeEffects);
 
@@ -148,8 +148,10 @@ internal sealed class TransactionDesk(
         }
 
         complaint ??= _judge.Check(order);
+        complaint ??= writes.FindConflict(order.Snapshot, keys.Written, now);
         ImmutableArray<ReadOnlyMemory<byte>> results = [];
         complaint ??= _judge.Apply(call.Context, order, keys, out results);
+        writes.RecordAll(complaint is null ? keys.Written : [], now);
         FinishedPart end = complaint is null
             ? FinishedPart.Committed(order.Id, order.Key, now, results)
             : FinishedPart.Aborted(order.Id, order.Key, now, complaint.Reason, complaint.Detail);
@@ -172,6 +174,7 @@ internal sealed class TransactionDesk(
         }
 
         complaint ??= _judge.Check(order);
+        complaint ??= writes.FindConflict(order.Snapshot, keys.Written, now);
         ImmutableArray<ReadOnlyMemory<byte>> results = [];
         complaint ??= _judge.Try(call.Context, order, keys, out results);
         if (complaint is not null)
@@ -250,6 +253,7 @@ internal sealed class TransactionDesk(
     private FinishedPart Commit(PreparedPart part, LogTime now, LogTime time, EffectBuffer? effects)
     {
         past.Move(now, time);
+        writes.RecordAll(part.Written, time);
         var voted = new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time) { MachineVersion = versions.VersionOf(part.Id) };
         past.Amend(time, then => _judge.Apply(then, voted, part.Commands, out _));
         ApplyContext context = voted with { Effects = effects };
