@@ -20,6 +20,7 @@
   items:
     - href: operations/monitoring.md
     - href: operations/backup.md
+    - href: operations/verify.md
     - href: operations/upgrades.md
     - href: operations/capacity.md
     - href: operations/nodes.md

@@ -48,6 +48,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     RecoverCommand.Create(),
     BackupCommands.CreateBackup(),
     BackupCommands.CreateRestore(),
+    VerifyCommand.Create(),
     QuarantineCommand.Create(),
     OutboxCommand.Create(),
     NodesCommand.Create(),

@@ -27,6 +27,9 @@ namespace ActorPhysics.Actors.StateMachines;
 /// </summary>
 internal static class ReplicatedStateFormat
 {
+    /// <summary>How much <see cref="Peek"/> needs: magic, version, the header's length and its fixed part.</summary>
+    public const int PeekBytes = 16 + HeaderFixedBytes;
+
     private const uint Version = 1;
     private const uint VersionWithKeys = 2;
     private const uint VersionWithParts = 3;
@@ -137,15 +140,22 @@ internal static class ReplicatedStateFormat
         output.Write(Encoding.UTF8.GetBytes(capture.Definition.Name));
     }
 
-    private static void ReadHeader(StateMachineDefinition definition, ReadOnlySpan<byte> header, out Coordinate applied, out StateDigest digest)
-    {
-        Refuse(header.Length <= HeaderFixedBytes, "The snapshot's header is too short.");
-        applied = new Coordinate(
+    /// <summary>The position and digest at the start of a state, unchecked; null if the bytes start none.</summary>
+    public static (Coordinate Applied, StateDigest Digest)? Peek(ReadOnlySpan<byte> start) =>
+        start.Length >= PeekBytes && start.StartsWith(Magic) ? PositionIn(start[(PeekBytes - HeaderFixedBytes)..]) : null;
+
+    private static (Coordinate Applied, StateDigest Digest) PositionIn(ReadOnlySpan<byte> header) => (
+        new Coordinate(
             new GroupId(BinaryPrimitives.ReadUInt64LittleEndian(header)),
             new ConfigEpoch(BinaryPrimitives.ReadUInt64LittleEndian(header[8..])),
             new LeaderEpoch(BinaryPrimitives.ReadUInt64LittleEndian(header[16..])),
-            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(header[24..])));
-        digest = new StateDigest(BinaryPrimitives.ReadUInt64LittleEndian(header[32..]));
+            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(header[24..]))),
+        new StateDigest(BinaryPrimitives.ReadUInt64LittleEndian(header[32..])));
+
+    private static void ReadHeader(StateMachineDefinition definition, ReadOnlySpan<byte> header, out Coordinate applied, out StateDigest digest)
+    {
+        Refuse(header.Length <= HeaderFixedBytes, "The snapshot's header is too short.");
+        (applied, digest) = PositionIn(header);
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[40..]);
         string name = Encoding.UTF8.GetString(header[HeaderFixedBytes..]);
         Refuse(name != definition.Name, $"The snapshot is of state machine '{name}', not of '{definition.Name}'.");

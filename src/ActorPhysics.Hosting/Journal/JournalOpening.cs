@@ -46,6 +46,8 @@ internal sealed class JournalOpening
 
     public string? TornDetail { get; }
 
+    public IReadOnlyList<string> Damage => _scan.History.Damage;
+
     public IReadOnlyDictionary<JournalStreamId, RecoveredStream> Streams => _scan.History.Streams;
 
     /// <summary>Whether what was found must not be continued in its segment.</summary>

@@ -19,7 +19,7 @@ internal readonly record struct GuardedPayload(JournalSequence Sequence, byte[]?
 internal sealed class RecoveredStream(JournalStreamId id)
 {
     public JournalStreamId Id { get; } = id;
-    public Dictionary<ulong, RecordLocation> Locations { get; } = [];
+    public RecordLocations Locations { get; } = new();
     public JournalSequence DeletedThrough { get; set; }
     public JournalSequence Last { get; set; }
     public JournalSequence LostFrom { get; set; }
@@ -133,7 +133,7 @@ internal sealed class RecoveredHistory
 
             for (JournalSequence sequence = stream.DeletedThrough.Next; sequence <= stream.Last; sequence = sequence.Next)
             {
-                if (!stream.Locations.ContainsKey(sequence.Value))
+                if (stream.Locations[sequence.Value] == default)
                 {
                     stream.Lose(sequence, $"Record {sequence} is missing: {DescribeDamage()}");
                     break;

@@ -15,7 +15,7 @@ public sealed class WriteAheadJournal : IJournal, IDisposable
 {
     internal static readonly JournalFault ClosedFault = new(JournalFaultKind.Closed, "The journal is closed.");
 
-    private const string LockName = "journal.lock";
+    internal const string LockName = "journal.lock";
 
     private readonly IDisposable _lock;
     private readonly LogState _state;

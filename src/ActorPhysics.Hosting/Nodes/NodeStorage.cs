@@ -12,8 +12,8 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>A node's data folder, taken for this process alone, with its journal and its snapshots.</summary>
 internal sealed class NodeStorage : IDisposable
 {
-    private const string JournalFolder = "journal";
-    private const string SnapshotFolder = "snapshots";
+    public const string JournalFolder = "journal";
+    public const string SnapshotFolder = "snapshots";
     private const string BirthFolder = "births";
     private const string HostingFolder = "hosting";
     private const string ManifestFolder = "manifest";

@@ -1,0 +1,145 @@
+using System.Globalization;
+using System.Runtime.Serialization;
+using System.Text.RegularExpressions;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Verification;
+using Google.Protobuf;
+using Microsoft.Data.Sqlite;
+
+namespace ActorPhysics.Akka.Persistence;
+
+/// <summary>Reads the replicas in a SQLite file of Akka.Persistence.Sql for verification, without an actor system. Tables may have any name; columns have the default names.</summary>
+internal sealed partial class DatabaseCopy(SqliteConnection connection, string path)
+{
+    /// <summary>False if the file is intact and holds no replica.</summary>
+    public static bool TryAdd(StoredData data, string path)
+    {
+        // Without a write-ahead file, "immutable" keeps SQLite from creating one.
+        string uri = $"file:{Uri.EscapeDataString(Path.GetFullPath(path))}{(File.Exists(path + "-wal") ? "" : "?immutable=1")}";
+        var connection = new SqliteConnection(new SqliteConnectionStringBuilder { DataSource = uri, Mode = SqliteOpenMode.ReadOnly, Pooling = false }.ToString());
+        data.OnDispose(connection.Dispose);
+        int before = data.Journals.Count + data.States.Count;
+        try
+        {
+            connection.Open();
+            data.OnDispose(connection.BeginTransaction(deferred: true).Dispose);
+            new DatabaseCopy(connection, path).AddTo(data);
+            return data.Journals.Count + data.States.Count > before;
+        }
+        catch (Exception fault) when (IsDamage(fault))
+        {
+            data.Damage.Add(new Contradiction(null, path, fault.Message));
+            return true;
+        }
+    }
+
+    private static bool IsDamage(Exception fault) =>
+        fault is SqliteException or InvalidDataException or InvalidCastException or OverflowException or SerializationException or InvalidProtocolBufferException;
+
+    [GeneratedRegex(@"^actorphysics/.*/g(?<group>[0-9]+)/r(?<replica>[0-9]+)(/snapshots)?$", RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking)]
+    private static partial Regex ReplicaIdPattern();
+
+    private void AddTo(StoredData data)
+    {
+        string[] snapshotTables = TablesWith("snapshot");
+        foreach ((string table, string id, JournalStreamId stream) in ReplicasIn(TablesWith("message")))
+        {
+            data.Journals.Add(new StoredJournal(path, stream, take => ReadJournal(table, id, take), snapshotTables.Length > 0));
+        }
+
+        foreach ((string table, string id, JournalStreamId stream) in ReplicasIn(snapshotTables))
+        {
+            byte[] catalogue = Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number DESC", id).Select(row => (byte[])row[0]).First();
+            data.States.AddRange(SnapshotCatalogue.Of(Protos.SnapshotCatalogue.Parser.ParseFrom(catalogue)).Snapshots.Where(entry => entry.IsComplete)
+                .Select(entry => ReadSnapshot(table, $"{id}/{entry.Edition}", new SnapshotName(stream.Group, stream.Replica, entry.Position), entry)));
+        }
+
+        if (Rows("PRAGMA quick_check(1)").Select(row => row.GetString(0)).First() is var result and not "ok")
+        {
+            throw new InvalidDataException($"SQLite finds damage: {result.ReplaceLineEndings(" ")}");
+        }
+    }
+
+    /// <summary>Follows the rules of <see cref="StreamHistory"/> without keeping the records.</summary>
+    private string? ReadJournal(string table, string id, Action<ReadOnlyMemory<byte>> take)
+    {
+        IEnumerable<T> Events<T>(string manifest, long after) =>
+            Rows($"SELECT message FROM {table} WHERE persistence_id = $id AND sequence_number > {after} AND manifest = '{manifest}' AND NOT deleted ORDER BY sequence_number", id)
+                .Select(row => StreamEventFormat.Decode((byte[])row[0], manifest)).Cast<T>();
+        try
+        {
+            (JournalSequence read, long voidThrough) = Events<RecordsDiscarded>("discard.1", after: 0)
+                .Aggregate((Read: JournalSequence.Zero, Void: 0L), (most, next) => (JournalSequence.Max(most.Read, next.Through), Math.Max(most.Void, next.VoidThrough)));
+            string? damage = null;
+            foreach (RecordsAppended appended in Events<RecordsAppended>("append.1", voidThrough).Where(appended => appended.Last > read))
+            {
+                // A repair continues at the gap, after the events that followed it.
+                damage = appended.First > read.Next ? $"record {read.Next} is missing" : null;
+                for (; damage is null && read < appended.Last; read = read.Next)
+                {
+                    take(appended.Records[(int)(read.Next.Value - appended.First.Value)].Payload);
+                }
+            }
+
+            return damage;
+        }
+        catch (Exception fault) when (IsDamage(fault))
+        {
+            return fault.Message;
+        }
+    }
+
+    private StoredState ReadSnapshot(string table, string id, SnapshotName name, SnapshotEntry entry)
+    {
+        using var hash = new SnapshotHash(entry.Header.Span);
+        ReadOnlyMemory<byte> start = default;
+        try
+        {
+            foreach (SqliteDataReader row in Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number", id))
+            {
+                ReadOnlyMemory<byte> part = Protos.SnapshotPart.Parser.ParseFrom((byte[])row[0]).Content.Memory;
+                start = start.IsEmpty ? part : start;
+                hash.Append(part.Span);
+            }
+        }
+        catch (Exception fault) when (IsDamage(fault))
+        {
+            return StoredState.OfSnapshot(path, name, entry.Header, [], fault.Message);
+        }
+
+        Span<byte> sha256 = stackalloc byte[SnapshotChecksum.SizeBytes];
+        hash.WriteCurrent(sha256);
+        return StoredState.OfSnapshot(path, name, entry.Header, start.Span, SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match");
+    }
+
+    /// <summary>Quoted names.</summary>
+    private string[] TablesWith(string column) =>
+    [
+        .. Rows(
+            """SELECT printf('"%w"', t.name) FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' AND c.name IN ('persistence_id', $id) GROUP BY t.name HAVING count(*) = 2""",
+            column).Select(row => row.GetString(0)),
+    ];
+
+    private IEnumerable<(string Table, string Id, JournalStreamId Stream)> ReplicasIn(string[] tables) =>
+        from table in tables
+        from row in Rows($"SELECT DISTINCT persistence_id FROM {table} WHERE persistence_id GLOB 'actorphysics/*'")
+        let id = ReplicaIdPattern().Match(row.GetString(0))
+        where id.Success
+        select (table, id.Value, new JournalStreamId(new GroupId(NumberIn(id, "group")), new ReplicaId(NumberIn(id, "replica"))));
+
+    private static ulong NumberIn(Match id, string name) => ulong.Parse(id.Groups[name].ValueSpan, CultureInfo.InvariantCulture);
+
+    private IEnumerable<SqliteDataReader> Rows(string sql, string id = "")
+    {
+        using SqliteCommand command = connection.CreateCommand();
+        command.CommandText = sql;
+        command.Parameters.AddWithValue("$id", id);
+        using SqliteDataReader rows = command.ExecuteReader();
+        while (rows.Read())
+        {
+            yield return rows;
+        }
+    }
+}

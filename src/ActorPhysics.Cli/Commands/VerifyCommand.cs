@@ -1,0 +1,123 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Verification;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Checks copies of stored data offline.</summary>
+internal static class VerifyCommand
+{
+    /// <summary>A cluster's folder holds its nodes' folders, and those hold databases.</summary>
+    private const int SearchDepth = 3;
+
+    public static Command Create()
+    {
+        var paths = new Argument<string[]>("data") { Description = "Data folders, SQLite databases, snapshot files or backups of one cluster.", Arity = ArgumentArity.OneOrMore };
+        Option<bool> json = JsonText.Option();
+        var command = new Command("verify", "Check copies of journals, snapshots and backups against their certificates and each other. Example: actorphysics verify data/n1 data/n2 data/n3")
+        {
+            paths, json,
+        };
+        command.SetAction(parsed =>
+        {
+            using var data = new StoredData();
+            foreach (string path in parsed.GetValue(paths)!.DistinctBy(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), StringComparer.Ordinal))
+            {
+                if (!Path.Exists(path) || !TryAdd(data, path, SearchDepth))
+                {
+                    throw new ArgumentException(Path.Exists(path) ? $"'{path}' holds no journal, snapshot or backup, or its start is damaged." : $"'{path}' does not exist.");
+                }
+            }
+
+            var report = VerificationReport.Of(data);
+            if (parsed.GetValue(json))
+            {
+                JsonText.Print(new JsonObject { ["groups"] = JsonText.ArrayOf(report.Groups, ToJson), ["contradictions"] = JsonText.ArrayOf(report.Contradictions, ToJson) });
+            }
+            else
+            {
+                Print(report);
+            }
+
+            return report.Contradictions.Count == 0 ? ExitCodes.Done : ExitCodes.Failed;
+        });
+        return command;
+    }
+
+    private static bool TryAdd(StoredData data, string path, int depth)
+    {
+        if (!Directory.Exists(path))
+        {
+            // Pipes and sockets have no length, and opening them could block.
+            return data.TryAddSnapshot(path, path) || (new FileInfo(path).Length > 0 && (data.TryAddBackup(path) || TryAddDatabase(data, path)));
+        }
+
+        return data.TryAddFolder(path) || (depth > 0 && Directory.EnumerateFileSystemEntries(path)
+            .Where(entry => Path.GetFileName(entry) != "lost+found")
+            .Order(StringComparer.Ordinal)
+            .Aggregate(false, (found, entry) => TryAdd(data, entry, depth - 1) || found));
+    }
+
+    private static bool TryAddDatabase(StoredData data, string path)
+    {
+        // Closed before SQLite opens it: closing any handle of a file drops the process's locks on it.
+        using (var file = new BinaryReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite)))
+        {
+            if (!file.ReadBytes(16).AsSpan().StartsWith("SQLite format"u8) && Path.GetExtension(path) != ".db")
+            {
+                return false;
+            }
+        }
+
+#if WITH_AKKA
+        return Akka.Persistence.DatabaseCopy.TryAdd(data, path);
+#else
+        throw new ArgumentException($"'{path}' is a database of the Akka.NET host, which this Native AOT build leaves out. Use the .NET tool.");
+#endif
+    }
+
+    private static void Print(VerificationReport report)
+    {
+        foreach (GroupVerdict group in report.Groups)
+        {
+            Console.WriteLine($"group {group.Group.Value}: {group.Logs} logs, {group.Entries} entries, {group.Snapshots} snapshots; "
+                + $"certificates: {group.Consistent} consistent, {group.Contradicted} contradicted, {group.Unverifiable.Values.Sum()} unverifiable");
+            foreach ((string reason, long count) in group.Unverifiable)
+            {
+                Console.WriteLine($"  {count} unverifiable: {reason}");
+            }
+        }
+
+        foreach (Contradiction found in report.Contradictions)
+        {
+            Console.WriteLine($"{(found.At is { } at ? $"first contradiction at {at}" : "damage")} in '{found.Source}': {found.Detail}");
+        }
+
+        if (report.Contradictions.Count == 0)
+        {
+            Console.WriteLine("The copies are intact and consistent with each other.");
+        }
+    }
+
+    private static JsonObject ToJson(GroupVerdict group) => new()
+    {
+        ["group"] = group.Group.Value,
+        ["logs"] = group.Logs,
+        ["entries"] = group.Entries,
+        ["snapshots"] = group.Snapshots,
+        ["consistent"] = group.Consistent,
+        ["contradicted"] = group.Contradicted,
+        ["unverifiable"] = group.Unverifiable.Values.Sum(),
+    };
+
+    private static JsonObject ToJson(Contradiction found) => new()
+    {
+        ["group"] = found.At?.Group.Value,
+        ["configEpoch"] = found.At?.ConfigEpoch.Value,
+        ["leaderEpoch"] = found.At?.LeaderEpoch.Value,
+        ["index"] = found.At?.Index.Value,
+        ["source"] = found.Source,
+        ["detail"] = found.Detail,
+    };
+}

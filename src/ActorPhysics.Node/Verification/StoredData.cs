@@ -1,0 +1,92 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Journal;
+
+namespace ActorPhysics.Hosting.Verification;
+
+/// <summary>One replica's journal in a copy.</summary>
+/// <param name="Source">The file or folder, as the operator named it.</param>
+/// <param name="Read">Passes each retained record in order. Returns the damage that ended the reading, or null. It is called more than once.</param>
+/// <param name="HasSnapshotStore">Whether the copy includes the replica's snapshots, so that a missing one is lost.</param>
+internal sealed record StoredJournal(string Source, JournalStreamId Stream, Func<Action<ReadOnlyMemory<byte>>, string?> Read, bool HasSnapshotStore);
+
+/// <summary>A snapshot, or one group's state in a backup, after its checksums were checked.</summary>
+/// <param name="Replica">None in a backup.</param>
+/// <param name="Digest">The state's running digest; null if it has none, as on a witness.</param>
+internal sealed record StoredState(string Source, ReplicaId Replica, Coordinate At, GroupIncarnation Incarnation, StateDigest? Digest, string? Damage)
+{
+    public GroupConfiguration? Configuration { get; private init; }
+
+    /// <param name="start">The first bytes of the content.</param>
+    public static StoredState OfSnapshot(string source, SnapshotName name, ReadOnlyMemory<byte> header, ReadOnlySpan<byte> start, string? damage)
+    {
+        GroupConfiguration? configuration = SnapshotHeaderCodec.TryDecode(header, out _, out GroupConfiguration? decoded, out _) ? decoded : null;
+        var at = new Coordinate(name.Group, configuration?.Epoch ?? default, name.Position.Epoch, name.Position.Index);
+        return new StoredState(source, name.Replica, at, configuration?.Incarnation ?? default, ReplicatedStateFormat.Peek(start)?.Digest, damage) { Configuration = configuration };
+    }
+}
+
+/// <summary>The copies to verify. Each host adds what it stores.</summary>
+internal sealed class StoredData : IDisposable
+{
+    private readonly Stack<Action> _closers = new();
+
+    public List<StoredJournal> Journals { get; } = [];
+
+    public List<StoredState> States { get; } = [];
+
+    /// <summary>Damage that belongs to no single replica.</summary>
+    public List<Contradiction> Damage { get; } = [];
+
+    public void OnDispose(Action close) => _closers.Push(close);
+
+    /// <summary>Adds the file if it is a backup.</summary>
+    public bool TryAddBackup(string path)
+    {
+        using (FileStream file = File.OpenRead(path))
+        {
+            if (!BackupReader.HasMagic(file))
+            {
+                return false;
+            }
+        }
+
+        try
+        {
+            List<StoredState> states = [];
+            BackupFile.Read(path, (group, reader) =>
+            {
+                using var start = new PrefixStream();
+                reader.CopySection(start);
+                if (ReplicatedStateFormat.Peek(start.ToArray()) is var (at, digest))
+                {
+                    states.Add(new StoredState(path, ReplicaId.None, at, group.Incarnation, digest, Damage: null));
+                }
+            });
+            States.AddRange(states);
+        }
+        catch (InvalidDataException damage)
+        {
+            Damage.Add(new Contradiction(null, path, damage.Message));
+        }
+
+        return true;
+    }
+
+    public void Dispose()
+    {
+        while (_closers.TryPop(out Action? close))
+        {
+            close();
+        }
+    }
+
+    private sealed class PrefixStream : MemoryStream
+    {
+        public override void Write(ReadOnlySpan<byte> buffer) => base.Write(buffer[..Math.Min(buffer.Length, ReplicatedStateFormat.PeekBytes - (int)Length)]);
+    }
+}
