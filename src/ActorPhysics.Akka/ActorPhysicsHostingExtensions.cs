@@ -4,12 +4,14 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Machines;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Hosting.Monitoring;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Persistence.Sql.Config;
 using Akka.Remote.Transport.DotNetty;
+using Microsoft.Extensions.Hosting;
 
 namespace ActorPhysics.Akka;
 
@@ -64,6 +66,11 @@ public static class ActorPhysicsHostingExtensions
         if (formsCluster && system.Settings.HasCluster && system.Settings.Config.GetStringList("akka.cluster.seed-nodes").Count == 0)
         {
             system.ActorOf(Props.Create<ClusterJoiner>(node.Settings).WithDeploy(Deploy.Local), "actorphysics-joiner");
+        }
+
+        if (ServicesOf(system).GetService(typeof(IHostApplicationLifetime)) is { } application)
+        {
+            MonitoredNodes.ByApplication.AddOrUpdate(application, node);
         }
 
         await node.Started.ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Clients;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
@@ -15,6 +16,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
 using Akka;
@@ -27,7 +29,7 @@ namespace ActorPhysics.Akka;
 /// The ActorPhysics node of an actor system. It hosts the local replicas and reaches every group of the cluster. Get it with
 /// <see cref="PhysicsSetupExtensions.GetActorPhysics"/>.
 /// </summary>
-public sealed class PhysicsNode : IExtension
+public sealed class PhysicsNode : IExtension, IMonitoredNode
 {
     /// <summary>The node's actor is <c>/user/actorphysics</c>.</summary>
     public const string ActorName = "actorphysics";
@@ -77,6 +79,8 @@ public sealed class PhysicsNode : IExtension
     /// <exception cref="Persistence.JournalUnfitException">The journal cannot keep replicas.</exception>
     /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured, or the settings contradict the stored data.</exception>
     public Task Started => _started.Task;
+
+    Hosting.Configuration.NodeOptions IMonitoredNode.Options => Settings.Options;
 
     /// <summary>The actor that takes <see cref="StrongWrite"/> and <see cref="GroupRead"/> for a group and answers with <see cref="OperationReply"/>.</summary>
     public Task<IActorRef> GroupAsync(GroupId group) => Task.FromResult(ActorOnce($"group-{group.Value}", () => GroupActor.PropsOf(_client, group)));
@@ -174,13 +178,10 @@ public sealed class PhysicsNode : IExtension
 
     /// <summary>The status of this node, once it has started.</summary>
     /// <exception cref="TimeoutException">The node has stopped or is stuck.</exception>
-    public async Task<Wire.Requests.NodeStatus> GetStatusAsync()
-    {
-        await Started.ConfigureAwait(false);
-        var ask = new AskStatus(new(TaskCreationOptions.RunContinuationsAsynchronously));
-        _actor.Tell(ask);
-        return await ask.Status.Task.WaitAsync(Nearby).ConfigureAwait(false);
-    }
+    public Task<Wire.Requests.NodeStatus> GetStatusAsync() => AskCoreAsync<Wire.Requests.NodeStatus>((core, answer) => answer(core.Status.Read()), Nearby);
+
+    Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, Wire.Requests.RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
+        AskCoreAsync<PeerAnswer>((core, answer) => core.Requests.Ask(node, group, kind, operation.Span, patience, answer), patience + Nearby);
 
     /// <summary>All replicas of a node.</summary>
     /// <param name="node"><c>default</c>: this one.</param>
@@ -204,6 +205,14 @@ public sealed class PhysicsNode : IExtension
 
         IActorRef region = await start($"actorphysics-{space}", new ShardMapExtractor(_client, space)).ConfigureAwait(false);
         return ActorOnce($"region-{space}-{region.Path.Uid}", () => Props.Create<RegionGateway>(_client, space, region));
+    }
+
+    private async Task<T> AskCoreAsync<T>(Action<NodeCore, Action<T>> ask, TimeSpan timeout)
+    {
+        await Started.ConfigureAwait(false);
+        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _actor.Tell(new AskCore(core => ask(core, answer.SetResult)));
+        return await answer.Task.WaitAsync(timeout).ConfigureAwait(false);
     }
 
     private IActorRef ActorOnce(string name, Func<Props> props) =>

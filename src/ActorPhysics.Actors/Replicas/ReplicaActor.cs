@@ -198,6 +198,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     /// <inheritdoc cref="LineReplica.SilentPeers"/>
     internal IEnumerable<ReplicaId> SilentPeers => _engine.Stepper.SilentPeers;
 
+    /// <summary>An encoded <see cref="ReplicaHistory"/>.</summary>
+    internal byte[] EncodeHistory(LogIndex entry) => ReplicaHistory.Encode(_engine.Stepper, _engine.Log, entry);
+
     internal bool IsFounder(ReplicaId replica) => _engine.Stepper.IsFounder(replica);
 
     /// <summary>Whether another replica of the group may take its place on this node.</summary>

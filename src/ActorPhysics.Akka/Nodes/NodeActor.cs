@@ -183,8 +183,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             case AskReplica ask:
                 Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, Find(ask.Group)));
                 break;
-            case AskStatus ask when _core is not null:
-                ask.Status.SetResult(_core.Status.Read());
+            case AskCore ask when _core is not null:
+                ask.Run(_core);
                 break;
             case AskReplicas:
                 Sender.Tell(new ReplicaPictures([.. Groups.Select(group => ReplicaPicture.Of(_settings.Node, group.Id, group))]));

@@ -20,4 +20,4 @@ internal sealed class LeaveOffice : INoSerializationVerificationNeeded
     public static LeaveOffice Instance { get; } = new();
 }
 
-internal sealed record AskStatus(TaskCompletionSource<Wire.Requests.NodeStatus> Status) : INoSerializationVerificationNeeded;
+internal sealed record AskCore(Action<Hosting.Nodes.NodeCore> Run) : INoSerializationVerificationNeeded;

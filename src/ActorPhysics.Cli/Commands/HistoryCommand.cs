@@ -1,43 +1,72 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using ActorPhysics.Client;
 using ActorPhysics.Core.History;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Membership;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>Draws the history tree that the journals of stopped nodes hold.</summary>
+/// <summary>Draws the history trees of running groups, or those that the journals of stopped nodes hold.</summary>
 internal static class HistoryCommand
 {
     public static Command Create()
     {
-        var folders = new Argument<string[]>("data-dir") { Description = "Data folders of stopped nodes.", Arity = ArgumentArity.OneOrMore };
+        var sources = new Argument<string[]>("data-dir") { Description = "Data folders of stopped nodes. With --nodes: groups, by number or name.", Arity = ArgumentArity.ZeroOrMore };
+        var group = new Option<string?>("--group", "-g") { Description = "Only this group: its number, or in a running cluster its name." };
+        var space = new Option<string?>("--space", "-s") { Description = "Only this space of a running cluster." };
         Option<bool> json = JsonText.Option();
-        var command = new Command("history", "Draw committed (trunk), uncommitted (wet cement) and discarded log entries from the journals of stopped nodes. Example: actorphysics history data/n1 data/n2 data/n3")
+        var access = new ClusterAccess();
+        var command = new Command(
+            "history",
+            "Draw committed (trunk), uncommitted (wet cement) and discarded log entries, of a running cluster or from the journals of stopped nodes. Example: actorphysics history --nodes 127.0.0.1:7101 --group 1")
         {
-            folders, json,
+            sources, group, space, json,
         };
-        command.SetAction(parsed =>
+        access.AddTo(command, withGroup: false);
+        command.SetAction(async (parsed, cancellation) =>
         {
-            IReadOnlyList<HistoryTree> trees = JournalHistory.Read(parsed.GetValue(folders)!);
-            GroupRecovery[] recoveries = [.. JournalHistory.ReadRecoveries(parsed.GetValue(folders)!)];
-            if (parsed.GetValue(json))
+            (string[] given, string? only) = (parsed.GetValue(sources) ?? [], parsed.GetValue(group));
+            if (given.Length > 0 && parsed.GetResult(access.Nodes) is not { Implicit: false })
             {
-                JsonText.Print(new JsonObject { ["groups"] = JsonText.ArrayOf(trees, ToJson), ["recoveries"] = JsonText.ArrayOf(recoveries, ToJson) });
-            }
-            else
-            {
-                Print(trees, recoveries);
+                return parsed.GetValue(space) is null ? ShowStopped(given, only, parsed.GetValue(json)) : throw new ArgumentException("--space needs a running cluster: give --nodes instead of data folders");
             }
 
-            if (trees.Count == 0)
+            if (given.FirstOrDefault(name => Path.GetFileName(name) != name && Directory.Exists(name)) is { } folder)
             {
-                Console.Error.WriteLine("the journals hold no history");
+                throw new ArgumentException($"give either --nodes or data folders such as '{folder}', not both");
             }
 
-            return trees.Any(tree => !tree.Contradictions.IsEmpty) || trees.Count == 0 ? ExitCodes.Failed : ExitCodes.Done;
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            IReadOnlyList<HistoryTree> trees = await LiveHistory.ReadAsync(client, only is null ? given : [.. given, only], parsed.GetValue(space), cancellation).ConfigureAwait(false);
+            return Show(trees, [], parsed.GetValue(json), ifEmpty: "no replica gave its history");
         });
         return command;
+    }
+
+    private static int ShowStopped(string[] folders, string? group, bool asJson) => Show(
+        [.. JournalHistory.Read(folders).Where(tree => group is null || LiveHistory.IsNumbered(tree.Group, group))],
+        [.. JournalHistory.ReadRecoveries(folders).Where(recovery => group is null || LiveHistory.IsNumbered(recovery.Group, group))],
+        asJson,
+        ifEmpty: group is null ? "the journals hold no history" : $"the journals hold no history of a group with the number {group}");
+
+    private static int Show(IReadOnlyList<HistoryTree> trees, GroupRecovery[] recoveries, bool asJson, string ifEmpty)
+    {
+        if (asJson)
+        {
+            JsonText.Print(new JsonObject { ["groups"] = JsonText.ArrayOf(trees, ToJson), ["recoveries"] = JsonText.ArrayOf(recoveries, ToJson) });
+        }
+        else
+        {
+            Print(trees, recoveries);
+        }
+
+        if (trees.Count == 0)
+        {
+            Console.Error.WriteLine(ifEmpty);
+        }
+
+        return trees.Any(tree => !tree.Contradictions.IsEmpty) || trees.Count == 0 ? ExitCodes.Failed : ExitCodes.Done;
     }
 
     private static void Print(IReadOnlyList<HistoryTree> trees, GroupRecovery[] recoveries)

@@ -36,6 +36,13 @@ internal sealed class HistoryTreeBuilder(GroupId group)
             case PruningSeen pruning:
                 Prune(trace, pruning.NewEnd);
                 break;
+            case PrunedEntriesSeen pruned:
+                if (Graph.Append(pruned.Parent, pruned.Last) is { } complaint)
+                {
+                    Contradict(InvariantNames.LogMatching, trace, complaint);
+                }
+
+                break;
             case TrimSeen trim:
                 Trim(trace, trim.Through);
                 break;

@@ -70,6 +70,10 @@ public sealed record EntriesSeen(ReplicaId By, LogPosition Parent, LogPosition L
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PruningSeen(ReplicaId By, LogIndex NewEnd) : Sighting(By);
 
+/// <summary>The log once held the entries after <paramref name="Parent"/> up to <paramref name="Last"/>, all of one epoch, and cut them off. It may come in any order.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record PrunedEntriesSeen(ReplicaId By, LogPosition Parent, LogPosition Last) : Sighting(By);
+
 /// <summary>The log no longer holds anything up to a position, which therefore is on the trunk.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TrimSeen(ReplicaId By, LogPosition Through) : Sighting(By);

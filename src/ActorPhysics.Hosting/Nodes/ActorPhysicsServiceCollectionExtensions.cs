@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using Microsoft.Extensions.Configuration;
@@ -43,6 +44,7 @@ public static class ActorPhysicsServiceCollectionExtensions
         });
         services.AddSingleton<NodeHostedService>();
         services.AddSingleton(provider => provider.GetRequiredService<NodeHostedService>().Node);
+        services.AddSingleton<IMonitoredNode>(provider => provider.GetRequiredService<NodeHostedService>().Node);
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<NodeHostedService>());
         return services;
     }

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
@@ -17,7 +18,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// One process of a cluster: an event loop with the replicas' actors, the connections and the timers; a journal with its log thread; a worker
 /// for snapshots. It starts from its data folder and stops by handing leadership over and flushing.
 /// </summary>
-public sealed class Node : IAsyncDisposable
+public sealed class Node : IAsyncDisposable, IMonitoredNode
 {
     private readonly NodeOptions _options;
     private readonly StateMachineRegistry _machines;
@@ -121,6 +122,11 @@ public sealed class Node : IAsyncDisposable
         }).ConfigureAwait(false);
         return await answered.Task.ConfigureAwait(false);
     }
+
+    NodeOptions IMonitoredNode.Options => _options;
+
+    Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
+        AskAsync(node, group, kind, operation, patience);
 
     /// <summary>Runs something on the node's loop.</summary>
     internal Task<T> OnLoopAsync<T>(Func<T> work) => (_loop ?? throw NotStarted()).InvokeAsync(work);

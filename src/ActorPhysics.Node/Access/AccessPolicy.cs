@@ -32,6 +32,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         RequestKind.Read => RequireInGroup(AccessRole.Read, group),
         RequestKind.Command when CommandView.TryRead(request.Operation, out CommandView command, out _) =>
             request.Group == configGroup ? CheckConfigCommand(command) : RequireInGroup(RoleFor(command.Kind), group),
+        RequestKind.History => RequireInGroup(AccessRole.Read, group),
         RequestKind.TransferLeadership or RequestKind.ReadOutbox or RequestKind.Quarantine => RequireInGroup(AccessRole.Admin, group),
         _ => Require(AccessRole.Admin),
     };

@@ -11,38 +11,40 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Monitoring;
 
 /// <summary>
-/// Times commands from arrival to result, and continues a client's trace through the commit to the deliveries of its effects. It keeps nothing while
-/// nobody listens. Used on the loop.
+/// Times commands from arrival to result, and continues a client's trace through the commit to the deliveries of its effects. While nobody listens,
+/// it times only a sample for the status. Used on the loop.
 /// </summary>
 internal sealed class WriteTelemetry(string node, Histogram<double>? commitDuration, IEffectCarrier carrier) : IEffectCarrier
 {
     private const int MaxTracesKept = 16 * 1024;
     private const string PlaceTag = "actorphysics.command";
 
-    private readonly Dictionary<RequestToken, (long Since, Activity? Span)> _open = [];
+    private readonly Dictionary<RequestToken, OpenWrite> _open = [];
 
     // Trace contexts are not replicated. A later leader's deliveries are found by PlaceTag.
     private readonly Dictionary<CommandPlace, ActivityContext> _traces = [];
     private readonly Queue<CommandPlace> _oldestFirst = new();
 
     /// <summary>A replica has taken the command; <see cref="Applied"/> or <see cref="Refused"/> follows.</summary>
-    public void Begin(RequestToken token, in ClientRequest request)
+    public void Begin(RequestToken token, in ClientRequest request, GroupTraffic? traffic)
     {
+        GroupTraffic? sampled = traffic?.TrySample(Environment.TickCount64) == true ? traffic : null;
         bool isTraced = !request.TraceParent.IsEmpty && Telemetry.Source.HasListeners();
-        if ((isTraced || commitDuration is { Enabled: true }) && !_open.ContainsKey(token))
+        if ((isTraced || sampled is not null || commitDuration is { Enabled: true }) && !_open.ContainsKey(token))
         {
-            _open.Add(token, (Stopwatch.GetTimestamp(), isTraced ? StartCommitSpan(request) : null));
+            _open.Add(token, new OpenWrite(Stopwatch.GetTimestamp(), isTraced ? StartCommitSpan(request) : null, sampled));
         }
     }
 
     public void Applied(RequestToken token, in CommandPlace place)
     {
-        if (_open.Count == 0 || !_open.Remove(token, out (long Since, Activity? Span) write))
+        if (_open.Count == 0 || !_open.Remove(token, out OpenWrite write))
         {
             return;
         }
 
         commitDuration?.Record(Stopwatch.GetElapsedTime(write.Since).TotalSeconds);
+        write.Sampled?.Record(Stopwatch.GetElapsedTime(write.Since), Environment.TickCount64);
         if (write.Span is { } span)
         {
             Remember(place, span.Context);
@@ -52,7 +54,7 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
 
     public void Refused(RequestToken token, Refusal refusal)
     {
-        if (_open.Remove(token, out (long Since, Activity? Span) write) && write.Span is { } span)
+        if (_open.Remove(token, out OpenWrite write) && write.Span is { } span)
         {
             Telemetry.StopDetached(span, refusal.ToString());
         }
@@ -101,4 +103,6 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
             _traces.Remove(_oldestFirst.Dequeue());
         }
     }
+
+    private readonly record struct OpenWrite(long Since, Activity? Span, GroupTraffic? Sampled);
 }

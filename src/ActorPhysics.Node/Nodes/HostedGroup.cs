@@ -5,6 +5,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;
 
@@ -34,6 +35,8 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>Commands applied since the node started.</summary>
     public long Commands { get; set; }
+
+    public GroupTraffic Traffic { get; } = new();
 
     /// <summary>Why the replica failed or halted; null while it runs.</summary>
     public string? StoppedBecause { get; set; }

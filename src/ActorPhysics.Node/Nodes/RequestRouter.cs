@@ -49,7 +49,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
         else if (request.Kind == RequestKind.Command)
         {
-            node.Writes.Begin(token, request);
+            node.Writes.Begin(token, request, node.Replicas.Find(request.Group)?.Traffic);
         }
     }
 
@@ -125,6 +125,13 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         if (group.Actor is not { IsStopped: false } replica)
         {
             return new RequestRefusal(ResponseOutcome.Unavailable, group.StoppedBecause ?? "the replica is being recovered");
+        }
+
+        group.Traffic.Reads += request.Kind == RequestKind.Read ? 1u : 0;
+        if (request.Kind == RequestKind.History && ReplicaHistory.DecodeQuery(request.Operation) is { } entry)
+        {
+            Respond(token, ResponseOutcome.Ok, "", result: replica.EncodeHistory(entry));
+            return null;
         }
 
         if (request.Kind != RequestKind.ReadOutbox || !OutboxCodec.TryDecodeQuery(request.Operation, out int limit))

@@ -89,6 +89,7 @@ internal sealed class StatusReporter(NodeCore node)
             IsConfigurationCommitted = trail.NewestFrom <= status.Boundaries.Committed,
             HighestReplicaHere = node.Replicas.HighestOf(status.Group),
             Ownership = actor.Ownership,
+            Activity = new((ulong)group.Commands, group.Traffic.Reads, group.Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
             SizeBytes = (ulong)status.SizeBytes,
             Transactions = actor.Transactions is { IsEmpty: false } transactions ? StatusOf(transactions) : [],
         });

@@ -93,6 +93,8 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Whether the replica has forgotten what it promised, so that only a new member can take its place.</summary>
     internal bool IsLost => _state.Damage is { PromiseLost: true };
 
+    internal CommitCertificate? LatestCommit => _state.LatestCommit;
+
     internal bool IsFounder(ReplicaId replica) =>
         _state.Metadata?.Founding is { } founding && founding.Epoch == ConfigEpoch.Founding && founding.Find(replica) is not null;
 

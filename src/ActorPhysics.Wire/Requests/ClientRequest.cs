@@ -58,6 +58,7 @@ public readonly ref struct ClientRequest
                     break;
                 case (int)RequestKind.ReplaceLostReplica or (int)RequestKind.Backup:
                 case >= (int)RequestKind.Command and <= (int)RequestKind.WeakWriteQuery:
+                case (int)RequestKind.History:
                     kind = (RequestKind)field;
                     operation = reader.Bytes();
                     break;

@@ -98,6 +98,9 @@ public sealed record GroupStatus(
 
     /// <summary>Transactions that are not over in the group, as the node's own replica has applied them; the oldest hundred.</summary>
     public ImmutableArray<TransactionStatus> Transactions { get; init; } = [];
+
+    /// <summary>Null while the replica does not run, and from older nodes.</summary>
+    internal GroupActivity? Activity { get; init; }
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -206,6 +209,7 @@ internal static class StatusMapping
             SizeBytes = status.SizeBytes,
             StateBytes = status.StateBytes,
             QuotaReached = status.QuotaReached,
+            Activity = status.Activity?.ToMessage(),
             MachineVersion = status.MachineVersion,
             SupportedMachineVersion = status.SupportedMachineVersion,
         };
@@ -232,6 +236,7 @@ internal static class StatusMapping
         SizeBytes = message.SizeBytes,
         StateBytes = message.StateBytes,
         QuotaReached = message.QuotaReached,
+        Activity = GroupActivity.FromMessage(message.Activity),
         MachineVersion = message.MachineVersion,
         SupportedMachineVersion = message.SupportedMachineVersion,
         Transactions = [.. message.Transactions.Select(TransactionMapping.FromMessage)],

@@ -38,6 +38,7 @@ public enum RequestKind
     WeakWriteQuery = 21,
     ReplaceLostReplica = 24,
     Backup = 31,
+    History = 40,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

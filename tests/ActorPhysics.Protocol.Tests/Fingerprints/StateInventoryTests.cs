@@ -40,6 +40,7 @@ public sealed class StateInventoryTests
         ["HistoryLog.RetainedBytes"] = "the sum over the entries",
         ["HistoryLog.Runs"] = "follows from the entries",
         ["HistoryLog._head"] = "where the ring begins is no matter",
+        ["HistoryLog._pruned"] = "only shown to operators",
         ["JournalCursor._entryRecords"] = "decides which durable records may be deleted; a journal tells the same before and after",
         ["LeaderReads.applier"] = "wiring",
         ["LeaderReads.peers"] = "the leader's own, hashed there",

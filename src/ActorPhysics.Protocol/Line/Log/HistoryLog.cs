@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
@@ -14,10 +15,13 @@ namespace ActorPhysics.Protocol.Line.Log;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryLog
 {
+    private const int MaxPrunedStretches = 32;
+
     // It starts small and grows: most groups of a node with thousands hold a few entries.
     private LogEntry[] _ring = new LogEntry[8];
     private int _head;
     private int _count;
+    private ImmutableArray<LogStretch> _pruned = [];
 
     public HistoryLog(LogPosition trimmedThrough) => Base = trimmedThrough;
 
@@ -35,6 +39,9 @@ public sealed class HistoryLog
 
     /// <summary>What the retained entries cost, in bytes.</summary>
     public long RetainedBytes { get; private set; }
+
+    /// <summary>The positions of the latest pruned entries above the base, for drawing the history tree.</summary>
+    internal IEnumerable<LogStretch> Pruned => _pruned.Where(stretch => stretch.Parent.Index > Base.Index || stretch.Parent == Base);
 
     public LogEntry this[LogIndex index]
     {
@@ -85,10 +92,24 @@ public sealed class HistoryLog
         RetainedBytes += entry.SizeBytes;
     }
 
+    /// <summary>The entries above an index, as one stretch per epoch.</summary>
+    internal IEnumerable<LogStretch> StretchesAfter(LogIndex index)
+    {
+        foreach (LogIndex last in Runs.Runs.Select(run => run.First.Previous).Append(End))
+        {
+            if (last > index)
+            {
+                yield return new LogStretch(PositionAt(index), PositionAt(last));
+                index = last;
+            }
+        }
+    }
+
     /// <summary>Drops every entry above <paramref name="newEnd"/>.</summary>
     public void PruneTo(LogIndex newEnd)
     {
         Invariant.Require(newEnd >= Base.Index, "TrunkMonotonicity", (newEnd, log: this), static x => $"pruning to {x.newEnd} below the base {x.log.Base}");
+        _pruned = [.. Pruned.Concat(StretchesAfter(newEnd)).TakeLast(MaxPrunedStretches)];
         while (End > newEnd)
         {
             int slot = (_head + _count - 1) & (_ring.Length - 1);
@@ -132,6 +153,7 @@ public sealed class HistoryLog
     public void ResetTo(LogPosition position)
     {
         Array.Clear(_ring);
+        _pruned = [];
         _head = 0;
         _count = 0;
         RetainedBytes = 0;
@@ -222,7 +244,7 @@ public sealed class HistoryLog
             ring[i] = At(i);
         }
 
-        return new HistoryLog(Base) { _ring = ring, _count = _count, Runs = Runs, RetainedBytes = RetainedBytes };
+        return new HistoryLog(Base) { _ring = ring, _count = _count, _pruned = _pruned, Runs = Runs, RetainedBytes = RetainedBytes };
     }
 
     /// <summary>Takes in the base and every entry.</summary>

@@ -1,0 +1,24 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Monitoring;
+
+/// <summary>A node of either host, as the probes and the dashboard see it. Only the hosts implement it.</summary>
+public interface IMonitoredNode
+{
+    internal NodeOptions Options { get; }
+
+    Task<NodeStatus> GetStatusAsync();
+
+    /// <summary>Asks a node of the cluster, or this one, with a node's rights. The caller checks roles.</summary>
+    internal Task<PeerAnswer> AskAsync(NodeId node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience);
+}
+
+internal static class MonitoredNodes
+{
+    /// <summary>The nodes that Akka.Hosting has started, by the <c>IHostApplicationLifetime</c> of their application. Its builder cannot register services.</summary>
+    public static ConditionalWeakTable<object, IMonitoredNode> ByApplication { get; } = [];
+}
