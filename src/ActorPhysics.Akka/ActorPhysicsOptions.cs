@@ -41,6 +41,8 @@ public sealed class ActorPhysicsOptions
 
     internal List<(string Name, string Machine, int Shards, int? Replicas)> Spaces { get; } = [];
 
+    internal HashSet<string> CausalSpaces { get; } = [];
+
     internal Dictionary<Type, MachineRegistration> MachineClasses { get; } = [];
 
     internal List<Action<PhysicsSetup, IServiceProvider>> Registrations { get; } = [];
@@ -58,6 +60,14 @@ public sealed class ActorPhysicsOptions
     /// <param name="version">The machine's version.</param>
     public ActorPhysicsOptions AddGroup<TMachine>(string name, long? id = null, int version = 1)
         where TMachine : class => AddMachine<TMachine>(name, isSpace: false, version).AddGroup(name, name, id);
+
+    /// <summary>Adds a space of CRDTs whose replicas each take reads and writes, also while they are cut off.</summary>
+    /// <param name="replicas">By default the number of founders, at most three.</param>
+    public ActorPhysicsOptions AddCausalSpace(string name, int? replicas = null)
+    {
+        CausalSpaces.Add(name);
+        return AddSpace(name, replicas: replicas);
+    }
 
     /// <summary>Adds a space that runs a built-in or registered machine.</summary>
     /// <param name="replicas">Of each shard. By default the number of founders, at most three.</param>

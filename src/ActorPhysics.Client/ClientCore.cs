@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
@@ -56,6 +58,9 @@ internal sealed partial class ClientCore : IAsyncDisposable
     public Random Random { get; }
     public SearchPacer Pacer => field ??= new SearchPacer(Options.SearchSpacing);
     public Backoff Backoff { get; }
+
+    /// <summary>Needs no gate.</summary>
+    public ConcurrentDictionary<(string Space, NodeId Node), CausalRoute> CausalRoutes { get; } = [];
 
     /// <summary>Requests that wait for a moment, not for a node.</summary>
     public RequestList Postponed { get; } = new();
@@ -195,12 +200,12 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
     /// <summary>Takes a request in that belongs to one connection: it is answered there or fails with it. Call without the gate.</summary>
     /// <exception cref="ObjectDisposedException">The client is closed.</exception>
-    public ValueTask<Reply<ReadOnlyMemory<byte>>> SubmitTo(NodeConnection connection, PendingRequest request)
+    public ValueTask<Reply<ReadOnlyMemory<byte>>> SubmitTo(NodeConnection connection, PendingRequest request, bool isInternal = true)
     {
         ValueTask<Reply<ReadOnlyMemory<byte>>> task = request.Task;
         lock (Gate)
         {
-            if (Refusal(request, isInternal: true) is { } refusal)
+            if (Refusal(request, isInternal) is { } refusal)
             {
                 throw refusal;
             }
@@ -213,7 +218,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
             }
 
             Pending.Remove(request);
-            request.Fail(new RequestRefusedException(ResponseOutcome.Unavailable, $"{connection.Link.Address} is not connected."));
+            request.Fail(new RequestRefusedException(ResponseOutcome.Unavailable, $"{connection.Link.Address} is not connected.") { WasNotSent = true });
         }
 
         request.Complete();

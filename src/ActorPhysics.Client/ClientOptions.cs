@@ -73,6 +73,9 @@ public sealed record ClientOptions
     /// <summary>For a transport on which probes are costly; see <see cref="Routing.SearchPacer"/>.</summary>
     internal TimeSpan SearchSpacing { get; init; }
 
+    /// <summary>The node whose replica of a causal space is preferred; null for the first one.</summary>
+    internal NodeAddress? NearestNode { get; init; }
+
     internal ClientRuntime Runtime { get; init; } = ClientRuntime.Default;
 
     internal ClientOptions WithFiniteTimeouts() => this with

@@ -69,6 +69,9 @@ public sealed class RequestRefusedException(ResponseOutcome outcome, string deta
     /// <summary>The node's response; <c>default</c> if the client itself refused.</summary>
     internal Reply<ReadOnlyMemory<byte>> Reply { get; set; }
 
+    /// <summary>Whether the request is known not to have left the client.</summary>
+    internal bool WasNotSent { get; init; }
+
     /// <summary>The reason, without the outcome and the node's address.</summary>
     internal string Reason { get; set; } = detail;
 

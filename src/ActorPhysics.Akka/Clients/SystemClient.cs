@@ -35,6 +35,7 @@ internal sealed class SystemClient
         var options = new ClientOptions
         {
             Nodes = [.. settings.Nodes.Select(AddressOf)],
+            NearestNode = settings.Nodes.Where(node => node.Node == settings.Node).Select(node => (NodeAddress?)AddressOf(node)).FirstOrDefault(),
             ConfigGroup = settings.ConfigGroup,
             AttemptTimeout = TimeSpan.FromSeconds(2),
             MaxPendingRequests = MaxPendingRequests,

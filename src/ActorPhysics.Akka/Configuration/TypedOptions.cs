@@ -38,7 +38,8 @@ internal static class TypedOptions
             ("config.group", hasGroups ? $"{ConfigGroup}" : null),
             ("groups", List(groups, group => $"id = {group.Id}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)}, members = [{members}]")),
             ("spaces", List(options.Spaces, space =>
-                $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
+                (options.CausalSpaces.Contains(space.Name) ? "mode = causal, " : "")
+                + $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
         ];
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
 

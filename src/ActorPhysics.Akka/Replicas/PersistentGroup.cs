@@ -7,6 +7,7 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Effects;
 using Akka;
@@ -17,6 +18,7 @@ namespace ActorPhysics.Akka.Replicas;
 /// <summary>Runs each replica in a <see cref="ReplicaActor"/>, as a child of the node's actor.</summary>
 internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings Settings, NodeRoster Roster, ManifestStore Manifest, CancellationToken Stopping) : IReplicaFactory
 {
+    private readonly Dictionary<JournalStreamId, CausalStream> _causal = [];
     private int _children;
 
     /// <inheritdoc cref="JournalRegistry.Owners"/>
@@ -28,12 +30,21 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 
     public ReplicaStorage Open(JournalStreamId replica) => OfflineStream.Open((ExtendedActorSystem)Context.System, Settings, replica, Owners, Stopping);
 
+    public void Open(NodeCore node, HostedCausalReplica replica)
+    {
+        CausalStream stream = _causal[replica.Stream] = _causal.GetValueOrDefault(replica.Stream) ?? new CausalStream(replica.Name, replica.Stream);
+        Props props = Props.Create(() => new CausalReplicaActor(replica, stream, this)).WithDispatcher(PhysicsDispatcher.Id);
+        IActorRef child = Context.ActorOf(props, $"causal-{stream.Name}-{++_children}");
+        replica.OnEnded = _ => Context.Stop(child);
+    }
+
     public IActorRef Spawn(PersistentGroup group) =>
         Context.ActorOf(Props.Create(() => new ReplicaActor(group, this)).WithDispatcher(PhysicsDispatcher.Id), $"{group.Id}-{++_children}");
 }
 
 /// <summary>A replica across the lives of its persistent actor: after a journal failure a new actor recovers it.</summary>
-internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings) : HostedGroup(node, origin, settings), ITimerTarget
+internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings)
+    : HostedGroup(node, origin, settings), ITimerTarget, IStreamOwner
 {
     private bool _isRemoved;
     private bool _isImported;
@@ -41,10 +52,8 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
     /// <summary>The persistent actor; null between two of them.</summary>
     public IActorRef? Child { get; private set; }
 
-    /// <summary>The last incarnation of this process. A later one in the journal means that another system has taken over.</summary>
     public ulong Incarnation { get; set; }
 
-    /// <summary>The last event that this process persisted. A shorter journal has lost promises.</summary>
     public long LastMessage { get; set; }
 
     /// <summary>Set when the replica broke an invariant; its actor then fails.</summary>

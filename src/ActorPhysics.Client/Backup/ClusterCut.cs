@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 
@@ -18,6 +19,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     private readonly ulong _id = (ulong)Random.Shared.NextInt64();
     private readonly SortedDictionary<GroupId, (NodeAddress Node, BackupGroup Group)> _sources = [];
     private readonly ConcurrentQueue<string> _troubles = new();
+    private CausalExport? _causal;
     private NodeAddress[] _nodes = [];
     private BackupManifest[] _answers = [];
 
@@ -58,6 +60,12 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     /// <exception cref="RequestTimedOutException">The node or its capture is gone.</exception>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(GroupId group, long offsetBytes)
     {
+        if (CausalSpaceRecord.IsCausal(group))
+        {
+            _causal = offsetBytes == 0 ? new CausalExport(client, group, cancellation) : _causal!;
+            return await _causal.ReadAsync((int)offsetBytes).ConfigureAwait(false);
+        }
+
         byte[] request = new BackupRequest(BackupStep.Read, _id, OffsetBytes: offsetBytes).Encode();
         while (true)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
@@ -30,6 +31,11 @@ public sealed class ControlClient(ActorPhysicsClient client)
     {
         ArgumentNullException.ThrowIfNull(settings);
         ControlRun run = Run(progress, timeout, cancellation);
+        if (settings.Mode == SpaceMode.Causal)
+        {
+            return await new CausalControl(client, settings.Name, run).CreateAsync(settings).ConfigureAwait(false);
+        }
+
         (_, ControlResult? end) = await run.DecideAsync(new CreateSpace(settings)).ConfigureAwait(false);
         if (end is not null and not { Outcome: ControlOutcome.Unchanged })
         {
@@ -61,7 +67,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         string space, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
         ControlRun run = Run(progress, timeout, cancellation);
-        if ((await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false)).Summary is null)
+        if ((await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false)).Summary is not { Settings.Mode: var mode })
         {
             return new ControlResult(ControlOutcome.Refused, $"there is no space '{space}'");
         }
@@ -74,7 +80,8 @@ public sealed class ControlClient(ActorPhysicsClient client)
 
         return await run.UntilAsync(async () =>
         {
-            if ((await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false)).Summary is null)
+            if ((await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false)).Summary is null
+                && (mode == SpaceMode.Line || await new CausalControl(client, space, run).IsGoneAsync().ConfigureAwait(false)))
             {
                 return new ControlResult(ControlOutcome.Done, $"nothing is left of '{space}'");
             }
@@ -209,6 +216,17 @@ public sealed class ControlClient(ActorPhysicsClient client)
     /// <summary>One group that the config group made; null when it knows none of that id.</summary>
     public Task<GroupRecord?> GroupAsync(GroupId group, CancellationToken cancellation = default) => GroupAsync(group, Run(null, null, cancellation));
 
+    /// <summary>Gives a node a replica of a causal space. A former member brings back the updates that only its disk has.</summary>
+    public Task<ControlResult> AddCausalMemberAsync(
+        string space, NodeId node, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        new CausalControl(client, space, Run(progress, timeout, cancellation)).ChangeAsync(node, CausalMemberChange.Add);
+
+    /// <summary>Removes a member of a causal space once it has passed its updates on.</summary>
+    /// <param name="force">Do not wait for it. Updates that only it has stay on its disk, and reach the space only if it is added again.</param>
+    public Task<ControlResult> RemoveCausalMemberAsync(
+        string space, NodeId node, bool force = false, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        new CausalControl(client, space, Run(progress, timeout, cancellation)).ChangeAsync(node, force ? CausalMemberChange.Remove : CausalMemberChange.Leave);
+
     private static async Task<GroupRecord?> GroupAsync(GroupId group, ControlRun run)
     {
         GroupsAnswer answer = await run.AskAsync<GroupsAnswer>(new AskGroups("", group, 1)).ConfigureAwait(false);
@@ -269,9 +287,10 @@ public sealed class ControlClient(ActorPhysicsClient client)
         ArgumentOutOfRangeException.ThrowIfLessThan(shards, 1);
         for (int steps = 0; ; steps++)
         {
-            if ((await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false)).Map is not { } map)
+            SpaceAnswer answer = await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false);
+            if (answer.Map is not { } map)
             {
-                return new ControlResult(ControlOutcome.Refused, $"there is no space '{space}'");
+                return new ControlResult(ControlOutcome.Refused, answer.Summary is null ? $"there is no space '{space}'" : CausalSpaceRecord.LacksOrder(space));
             }
 
             run.Report($"{Count(map.Shards.Length, "shard")} in {map.Version}");

@@ -95,6 +95,7 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
             return answer switch
             {
                 { Summary: null or { Stage: SpaceStage.Deleting } } => new MapReading(MapReadingKind.NoSuchSpace, null, string.Empty),
+                { Summary.Settings.Mode: SpaceMode.Causal } => new MapReading(MapReadingKind.Causal, null, string.Empty),
                 { Map: { } map } => new MapReading(MapReadingKind.Read, map, string.Empty),
                 _ when known is null => new MapReading(MapReadingKind.Failed, null, "The config group sent no map."),
                 _ => new MapReading(MapReadingKind.Read, known, string.Empty),
@@ -118,7 +119,11 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         space.LastTrouble = reading.Trouble;
         if (reading.Kind == MapReadingKind.NoSuchSpace && isStrong)
         {
-            EndForLackOfSpace(completed);
+            EndForLackOfSpace(completed, isCausal: false);
+        }
+        else if (reading.Kind == MapReadingKind.Causal)
+        {
+            EndForLackOfSpace(completed, isCausal: true);
         }
         else if (reading.Map is { } map)
         {
@@ -180,13 +185,13 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         }
     }
 
-    private void EndForLackOfSpace(List<PendingRequest> completed)
+    private void EndForLackOfSpace(List<PendingRequest> completed, bool isCausal)
     {
-        var refusal = new RequestRefusedException(ResponseOutcome.BadRequest, $"There is no space named '{space.Name}'.");
+        var refusal = new RequestRefusedException(ResponseOutcome.BadRequest, isCausal ? CausalSpaceRecord.LacksOrder(space.Name) : $"There is no space named '{space.Name}'.");
         space.LastTrouble = $"'{space.Name}': there is no such space";
         for (int left = space.Waiting.Count; left > 0 && space.Waiting.Take() is { } request; left--)
         {
-            if (request.IsPatient)
+            if (request.IsPatient && !isCausal)
             {
                 space.Waiting.Add(request);
                 continue;
@@ -197,8 +202,8 @@ internal sealed class ShardMapReading(ClientCore core, SpaceRoute space)
         }
 
         space.Cache.Forget();
-        space.Wishes.FindAll(wish => !wish.IsPatient).ForEach(wish => wish.Fail(refusal));
-        space.Wishes.RemoveAll(wish => !wish.IsPatient);
+        space.Wishes.FindAll(wish => isCausal || !wish.IsPatient).ForEach(wish => wish.Fail(refusal));
+        space.Wishes.RemoveAll(wish => isCausal || !wish.IsPatient);
         space.NeedsStrongRead = space.IsAwaited;
     }
 
@@ -223,6 +228,7 @@ internal enum MapReadingKind
     Failed,
     Read,
     NoSuchSpace,
+    Causal,
 }
 
 /// <summary>What one reading of a space's map brought.</summary>

@@ -45,8 +45,14 @@ public sealed record SpaceSettings
 
     public QuorumShape Quorums { get; init; } = MajorityShape.Instance;
 
+    /// <summary>A causal space takes only <see cref="Name"/> and <see cref="Replicas"/>.</summary>
+    public SpaceMode Mode { get; init; }
+
+    /// <summary>A space whose replicas each take reads and writes, and merge them later.</summary>
+    public static SpaceSettings Causal(string name, int replicas = 3) => new() { Name = name, Specification = "kv", Mode = SpaceMode.Causal, Replicas = replicas };
+
     public bool Equals(SpaceSettings? other) =>
-        other is not null && Name == other.Name && Specification == other.Specification && Sharding == other.Sharding
+        other is not null && Name == other.Name && Specification == other.Specification && Sharding == other.Sharding && Mode == other.Mode
         && InitialShards == other.InitialShards && Sequences.Equal(InitialSplits, other.InitialSplits)
         && Replicas == other.Replicas && Witnesses == other.Witnesses && FailureModel == other.FailureModel && Quorums == other.Quorums;
 
@@ -76,7 +82,7 @@ public sealed class SpaceDescription
     public static SpaceDescription? TryCreate(SpaceSettings settings, out SpaceRefusal? refusal)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        refusal = ComplaintAboutNames(settings) ?? ComplaintAboutShards(settings) ?? ComplaintAboutReplication(settings) ?? ComplaintAboutQuorums(settings);
+        refusal = ComplaintAboutNames(settings) ?? ComplaintAboutMode(settings) ?? ComplaintAboutShards(settings) ?? ComplaintAboutReplication(settings) ?? ComplaintAboutQuorums(settings);
         return refusal is null ? new SpaceDescription(settings) : null;
     }
 
@@ -121,8 +127,14 @@ public sealed class SpaceDescription
             Settings.FailureModel);
 
     public override string ToString() =>
-        $"{Name}: {Settings.Specification}, by {Settings.Sharding.ToString().ToLowerInvariant()}, {Settings.Replicas} replicas"
+        Settings.Mode == SpaceMode.Causal ? $"{Name}: causal, {Settings.Replicas} replicas"
+        : $"{Name}: {Settings.Specification}, by {Settings.Sharding.ToString().ToLowerInvariant()}, {Settings.Replicas} replicas"
         + $"{(Settings.Witnesses > 0 ? $" and {Settings.Witnesses} witnesses" : "")}, {Settings.Quorums}, {Settings.FailureModel}";
+
+    private static SpaceRefusal? ComplaintAboutMode(SpaceSettings settings) =>
+        settings.Mode == SpaceMode.Line || settings == SpaceSettings.Causal(settings.Name, settings.Replicas) ? null
+        : settings.Mode == SpaceMode.Causal ? new SpaceRefusal(nameof(settings.Mode), "a causal space takes no machine, shards, witnesses, quorums or failure model")
+        : new SpaceRefusal(nameof(settings.Mode), "it is neither line nor causal");
 
     private static SpaceRefusal? ComplaintAboutNames(SpaceSettings settings)
     {

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Effects;
@@ -27,6 +28,18 @@ internal sealed class DiskReplicas(NodeStorage storage, ITransport<LineMessage> 
     public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new DiskGroup(this, node, origin, settings);
 
     public ReplicaStorage Open(JournalStreamId replica) => new(_storage.Journal, _storage.Snapshots, _storage.HasRun(replica));
+
+    public void Open(NodeCore node, HostedCausalReplica replica)
+    {
+        replica.OnEnded = fault =>
+        {
+            if (fault is JournalFaultException poisoned)
+            {
+                _journalFailed(poisoned);
+            }
+        };
+        replica.Attach(node.Loop, _storage.Journal, _storage.Snapshots);
+    }
 
     /// <summary>Recovers the node's replicas. Blocks; call it before the loop runs.</summary>
     /// <exception cref="NodeStartException">A group cannot run as configured.</exception>
@@ -54,7 +67,7 @@ internal sealed class DiskReplicas(NodeStorage storage, ITransport<LineMessage> 
         {
             GroupPage page = node.Registry.Of(stream.Group);
             bool wasOrdered = node.Origins.IsConfigured(stream.Group) ? stream.Replica != GroupFounding.ReplicaOn(node.Id) : stream.Group.CompareTo(GroupCharter.FirstMadeGroup) >= 0;
-            if (wasOrdered && page.End is null && page.Find(stream.Replica) is null)
+            if (wasOrdered && !node.Registry.Causal.ContainsKey(stream.Group) && page.End is null && page.Find(stream.Replica) is null)
             {
                 throw new StorageException(
                     StorageFaultKind.Missing, $"The journal holds {stream}, of which the node's list of replicas knows nothing: the list is older than the journal.");

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
 using ActorPhysics.Hosting.Storage;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Membership;
@@ -23,7 +24,7 @@ public static class JournalHistory
         var sightings = new SortedDictionary<GroupId, List<Sighting>>();
         foreach (string folder in dataFolders)
         {
-            foreach (JournalReplay replay in NodeStorage.Inspect(folder))
+            foreach (JournalReplay replay in NodeStorage.Inspect(folder).Where(replay => !CausalSpaceRecord.IsCausal(replay.Stream.Group)))
             {
                 if (!sightings.TryGetValue(replay.Stream.Group, out List<Sighting>? seen))
                 {

@@ -26,6 +26,9 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         RequestKind.NodeReport => null,
         RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica or RequestKind.RetireGroup => "only nodes send that",
 
+        // The handler checks the role that the operation needs in its space.
+        RequestKind.Causal => RequireAnywhere(AccessRole.Read),
+
         // Every client needs these two to find leaders and shards.
         RequestKind.Status => RequireAnywhere(AccessRole.Read),
         RequestKind.Read when request.Group == configGroup => RequireAnywhere(AccessRole.Read),
@@ -53,6 +56,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         {
             CreateSpace create => Require(AccessRole.Admin, create.Settings.Name),
             DeleteSpace delete => Require(AccessRole.Admin, delete.Name),
+            ChangeCausalMember change => Require(AccessRole.Admin, change.Space),
             SplitShard split => Require(AccessRole.Admin, split.Space),
             MergeShards merge => Require(AccessRole.Admin, merge.Space),
             DrainNode or RemoveNode or BeginMove or CancelHandoff => Require(AccessRole.Admin),
@@ -69,7 +73,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         : Require(role, group: name);
 
     /// <summary>With neither a space nor a group, the role is needed in the whole cluster.</summary>
-    private string? Require(AccessRole role, ReadOnlySpan<char> space = default, string? group = null)
+    public string? Require(AccessRole role, ReadOnlySpan<char> space = default, string? group = null)
     {
         foreach (AccessGrant grant in grants)
         {

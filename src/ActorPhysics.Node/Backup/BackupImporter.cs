@@ -49,6 +49,22 @@ internal sealed class BackupImporter(NodeOptions options)
         }
     }
 
+    /// <summary>The state of a causal space in the backup; null if there is none to import. Merging it twice does no harm. It blocks.</summary>
+    public byte[]? ReadCausal(CausalSpaceRecord space)
+    {
+        if (!space.IsRestored || options.Cluster.RestoreFrom is not { } path)
+        {
+            return null;
+        }
+
+        var folder = new RestoreFolder(path);
+        _ = Checked(folder.ReadManifest());
+        using Stream state = folder.OpenState(space.Group);
+        byte[] bytes = new byte[state.Length];
+        state.ReadExactly(bytes);
+        return bytes;
+    }
+
     private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
         new($"Group {group.Id.Value} cannot be restored from '{path}': {reason}") { IsCausedBySettings = true };
 

@@ -22,9 +22,12 @@ internal sealed class LedGroup(ReplicaActor replica)
         ConfigState config = groups.FirstOrDefault(group => group.Replica.Group == options.Config.Group)?._config ?? ConfigState.Empty;
         Dictionary<GroupId, GroupSettings> named = options.Groups.ToDictionary(group => group.Id);
         SpaceRecord? deleted = config.Spaces.Values.FirstOrDefault(space => space.Stage == SpaceStage.Deleting);
-        return new BackupManifest(options.Cluster.Id, options.Config.Group, [.. groups.Select(group => group.Describe(named.GetValueOrDefault(group.Replica.Group)))])
+
+        // The config leader names the causal spaces, and the client fetches them from their members.
+        BackupGroup[] causal = [.. config.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => new BackupGroup(space.Group, "", "", default, default))];
+        return new BackupManifest(options.Cluster.Id, options.Config.Group, [.. groups.Select(group => group.Describe(named.GetValueOrDefault(group.Replica.Group))), .. causal])
         {
-            Required = [.. named.Keys, .. RestoredConfig.GroupsToKeep(config).Select(group => group.Group)],
+            Required = [.. named.Keys, .. RestoredConfig.GroupsToKeep(config).Select(group => group.Group), .. causal.Select(space => space.Id)],
             Obstacle = deleted is null ? "" : $"the space '{deleted.Description.Name}' is still being deleted",
         };
     }

@@ -59,6 +59,9 @@ public sealed record SpaceSetting
     [Identifier]
     public required string Machine { get; init; }
 
+    /// <summary>A causal space takes only a name and the number of replicas; the other settings do not apply to it.</summary>
+    public SpaceMode Mode { get; init; }
+
     public required SpaceSharding Sharding { get; init; }
 
     /// <summary>With how many shards it begins.</summary>
@@ -79,7 +82,7 @@ public sealed record SpaceSetting
     public required SpaceQuorumSettings Quorum { get; init; }
 
     /// <summary>The settings in the config group's terms.</summary>
-    public SpaceSettings ToSpaceSettings() => new()
+    public SpaceSettings ToSpaceSettings() => Mode == SpaceMode.Causal ? SpaceSettings.Causal(Name, Replicas) : new()
     {
         Name = Name,
         Specification = Machine,

@@ -16,7 +16,7 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
 {
     private readonly OrderDesk _orders = new(node.Options.Config.Group, node.Replicas.ActorOf, node.Replicas, NewCourier(node), () => node.Reporter, () => node.Control?.Reports);
 
-    public static bool Handles(RequestKind kind) => OrderDesk.AreOfKind(kind) || kind is RequestKind.Backup
+    public static bool Handles(RequestKind kind) => OrderDesk.AreOfKind(kind) || kind is RequestKind.Backup or RequestKind.Causal
         || kind is RequestKind.Status or RequestKind.DiscardReplica or RequestKind.RecoverGroup or RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica;
 
     public void Accept(Requester requester, in ClientRequest request, RequestToken token)
@@ -42,6 +42,9 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
                 break;
             case RequestKind.ReplaceLostReplica:
                 replacer.Accept(reply, request);
+                break;
+            case RequestKind.Causal:
+                node.Causal.Requests.Accept(requester, request, token);
                 break;
             case RequestKind.Backup:
                 node.Backups.Accept(reply, request);

@@ -10,6 +10,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
@@ -45,6 +46,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Logger);
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
+        Causal = new CausalSpaces(this);
         Startup = new StagedStart(this);
         Status = new StatusReporter(this);
         Metrics = new NodeMetrics(this);
@@ -108,6 +110,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public ReplicaManager Replicas { get; }
 
+    public CausalSpaces Causal { get; }
+
     public StagedStart Startup { get; }
 
     public StatusReporter Status { get; }
@@ -155,6 +159,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Reporter?.Start();
         _warden.Start();
         _replacer.Start();
+        Causal.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))

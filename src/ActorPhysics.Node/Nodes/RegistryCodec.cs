@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Membership;
+using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Journal;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
@@ -23,6 +24,7 @@ internal static class RegistryCodec
         GroupEnd = 3,
         Node = 4,
         Recovery = 5,
+        Causal = 50,
     }
 
     public static byte[] Encode(IReadOnlyCollection<RegistryItem> items)
@@ -109,6 +111,13 @@ internal static class RegistryCodec
                 writer.Write(told.Length);
                 writer.Write(told);
                 break;
+            case CausalItem causal:
+                byte[] space = CausalCodec.Encode(causal.Space);
+                writer.Write((byte)Kind.Causal);
+                writer.Write(space.Length);
+                writer.Write(space);
+                writer.Write(causal.Member);
+                break;
             case NodeItem node:
                 writer.Write((byte)Kind.Node);
                 writer.Write(node.Node.Node.Value);
@@ -137,6 +146,8 @@ internal static class RegistryCodec
             case Kind.Recovery:
                 byte[] told = reader.ReadBytes(reader.ReadInt32());
                 return RecoveryCodec.TryDecode(told, out GroupRecovery? recovery) ? new RecoveryItem(recovery) : null;
+            case Kind.Causal:
+                return CausalCodec.DecodeSpace(reader.ReadBytes(reader.ReadInt32())) is { } space ? new CausalItem(space, reader.ReadUInt64()) : null;
             case Kind.Node:
                 return new NodeItem(new ClusterNodeStatus(new NodeId(reader.ReadUInt64()), reader.ReadString(), reader.ReadString()));
             default:

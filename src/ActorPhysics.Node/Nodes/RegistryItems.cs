@@ -39,6 +39,13 @@ internal sealed record RecoveryItem(GroupRecovery Recovery) : RegistryItem(Recov
 /// <summary>A node of the cluster, as the config group last said.</summary>
 internal sealed record NodeItem(ClusterNodeStatus Node) : RegistryItem(default(GroupId));
 
+/// <summary>A causal space, as the config group last described it.</summary>
+/// <param name="Member">Identifies this node's copy of the data; 0 if it has none.</param>
+internal sealed record CausalItem(CausalSpaceRecord Space, ulong Member) : RegistryItem(Space.Group)
+{
+    public JournalStreamId StreamOn(NodeId node) => new(Group, new ReplicaId(node.Value));
+}
+
 /// <summary>The registry's facts about one group.</summary>
 /// <param name="Entries">By ascending replica id.</param>
 internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupCharter? Charter, GroupRecovery? Recovery, GroupEnd? End)

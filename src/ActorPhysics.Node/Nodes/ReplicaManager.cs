@@ -269,7 +269,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     }
 
     /// <summary>The journal keeps the replica's last promise.</summary>
-    private void DeleteData(JournalStreamId replica)
+    public void DeleteData(JournalStreamId replica)
     {
         using ReplicaStorage storage = node.Ports.Replicas.Open(replica);
         if (storage.IsForeign)

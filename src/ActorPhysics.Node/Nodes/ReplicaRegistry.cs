@@ -18,6 +18,9 @@ internal abstract class ReplicaRegistry
     /// <summary>The nodes that the config group has announced.</summary>
     public ImmutableSortedDictionary<NodeId, ClusterNodeStatus> Nodes => _contents.Nodes;
 
+    /// <summary>All causal spaces of the cluster, deleted ones included.</summary>
+    public ImmutableSortedDictionary<GroupId, CausalItem> Causal => _contents.Causal;
+
     /// <summary>Ordered by group and replica id.</summary>
     public IEnumerable<HostingEntry> Entries => Pages.Values.SelectMany(page => page.Entries);
 
@@ -35,7 +38,7 @@ internal abstract class ReplicaRegistry
     public void Write(params IReadOnlyList<RegistryItem> changes)
     {
         Contents next = changes.Aggregate(_contents, Apply);
-        Store(changes, next.Pages.Values.Select(page => page.Items()).Prepend(next.Nodes.Values.Select(node => new NodeItem(node))));
+        Store(changes, next.Pages.Values.Select(page => page.Items()).Concat(next.Causal.Values.Chunk(1)).Prepend(next.Nodes.Values.Select(node => new NodeItem(node))));
         _contents = next;
     }
 
@@ -53,10 +56,19 @@ internal abstract class ReplicaRegistry
             return contents with { Nodes = contents.Nodes.SetItem(node.Node, node) };
         }
 
+        if (item is CausalItem causal)
+        {
+            const int ItemBytes = 96;
+            return contents with { Causal = contents.Causal.SetItem(item.Group, causal), LiveBytes = contents.LiveBytes + (contents.Causal.ContainsKey(item.Group) ? 0 : ItemBytes) };
+        }
+
         GroupPage before = contents.Pages.GetValueOrDefault(item.Group, GroupPage.Empty);
         GroupPage after = before.With(item);
         return contents with { Pages = contents.Pages.SetItem(item.Group, after), LiveBytes = contents.LiveBytes + RegistryCodec.SizeOf(after) - RegistryCodec.SizeOf(before) };
     }
 
-    private sealed record Contents(ImmutableSortedDictionary<GroupId, GroupPage> Pages, ImmutableSortedDictionary<NodeId, ClusterNodeStatus> Nodes, long LiveBytes);
+    private sealed record Contents(ImmutableSortedDictionary<GroupId, GroupPage> Pages, ImmutableSortedDictionary<NodeId, ClusterNodeStatus> Nodes, long LiveBytes)
+    {
+        public ImmutableSortedDictionary<GroupId, CausalItem> Causal { get; init; } = ImmutableSortedDictionary<GroupId, CausalItem>.Empty;
+    }
 }

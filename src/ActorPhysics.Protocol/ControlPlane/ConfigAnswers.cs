@@ -14,7 +14,8 @@ internal static class ConfigAnswers
     public static ConfigAnswer Answer(ConfigState state, ConfigQuery query) => query switch
     {
         AskNodes => Nodes(state),
-        AskSpaces => new SpacesAnswer([.. state.Spaces.Values.OrderBy(space => space.Space).Select(Summary)]),
+        AskSpaces => new SpacesAnswer(
+            [.. state.Spaces.Values.Select(Summary).Concat(state.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => space.Summary)).OrderBy(space => space.Space)]),
         AskSpace ask => Space(state, ask),
         AskGroups ask => Groups(state, ask),
         AskHandoffs => new HandoffsAnswer([.. state.Handoffs.Values]),
@@ -32,6 +33,11 @@ internal static class ConfigAnswers
             }
         }
 
+        foreach (NodeId member in state.CausalSpaces.Values.SelectMany(space => space.Members))
+        {
+            replicas[member] = replicas.GetValueOrDefault(member) + 1;
+        }
+
         return new NodesAnswer([.. state.Nodes.Values.Select(node => new NodeAnswer(node, replicas.GetValueOrDefault(node.Node)))]);
     }
 
@@ -39,7 +45,7 @@ internal static class ConfigAnswers
     {
         if (!state.Spaces.TryGetValue(ask.Name, out SpaceRecord? space))
         {
-            return new SpaceAnswer(null, null);
+            return new SpaceAnswer(state.FindCausal(ask.Name)?.Summary, null);
         }
 
         return new SpaceAnswer(Summary(space), ask.Known == space.Map.Version ? null : space.Map);

@@ -10,7 +10,7 @@ internal static class ConfigPartsRules
 
     private static string? ComplaintAboutOrder(ConfigParts parts)
     {
-        bool ascend = Ascend(parts.Nodes.Select(node => node.Node)) && Ascend(parts.Spaces.Select(space => space.Space))
+        bool ascend = Ascend(parts.Nodes.Select(node => node.Node)) && Ascend(parts.Spaces.Select(space => space.Space)) && Ascend(parts.CausalSpaces.Select(space => space.Space))
             && Ascend(parts.Groups.Select(group => group.Group)) && Ascend(parts.Handoffs.Select(handoff => handoff.Id));
         if (!ascend)
         {

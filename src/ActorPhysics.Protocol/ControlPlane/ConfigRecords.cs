@@ -136,6 +136,7 @@ public sealed record ConfigParts
     public ImmutableArray<SpaceRecord> Spaces { get; init; } = [];
     public ImmutableArray<GroupRecord> Groups { get; init; } = [];
     public ImmutableArray<Handoff> Handoffs { get; init; } = [];
+    internal ImmutableArray<CausalSpaceRecord> CausalSpaces { get; init; } = [];
 
     /// <summary>The highest id ever given to a space; ids are used once.</summary>
     public SpaceId LastSpace { get; init; }

@@ -33,6 +33,9 @@ public sealed record ConfigState
 
     public ImmutableSortedDictionary<GroupId, GroupRecord> Groups { get; private init; } = ImmutableSortedDictionary<GroupId, GroupRecord>.Empty;
 
+    /// <summary>Deleted ones included.</summary>
+    internal ImmutableSortedDictionary<SpaceId, CausalSpaceRecord> CausalSpaces { get; private init; } = ImmutableSortedDictionary<SpaceId, CausalSpaceRecord>.Empty;
+
     /// <summary>The handoffs under way.</summary>
     public ImmutableSortedDictionary<HandoffId, Handoff> Handoffs { get; private init; } = ImmutableSortedDictionary<HandoffId, Handoff>.Empty;
 
@@ -52,6 +55,7 @@ public sealed record ConfigState
     {
         Nodes = [.. Nodes.Values],
         Spaces = [.. Spaces.Values.OrderBy(space => space.Space)],
+        CausalSpaces = [.. CausalSpaces.Values],
         Groups = [.. Groups.Values],
         Handoffs = [.. Handoffs.Values],
         LastSpace = LastSpace,
@@ -74,6 +78,7 @@ public sealed record ConfigState
         {
             Nodes = parts.Nodes.ToImmutableSortedDictionary(node => node.Node, node => node),
             Spaces = parts.Spaces.ToImmutableSortedDictionary(space => space.Description.Name, space => space, StringComparer.Ordinal),
+            CausalSpaces = parts.CausalSpaces.ToImmutableSortedDictionary(space => space.Space, space => space),
             Groups = parts.Groups.ToImmutableSortedDictionary(group => group.Group, group => group),
             Handoffs = parts.Handoffs.ToImmutableSortedDictionary(handoff => handoff.Id, handoff => handoff),
             InMotion = [.. parts.Groups.Where(IsMoving).Select(group => group.Group)],
@@ -89,12 +94,13 @@ public sealed record ConfigState
     /// <param name="place">The command's place in the log: it makes the incarnations of new groups unique.</param>
     public (ConfigState Next, ConfigResult Result) Apply(ConfigCommand command, in CommandPlace place) => command switch
     {
-        RegisterNode register => NodeRules.Register(this, register),
-        DrainNode drain => NodeRules.Drain(this, drain),
+        RegisterNode register => CausalSpaceRules.ReplaceDraining(NodeRules.Register(this, register)),
+        DrainNode drain => CausalSpaceRules.ReplaceDraining(NodeRules.Drain(this, drain)),
         RemoveNode remove => NodeRules.Remove(this, remove),
-        NoteNode note => NodeRules.Note(this, note),
+        NoteNode note => CausalSpaceRules.ReplaceDraining(NodeRules.Note(this, note)),
         CreateSpace create => SpaceRules.Create(this, create, place),
         DeleteSpace delete => SpaceRules.Delete(this, delete),
+        ChangeCausalMember change => CausalSpaceRules.Change(this, change),
         SplitShard split => HandoffRules.Split(this, split, place),
         MergeShards merge => HandoffRules.Merge(this, merge),
         NoteFrozen frozen => HandoffRules.Freeze(this, frozen),
@@ -153,6 +159,14 @@ public sealed record ConfigState
 
         return null;
     }
+
+    internal CausalSpaceRecord? FindCausal(string name) => CausalSpaces.Values.FirstOrDefault(space => space.Name == name && !space.IsDeleted);
+
+    internal ConfigState WithNextVersion(CausalSpaceRecord space) => this with
+    {
+        CausalSpaces = CausalSpaces.SetItem(space.Space, space with { Version = space.Version + 1 }),
+        LastSpace = space.Space.CompareTo(LastSpace) > 0 ? space.Space : LastSpace,
+    };
 
     internal ConfigState With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Node, node) };
 

@@ -154,7 +154,7 @@ internal static class HandoffRules
         shard = null;
         if (!state.Spaces.TryGetValue(name, out space) || space.Stage == SpaceStage.Deleting)
         {
-            return ConfigResult.Refused($"there is no space '{name}'");
+            return ConfigResult.Refused(state.FindCausal(name) is null ? $"there is no space '{name}'" : CausalSpaceRecord.LacksOrder(name));
         }
 
         shard = space.Map.Find(id);

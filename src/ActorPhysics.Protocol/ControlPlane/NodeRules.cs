@@ -47,7 +47,9 @@ internal static class NodeRules
             }
         }
 
-        return (state.Without(command.Node), ConfigResult.Done);
+        return state.CausalSpaces.Values.FirstOrDefault(space => space.Members.Contains(command.Node)) is { } causal
+            ? (state, ConfigResult.Refused($"{command.Node} is a member of the causal space '{causal.Name}'; drain it first"))
+            : (state.Without(command.Node), ConfigResult.Done);
     }
 
     public static (ConfigState, ConfigResult) Note(ConfigState state, NoteNode command)

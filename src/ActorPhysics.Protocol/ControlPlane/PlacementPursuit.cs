@@ -72,7 +72,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         {
             SpaceSettings space = desk.Policy.Spaces[i];
             int ready = desk.State.Nodes.Values.Count(node => node.TakesReplicas);
-            if (!desk.State.Spaces.ContainsKey(space.Name) && ready >= space.Replicas + space.Witnesses)
+            if (!desk.State.Spaces.ContainsKey(space.Name) && desk.State.FindCausal(space.Name) is null && ready >= space.Replicas + space.Witnesses)
             {
                 desk.Propose(new CreateSpace(space), (ulong)i);
             }

@@ -44,6 +44,12 @@ internal static class RestoredConfig
             groups.Add(new GroupRecord(group.Charter with { Founding = founding }, group.Stage, InGeneration(founding, generation), Move: null));
         }
 
-        return ConfigState.TryRestore(state.Parts with { Nodes = [], Groups = groups.ToImmutable(), LastGroup = LastGroupBefore(generation) }, out refusal);
+        ImmutableArray<CausalSpaceRecord> causal = [.. state.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => space with
+        {
+            Members = [.. seats.Take(Math.Min(space.Members.Length - space.Leaving.Length, nodes.Length)).Select(node => node.Node).Order()],
+            Leaving = [],
+            IsRestored = true,
+        })];
+        return ConfigState.TryRestore(state.Parts with { Nodes = [], CausalSpaces = causal, Groups = groups.ToImmutable(), LastGroup = LastGroupBefore(generation) }, out refusal);
     }
 }

@@ -23,6 +23,11 @@ internal static class SpaceRules
                 : (state, ConfigResult.Refused($"there is a space '{space.Name}' already, with other settings"));
         }
 
+        if (space.Settings.Mode == SpaceMode.Causal || state.FindCausal(space.Name) is not null)
+        {
+            return CausalSpaceRules.Create(state, space.Settings);
+        }
+
         if (space.Settings.FailureModel is not CrashRecovery)
         {
             return (state, ConfigResult.Refused($"FailureModel: {space.Settings.FailureModel}: a node that was ordered a replica twice could not tell its second life from its first"));
@@ -37,6 +42,11 @@ internal static class SpaceRules
 
     public static (ConfigState, ConfigResult) Delete(ConfigState state, DeleteSpace command)
     {
+        if (state.FindCausal(command.Name) is { } causal)
+        {
+            return (state.WithNextVersion(causal with { Members = [], Leaving = [] }), ConfigResult.Done);
+        }
+
         if (!state.Spaces.TryGetValue(command.Name, out SpaceRecord? space) || space.Stage == SpaceStage.Deleting)
         {
             return (state, ConfigResult.Unchanged);

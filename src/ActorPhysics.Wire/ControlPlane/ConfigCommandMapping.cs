@@ -29,6 +29,10 @@ internal static class ConfigCommandMapping
         PublishHandoff publish => new() { PublishHandoff = new() { Handoff = publish.Handoff.Value } },
         FinishHandoff finish => new() { FinishHandoff = new() { Handoff = finish.Handoff.Value } },
         CancelHandoff cancel => new() { CancelHandoff = new() { Handoff = cancel.Handoff.Value } },
+        ChangeCausalMember change => new()
+        {
+            ChangeCausalMember = new() { Space = change.Space, Node = change.Node.Value, Change = (uint)change.Change, IfVersion = change.IfVersion },
+        },
         ForgetGroup forget => new() { ForgetGroup = new() { Group = forget.Group.Value } },
         _ => throw new ArgumentException($"no encoding for {command.GetType().Name}", nameof(command)),
     };
@@ -71,6 +75,9 @@ internal static class ConfigCommandMapping
                 return new FinishHandoff(reading.Handoff(message.FinishHandoff.Handoff));
             case Case.CancelHandoff:
                 return new CancelHandoff(reading.Handoff(message.CancelHandoff.Handoff));
+            case Case.ChangeCausalMember:
+                Protos.Config.ChangeCausalMember change = message.ChangeCausalMember;
+                return new ChangeCausalMember(reading.Text(change.Space), reading.Node(change.Node), reading.Known((CausalMemberChange)reading.Number(change.Change)), change.IfVersion);
             case Case.ForgetGroup:
                 return new ForgetGroup(reading.Group(message.ForgetGroup.Group));
             default:

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
+using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Space;
 using Google.Protobuf;
@@ -20,6 +21,7 @@ internal static class ConfigRecordMapping
         Spaces = { parts.Spaces.Select(ToMessage) },
         Groups = { parts.Groups.Select(ToMessage) },
         Handoffs = { parts.Handoffs.Select(ToMessage) },
+        CausalSpaces = { parts.CausalSpaces.Select(CausalCodec.ToMessage) },
         LastSpace = parts.LastSpace.Value,
         LastGroup = parts.LastGroup.Value,
         LastChange = parts.LastChange.Value,
@@ -38,6 +40,7 @@ internal static class ConfigRecordMapping
                 Spaces = spaces,
                 Groups = groups,
                 Handoffs = handoffs,
+                CausalSpaces = [.. message.CausalSpaces.Select(CausalCodec.FromMessage)],
                 LastSpace = new SpaceId(message.LastSpace),
                 LastGroup = new GroupId(message.LastGroup),
                 LastChange = new ChangeId(message.LastChange),

@@ -39,6 +39,7 @@ public enum RequestKind
     ReplaceLostReplica = 24,
     Backup = 31,
     History = 40,
+    Causal = 50,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

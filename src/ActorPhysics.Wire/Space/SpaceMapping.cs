@@ -136,6 +136,7 @@ internal static class SpaceMapping
             FailureModel = ConfigurationMapping.ToMessage(settings.FailureModel),
             Faults = (uint)settings.FailureModel.ByzantineFaults,
             Quorums = ToMessage(settings.Quorums),
+            Mode = (uint)settings.Mode,
         };
         if (!settings.InitialSplits.IsDefault)
         {
@@ -174,6 +175,7 @@ internal static class SpaceMapping
             Witnesses = Small(message.Witnesses),
             FailureModel = model,
             Quorums = shape,
+            Mode = (SpaceMode)Small(message.Mode),
         };
         description = SpaceDescription.TryCreate(settings, out SpaceRefusal? complaint);
         refusal = complaint?.ToString();

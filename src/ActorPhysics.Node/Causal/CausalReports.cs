@@ -1,0 +1,69 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Wire.Causal;
+using ActorPhysics.Wire.Protos.Causal;
+
+namespace ActorPhysics.Hosting.Causal;
+
+/// <summary>Describes this node's causal spaces: for clients that look for a replica, and for <c>status</c> and <c>history</c>.</summary>
+internal static class CausalReports
+{
+    private const int MaxEvents = 200;
+    private const int MaxTextLength = 100;
+
+    public static InspectReply Of(NodeCore node, Requester requester, Inspect inspect)
+    {
+        var reply = new InspectReply { Node = node.Id.Value };
+        foreach (CausalItem item in node.Registry.Causal.Values.Where(item => !item.Space.IsDeleted && (inspect.Space.Length == 0 || inspect.Space == item.Space.Name)))
+        {
+            reply.Spaces.Add(Of(node, item, inspect.Space.Length > 0 ? (int)Math.Min(inspect.Events, MaxEvents) : 0));
+            foreach (NodeId member in item.Space.Members)
+            {
+                reply.Addresses[member.Value] = node.Directory.TextOf(member, requester);
+            }
+        }
+
+        return reply;
+    }
+
+    /// <summary>Why the node serves no clients of the space; null if it does.</summary>
+    public static string? ProblemOf(NodeCore node, CausalItem item) => !item.Space.IsServedBy(node.Id) ? item.Space.WhyNotServedBy(node.Id) : node.Causal.Find(item.Group) switch
+    {
+        { Driver: { } driver } => driver.Stall,
+        { EndedBecause: { } reason } => $"the replica on {node.Id} has stopped: {reason}",
+        _ => $"the replica on {node.Id} is being recovered",
+    };
+
+    private static ReplicaReport Of(NodeCore node, CausalItem item, int events)
+    {
+        var report = new ReplicaReport
+        {
+            Space = CausalCodec.ToMessage(item.Space),
+            Problem = ProblemOf(node, item) ?? "",
+            IsRecovering = node.Causal.Find(item.Group) is { Driver: null, EndedBecause: null },
+            WasRemoved = item.Member != 0 && !item.Space.IsServedBy(node.Id),
+        };
+        if (node.Causal.Find(item.Group) is not { Driver.Replica: var replica } hosted)
+        {
+            return report;
+        }
+
+        CausalHistory history = replica.History;
+        VersionVector stable = replica.Stability?.Stable ?? new VersionVector();
+        (report.Origin, report.SentBytes) = (replica.Origin, hosted.SentBytes);
+        (report.Events, report.StableEvents, report.RetainedEvents) = (replica.Durable.Count, stable.Count, history.Log.Count);
+        report.Keys = history.Store.KeyCount;
+        report.Laggards.Add(replica.Laggards.Select(peer => new Laggard { Node = peer.Node.Value, Lacks = peer.Lacks, IsReachable = peer.IsReachable }));
+        report.Newest.Add(history.Log.Events.Where(each => replica.Durable.Covers(each.Id)).TakeLast(events).Select(each => new EventSummary
+        {
+            Id = CausalCodec.ToMessage(each.Id),
+            Node = each.Node.Value,
+            Parents = { each.Parents.Select(CausalCodec.ToMessage) },
+            Text = string.Concat(CrdtStore.Describe(each.Delta.Span).EnumerateRunes().Take(MaxTextLength)),
+            IsStable = stable.Covers(each.Id),
+        }));
+        return report;
+    }
+}

@@ -1,0 +1,170 @@
+using ActorPhysics.Actors.Causal;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Causal;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Causal;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Hosting.Causal;
+
+/// <summary>Checks and routes the requests of kind <see cref="RequestKind.Causal"/>.</summary>
+internal sealed class CausalRequests(NodeCore node)
+{
+    private const uint LongestWaitMs = 10 * 60_000;
+    private const int ExportChunkBytes = 256 * 1024;
+
+    private readonly Dictionary<ulong, (byte[] Bytes, Dot[] Seen, MonotonicTime Expires)> _exports = [];
+
+    public void Accept(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        CausalItem? item = node.Registry.Causal.GetValueOrDefault(request.Group);
+        if (!GeneratedMessages.TryParse(CausalRequest.Parser, request.Operation, out CausalRequest? asked) || asked.OperationCase == CausalRequest.OperationOneofCase.None)
+        {
+            node.Router.Respond(token, ResponseOutcome.BadRequest, "the causal request is malformed, or unknown to this version");
+        }
+        else if (Denial(requester, asked, item) is { } denial)
+        {
+            node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
+            node.Router.Respond(token, ResponseOutcome.NotAuthorized, denial);
+        }
+        else if (asked.Inspect is { } inspect)
+        {
+            node.Router.Respond(token, ResponseOutcome.Ok, "", result: CausalReports.Of(node, requester, inspect).ToByteArray());
+        }
+        else if (asked.Announce is { } announce)
+        {
+            node.Causal.Learn([.. announce.Spaces.Select(CausalCodec.FromMessage)], fault => Announced(token, fault));
+        }
+        else if (item is null)
+        {
+            node.Router.Respond(token, ResponseOutcome.NoSuchGroup, $"{node.Id} does not know that causal space");
+        }
+        else
+        {
+            Offer(requester, request, token, asked, item);
+        }
+    }
+
+    /// <summary>Drops the exports of backups that have broken off.</summary>
+    public void Tick()
+    {
+        foreach (ulong id in _exports.Keys.Where(id => _exports[id].Expires < node.Loop.Now))
+        {
+            _exports.Remove(id);
+        }
+    }
+
+    private static string? Denial(Requester requester, CausalRequest asked, CausalItem? item) => asked switch
+    {
+        { Sync: not null } or { Announce: not null } => requester.Node == default ? "only nodes send that" : null,
+        { Export: not null } => requester.Access?.Require(AccessRole.Admin),
+        { Call: { } call } when item is not null => requester.Access?.Require(call.Replicas == 0 ? AccessRole.Read : AccessRole.Write, item.Space.Name),
+        { Inspect.Events: > 0 } => requester.Access?.Require(AccessRole.Read, asked.Inspect.Space),
+        _ => null,
+    };
+
+    private static bool MayGrow(Call call)
+    {
+        try
+        {
+            return CrdtUpdate.Decode(call.Payload.Span).Operation is not (CrdtOperation.Delete or CrdtOperation.Remove);
+        }
+        catch (FormatException)
+        {
+            // The replica refuses it with the reason.
+            return false;
+        }
+    }
+
+    private void Offer(Requester requester, in ClientRequest request, RequestToken token, CausalRequest asked, CausalItem item)
+    {
+        if (asked.Sync?.Membership < item.Space.Version)
+        {
+            node.Causal.Announcer.Tell(requester.Node, [item.Space]);
+        }
+
+        if (node.Causal.Find(item.Group) is not { Driver: { } driver } hosted)
+        {
+            node.Router.Respond(token, ResponseOutcome.NoSuchGroup, CausalReports.ProblemOf(node, item)!);
+        }
+        else if (asked.Sync is { } sync)
+        {
+            hosted.Accept(token, hasToken: false, replica => replica.Receive(node.Loop.Now, token, requester.Node, CausalCodec.FromMessage(sync)));
+        }
+        else if (asked.Export is { } export)
+        {
+            ReadExport(token, export, driver.Replica);
+        }
+        else if (driver.Stall is { } stall)
+        {
+            node.Router.Respond(token, ResponseOutcome.NoSuchGroup, stall);
+        }
+        else if (asked.Call.Replicas > 0 && QuotaReached(driver) is { } quota && MayGrow(asked.Call))
+        {
+            node.Router.Respond(token, ResponseOutcome.Refused, $"Quota reached: {quota}. Reads and deletes still work.");
+        }
+        else
+        {
+            Submit(request, token, asked.Call, hosted);
+        }
+    }
+
+    private void Submit(in ClientRequest request, RequestToken token, Call asked, HostedCausalReplica hosted)
+    {
+        CausalToken? session = null;
+        if (!request.Token.IsEmpty && !CausalToken.TryDecode(request.Token, node.Local.Cluster, out session, out string? reason))
+        {
+            node.Router.Respond(token, ResponseOutcome.BadRequest, reason);
+            return;
+        }
+
+        // The wait ends early, so that the client hears the reason before its own deadline.
+        TimeSpan wait = TimeSpan.FromMilliseconds(0.75 * (request.PatienceMs is 0 or > LongestWaitMs ? LongestWaitMs : request.PatienceMs));
+        Dot[] after = session is null ? [] : [.. session.VectorOf(hosted.Space.Space).Select(entry => new Dot(entry.Key, entry.Value))];
+        var call = new CausalCall(token, asked.Payload.Memory, (int)Math.Min(asked.Replicas, int.MaxValue), after, node.Loop.Now + wait, node.Clock.WallTime);
+        hosted.Accept(token, session is not null, replica => replica.Call(call));
+    }
+
+    private string? QuotaReached(CausalDriver driver) => node.Capacity.Reading.DiskShortage ?? node.Capacity.Reading.MemoryShortage ?? driver.QuotaReached;
+
+    private void Announced(RequestToken token, Exception? fault)
+    {
+        var reply = new AnnounceReply
+        {
+            Versions = CausalAnnouncer.SumOfVersions(node.Registry.Causal.Values.Select(item => item.Space)),
+            HandedOver = { node.Causal.Replicas.Where(hosted => hosted.Driver is { Replica.HasHandedOver: true }).Select(hosted => CausalCodec.ToMessage(hosted.Space)) },
+        };
+        node.Router.Respond(token, fault is null ? ResponseOutcome.Ok : ResponseOutcome.Unavailable, fault?.Message ?? "", result: reply.ToByteArray());
+    }
+
+    private void ReadExport(RequestToken token, Export export, CausalReplica replica)
+    {
+        if (export.Offset == 0 && !_exports.ContainsKey(export.Id))
+        {
+            CausalImage image = replica.History.Capture();
+            _exports[export.Id] = (CausalCodec.Encode(new CausalCheckpoint(image, [], [])), image.Seen, default);
+        }
+
+        if (!_exports.Remove(export.Id, out var captured) || (uint)export.Offset > captured.Bytes.Length)
+        {
+            node.Router.Respond(token, ResponseOutcome.Unavailable, "the export is gone");
+            return;
+        }
+
+        int length = Math.Min(captured.Bytes.Length - export.Offset, Math.Min(ExportChunkBytes, node.Options.Limits.MaxCommandBytes));
+        if (length > 0)
+        {
+            _exports[export.Id] = captured with { Expires = node.Loop.Now + BackupRequest.IdleTimeout };
+        }
+
+        bool isDurable = replica.Durable.Covers(captured.Seen);
+        node.Router.Respond(token, isDurable ? ResponseOutcome.Ok : ResponseOutcome.Overloaded, "", result: captured.Bytes.AsSpan(export.Offset, isDurable ? length : 0));
+    }
+}

@@ -1,0 +1,117 @@
+using System.Security.Cryptography;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.ControlPlane;
+
+namespace ActorPhysics.Hosting.Causal;
+
+/// <summary>Keeps the node's list of causal spaces in the registry, and runs the replicas that follow from it. It needs no config group to start.</summary>
+internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    private readonly Dictionary<GroupId, HostedCausalReplica> _replicas = [];
+    private bool _isErasing;
+
+    public CausalAnnouncer Announcer { get; } = new(node);
+
+    public CausalRequests Requests { get; } = new(node);
+
+    public IEnumerable<HostedCausalReplica> Replicas => _replicas.Values;
+
+    /// <summary>Never 0. From the operating system, so that two copies of a virtual machine draw different ones.</summary>
+    public static ulong NewIdentity() => Math.Max(1, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+
+    public HostedCausalReplica? Find(GroupId group) => _replicas.GetValueOrDefault(group);
+
+    public void Start()
+    {
+        if (node.Options.Config.IsOn)
+        {
+            TimerFired(default, 0);
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        node.Loop.SetTimer(node.Loop.Now + Interval, this, tag);
+        Reconcile();
+        Announcer.Tick();
+        Requests.Tick();
+    }
+
+    /// <summary>Stores the records that are newer than the known ones, and acts on them.</summary>
+    public void Learn(CausalSpaceRecord[] spaces, Action<Exception?> done)
+    {
+        if (!spaces.Any(IsNews))
+        {
+            done(null);
+            return;
+        }
+
+        node.RunBlocking(() => node.Registry.Write([.. spaces.Where(IsNews).Select(ItemFor)]), fault =>
+        {
+            Reconcile();
+            done(fault);
+        });
+    }
+
+    private bool IsNews(CausalSpaceRecord space) => space.Version > (node.Registry.Causal.GetValueOrDefault(space.Group)?.Space.Version ?? 0);
+
+    private CausalItem ItemFor(CausalSpaceRecord space)
+    {
+        ulong member = node.Registry.Causal.GetValueOrDefault(space.Group)?.Member ?? 0;
+        return new CausalItem(space, member == 0 && space.Members.Contains(node.Id) ? NewIdentity() : member);
+    }
+
+    private void Reconcile()
+    {
+        foreach (CausalItem item in node.Registry.Causal.Values.Where(item => item.Member != 0))
+        {
+            HostedCausalReplica? replica = Find(item.Group);
+            bool isMember = item.Space.Members.Contains(node.Id);
+            if (!isMember)
+            {
+                replica?.End(item.Space.WhyNotServedBy(node.Id), mayRestart: true);
+            }
+            else if (replica is not null && replica.Space.Version != item.Space.Version)
+            {
+                replica.Reconfigure(item.Space);
+            }
+
+            if (replica is { IsClosed: true } && (!isMember || node.Loop.Now >= replica.RestartAt))
+            {
+                _replicas.Remove(item.Group);
+            }
+            else if (replica is null && isMember)
+            {
+                node.Ports.Replicas.Open(node, _replicas[item.Group] = new HostedCausalReplica(node, item));
+            }
+            else if (replica is null && item.Space.IsDeleted && !_isErasing)
+            {
+                Erase(item);
+            }
+        }
+    }
+
+    /// <summary>Only the deletion of the space erases data. A removed member keeps its own, which may hold the only copy of an update.</summary>
+    private void Erase(CausalItem item)
+    {
+        _isErasing = true;
+        node.RunBlocking(
+            () =>
+            {
+                node.Replicas.DeleteData(item.StreamOn(node.Id));
+                node.Registry.Write(item with { Member = 0 });
+            },
+            fault =>
+            {
+                _isErasing = false;
+                if (fault is not null)
+                {
+                    CausalLog.WriteFailed(node.Logger, item.Space.Name, fault.Message);
+                }
+            });
+    }
+}

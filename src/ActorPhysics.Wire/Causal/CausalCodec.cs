@@ -1,0 +1,143 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Causal;
+using Google.Protobuf;
+using Google.Protobuf.Collections;
+
+namespace ActorPhysics.Wire.Causal;
+
+/// <summary>Maps between the causal stepper's types and causal.proto.</summary>
+internal static class CausalCodec
+{
+    public static EventId ToMessage(Dot dot) => new() { Origin = dot.Origin, Sequence = dot.Sequence };
+
+    public static Dot FromMessage(EventId? id) => id is null ? default : new Dot(id.Origin, id.Sequence);
+
+    public static Dot[] FromMessage(RepeatedField<EventId> ids) => ids.Count == 0 ? [] : [.. ids.Select(FromMessage)];
+
+    public static CausalSpace ToMessage(CausalSpaceRecord space) => new()
+    {
+        Space = space.Space.Value,
+        Name = space.Name,
+        Replicas = (uint)space.Replicas,
+        Version = space.Version,
+        IsRestored = space.IsRestored,
+        Members = { space.Members.Select(node => node.Value) },
+        Leaving = { space.Leaving.Select(node => node.Value) },
+    };
+
+    public static CausalSpaceRecord FromMessage(CausalSpace space) => new(
+        new SpaceId(space.Space),
+        space.Name,
+        (int)space.Replicas,
+        space.Version,
+        [.. space.Members.Select(node => new NodeId(node))],
+        [.. space.Leaving.Select(node => new NodeId(node))],
+        space.IsRestored);
+
+    public static byte[] Encode(CausalSpaceRecord space) => ToMessage(space).ToByteArray();
+
+    public static CausalSpaceRecord? DecodeSpace(ReadOnlySpan<byte> bytes) =>
+        GeneratedMessages.TryParse(CausalSpace.Parser, bytes, out CausalSpace? space) ? FromMessage(space) : null;
+
+    public static byte[] Encode(IReadOnlyList<CausalEvent> events) => ToBatch(events).ToByteArray();
+
+    /// <exception cref="InvalidProtocolBufferException">The record is malformed.</exception>
+    public static List<CausalEvent> DecodeEvents(ReadOnlySpan<byte> record) => FromBatch(EventBatch.Parser.ParseFrom(record));
+
+    public static byte[] Encode(CausalCheckpoint checkpoint) =>
+        new Checkpoint { Image = ToImage(checkpoint.Image), Log = ToBatch(checkpoint.Log), Orphans = ToBatch(checkpoint.Orphans) }.ToByteArray();
+
+    /// <exception cref="InvalidProtocolBufferException">The checkpoint is malformed.</exception>
+    public static CausalCheckpoint DecodeCheckpoint(ReadOnlySpan<byte> bytes)
+    {
+        Checkpoint message = Checkpoint.Parser.ParseFrom(bytes);
+        return new CausalCheckpoint(FromImage(message.Image ?? new StateImage()), FromBatch(message.Log), FromBatch(message.Orphans));
+    }
+
+    public static byte[] Encode(SyncRequest sync) => new CausalRequest
+    {
+        Sync = new Sync
+        {
+            Origin = sync.Origin,
+            Membership = sync.Membership,
+            KnownOrigin = sync.KnownOrigin,
+            KnownCount = sync.KnownCount,
+            Events = ToBatch(sync.Events),
+            Part = sync.Part is null ? null : ToImage(sync.Part.Content),
+            Transfer = sync.Part?.Transfer ?? 0,
+            Offset = sync.Part?.Offset ?? 0,
+            IsLast = sync.Part is { IsLast: true },
+        },
+    }.ToByteArray();
+
+    public static SyncRequest FromMessage(Sync sync) => new(
+        sync.Origin,
+        sync.Membership,
+        sync.KnownOrigin,
+        sync.KnownCount,
+        FromBatch(sync.Events),
+        sync.Part is null ? null : new ImagePart(sync.Transfer, sync.Offset, sync.IsLast, FromImage(sync.Part)));
+
+    public static byte[] Encode(SyncAck ack) => new SyncReply
+    {
+        Origin = ack.Origin,
+        Durable = { ack.Durable.Select(ToMessage) },
+        Direct = { ack.Direct },
+        Transfer = ack.Transfer,
+        ReceivedBytes = ack.ReceivedBytes,
+    }.ToByteArray();
+
+    public static SyncAck? DecodeAck(ReadOnlySpan<byte> bytes) => GeneratedMessages.TryParse(SyncReply.Parser, bytes, out SyncReply? ack) && ack.ReceivedBytes >= 0
+        ? new SyncAck(ack.Origin, FromMessage(ack.Durable), [.. ack.Direct], ack.Transfer, ack.ReceivedBytes)
+        : null;
+
+    public static byte[] EncodeCall(ReadOnlyMemory<byte> payload, int replicas) => new CausalRequest
+    {
+        Call = new Call { Payload = UnsafeByteOperations.UnsafeWrap(payload), Replicas = (uint)replicas },
+    }.ToByteArray();
+
+    public static byte[] Encode(CausalEffect.Reply reply) =>
+        new CallReply { Result = UnsafeByteOperations.UnsafeWrap(reply.Result), Heads = { reply.Heads.Select(ToMessage) } }.ToByteArray();
+
+    private static StateImage ToImage(CausalImage image) =>
+        new() { Seen = { image.Seen.Select(ToMessage) }, Heads = { image.Heads.Select(ToMessage) }, Store = UnsafeByteOperations.UnsafeWrap(image.Store) };
+
+    private static CausalImage FromImage(StateImage image) => new(FromMessage(image.Seen), FromMessage(image.Heads), image.Store.Memory);
+
+    private static EventBatch ToBatch(IReadOnlyList<CausalEvent> events)
+    {
+        var batch = new EventBatch();
+        EventRun? run = null;
+        foreach (CausalEvent next in events)
+        {
+            if (run is null || next.Parents.Length > 0 || next.Id != new Dot(run.First.Origin, run.First.Sequence + (ulong)run.Deltas.Count))
+            {
+                batch.Runs.Add(run = new EventRun { First = ToMessage(next.Id), Node = next.Node.Value, Parents = { next.Parents.Select(ToMessage) } });
+            }
+
+            run.Deltas.Add(UnsafeByteOperations.UnsafeWrap(next.Delta));
+        }
+
+        return batch;
+    }
+
+    private static List<CausalEvent> FromBatch(EventBatch? batch)
+    {
+        List<CausalEvent> events = [];
+        foreach (EventRun run in batch?.Runs ?? [])
+        {
+            Dot first = FromMessage(run.First);
+            for (int i = 0; i < run.Deltas.Count; i++)
+            {
+                events.Add(new CausalEvent(first with { Sequence = first.Sequence + (ulong)i }, new NodeId(run.Node), i == 0 ? FromMessage(run.Parents) : [], run.Deltas[i].Memory));
+            }
+        }
+
+        return events;
+    }
+}

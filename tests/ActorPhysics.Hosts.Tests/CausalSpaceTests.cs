@@ -1,0 +1,94 @@
+using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
+using ActorPhysics.Client.Causal;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Protocol.Crdts;
+using static ActorPhysics.Hosts.Tests.HostCluster;
+
+namespace ActorPhysics.Hosts.Tests;
+
+public sealed class CausalSpaceTests
+{
+    private const string Space = "carts";
+    private static readonly NodeId Third = new(3);
+
+    [Theory]
+    [BothHosts]
+    public async Task A_replica_serves_alone_and_its_updates_outlive_its_removal(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host).StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync(1, 2);
+        var control = new ControlClient(client);
+        await UntilAsync(async () => (await control.CreateSpaceAsync(SpaceSettings.Causal(Space))).IsSo);
+        var carts = new CausalSpaceClient(client, Space) { Node = new NodeId(1) };
+        await carts.UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 3);
+
+        await IsRefusedAsync("pncounter", carts.UpdateAsync(CrdtUpdate.Add("likes", "me")));
+        await IsRefusedAsync("has 3", carts.UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 4));
+        await IsRefusedAsync("is a causal space", new KvSpaceClient(client, Space).GetAsync("likes"));
+
+        // Alone, after a restart, for a new client.
+        await Task.WhenAll(cluster.KillAsync(1), cluster.KillAsync(2), cluster.KillAsync(3));
+        await cluster.StartAsync(3);
+        var alone = new CausalSpaceClient(await cluster.ConnectAsync(3), Space);
+        await alone.UpdateAsync(CrdtUpdate.Increment("likes", 10));
+        Assert.Equal(11, await LikesAsync(alone));
+
+        // The others go on without it, and nothing becomes stable until it is removed.
+        await cluster.KillAsync(3);
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
+        Assert.Equal(1, await LikesAsync(carts));
+        await carts.UpdateAsync(CrdtUpdate.Put("large", new byte[100_000]));
+        await carts.UpdateAsync(CrdtUpdate.Increment("likes", 100), replicas: 2);
+        CausalSpaceStatus waiting = await carts.StatusAsync();
+        Assert.Contains("n3 (unreachable from", waiting.ToString(), StringComparison.Ordinal);
+        Assert.Equal((0, 3), (waiting.Replicas[0].StableEvents, waiting.Replicas[0].RetainedEvents));
+        Assert.True((await control.RemoveCausalMemberAsync(Space, Third, force: true)).IsSo);
+        await UntilAsync(async () => (await carts.StatusAsync()).Replicas.All(replica => replica is { StableEvents: 3, RetainedEvents: 1 }));
+
+        await cluster.StartAsync(3);
+        await UntilAsync(async () => await Record.ExceptionAsync(() => LikesAsync(alone)) is RequestRefusedException);
+        await IsRefusedAsync("n3 was removed", alone.UpdateAsync(CrdtUpdate.Increment("likes", 1000)));
+        Assert.Equal(101, await LikesAsync(carts));
+
+        // What it lacks is trimmed, so it gets the state; the others get the update that only it had.
+        Assert.True((await control.AddCausalMemberAsync(Space, Third)).IsSo);
+        await UntilAsync(async () => await LikesAsync(carts) == 111 && await LikesAsync(alone) == 111);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_space_survives_a_restore_and_a_move_to_another_node_until_it_is_deleted(Host host)
+    {
+        await using HostCluster old = await new HostCluster(Host.Standalone, nodes: 1, $"spaces = [{{ name = {Space}, mode = causal, replicas = 1 }}]").StartAsync();
+        ActorPhysicsClient client = await old.ConnectAsync();
+        await new CausalSpaceClient(client, Space).UpdateAsync(CrdtUpdate.Increment("likes", 7));
+        (string file, string target) = (Path.Combine(old.Folder, "backup"), Path.Combine(old.Folder, "restored"));
+        await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output));
+        BackupFile.Restore(file, target);
+        string settings = string.Join('\n', (await File.ReadAllLinesAsync(BackupFile.SettingsIn(target)!)).Where(line => line.StartsWith("  cluster.", StringComparison.Ordinal)));
+
+        await using HostCluster cluster = await new HostCluster(host, nodes: 2, settings).StartAsync();
+        client = await cluster.ConnectAsync();
+        var control = new ControlClient(client);
+        var carts = new CausalSpaceClient(client, Space);
+        await carts.UpdateAsync(CrdtUpdate.Increment("likes"));
+        NodeId first = Assert.Single((await carts.StatusAsync()).Replicas).Node;
+        Assert.Contains("last member", (await control.RemoveCausalMemberAsync(Space, first, force: true)).Detail, StringComparison.Ordinal);
+        await UntilAsync(async () => (await control.DrainAsync(first)).IsSo);
+        Assert.Equal(8, await LikesAsync(carts));
+
+        Assert.True((await control.DeleteSpaceAsync(Space)).IsSo);
+        await UntilAsync(async () => (await control.CreateSpaceAsync(SpaceSettings.Causal(Space, replicas: 1))).IsSo);
+        await UntilAsync(async () => await LikesAsync(carts) == 0);
+    }
+
+    private static async Task<long> LikesAsync(CausalSpaceClient space) => (await space.ReadAsync(new CrdtQuery("likes"))).Result.Number;
+
+    private static async Task IsRefusedAsync<T>(string reason, ValueTask<T> request) =>
+        Assert.Contains(reason, (await Assert.ThrowsAsync<RequestRefusedException>(request.AsTask)).Message, StringComparison.Ordinal);
+}
