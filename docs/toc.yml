@@ -19,6 +19,7 @@
   href: operations/README.md
   items:
     - href: operations/monitoring.md
+    - href: operations/diagnosis.md
     - href: operations/backup.md
     - href: operations/verify.md
     - href: operations/upgrades.md

@@ -30,6 +30,11 @@ internal sealed class HistoryCheck(CheckModel model, CheckOptions options, bool 
             return CheckReport.Unreadable(fault);
         }
 
+        return Check(operations, memory, timeout);
+    }
+
+    public CheckReport Check(IReadOnlyList<Operation> operations, CheckMemory memory, TimeSpan timeout)
+    {
         Operations = operations.Count;
         long started = Stopwatch.GetTimestamp();
         CheckOptions bounded = options with { Budget = memory.SearchBudget(), IsCancelled = () => Stopwatch.GetElapsedTime(started) > timeout };

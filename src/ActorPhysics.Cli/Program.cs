@@ -43,6 +43,8 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     KeyCommands.CompareAndSet(),
     StatusCommand.Create(),
     HealthCommand.Create(),
+    DiagnoseCommand.Create(),
+    DescribeCommand.Create(),
     TransferCommand.Create(),
     MembersCommand.Create(),
     RecoverCommand.Create(),

@@ -120,7 +120,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
 
     /// <summary>Returns the status of every node, including those learned from other nodes. An unreachable node is reported with the reason.</summary>
     public async Task<ImmutableArray<NodeReport>> StatusAsync(bool withStateHash = false, CancellationToken cancellation = default) =>
-        [.. await SurveyAsync(withStateHash, patience: null, cancellation).ConfigureAwait(false)];
+        [.. await SurveyAsync(new StatusOperation(withStateHash), only: default, patience: null, cancellation).ConfigureAwait(false)];
 
     /// <summary>Closes the sessions and connections. Pending commands that were sent end with an unknown outcome.</summary>
     public async ValueTask DisposeAsync()
@@ -171,9 +171,9 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     }
 
     /// <summary>As <see cref="StatusAsync"/>, each node with a deadline of its own.</summary>
-    internal Task<List<NodeReport>> SurveyAsync(TimeSpan patience, CancellationToken cancellation) => SurveyAsync(withStateHash: false, patience, cancellation);
+    internal Task<List<NodeReport>> SurveyAsync(TimeSpan patience, CancellationToken cancellation) => SurveyAsync(operation: default, only: default, patience, cancellation);
 
-    private async Task<List<NodeReport>> SurveyAsync(bool withStateHash, TimeSpan? patience, CancellationToken cancellation)
+    internal async Task<List<NodeReport>> SurveyAsync(StatusOperation operation, GroupId only, TimeSpan? patience, CancellationToken cancellation)
     {
         var asked = new HashSet<NodeAddress>();
         var heard = new HashSet<NodeId>();
@@ -187,7 +187,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         while (next.Count > 0)
         {
             asked.UnionWith(next.Select(link => link.Address));
-            NodeReport[] answers = await Task.WhenAll(next.Select(link => AskAsync(link, withStateHash, patience))).WaitAsync(cancellation).ConfigureAwait(false);
+            NodeReport[] answers = await Task.WhenAll(next.Select(link => AskAsync(link, operation, only, patience))).WaitAsync(cancellation).ConfigureAwait(false);
             reports.AddRange(answers.Where(report => report.Status is null || heard.Add(report.Status.Node)));
             next = LinksTo([.. answers.SelectMany(report => report.Status?.Nodes ?? []).Where(node => !heard.Contains(node.Node)).Select(node => node.Address)], asked);
         }
@@ -349,13 +349,13 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
 
     internal ClientOptions Options => _core.Options;
 
-    private async Task<NodeReport> AskAsync(NodeLink link, bool withStateHash, TimeSpan? patience = null)
+    private async Task<NodeReport> AskAsync(NodeLink link, StatusOperation operation, GroupId only, TimeSpan? patience)
     {
         try
         {
             NodeConnection connection = await link.ConnectAsync().ConfigureAwait(false);
-            PendingRequest request = Prepare(RequestKind.Status, default, default, patience);
-            request.WithStateHash = withStateHash;
+            PendingRequest request = Prepare(RequestKind.Status, only, default, patience);
+            request.StatusOperation = operation;
             Reply<ReadOnlyMemory<byte>> reply = await _core.SubmitTo(connection, request).ConfigureAwait(false);
             return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status)
                 ? new NodeReport(link.Address, status, string.Empty)

@@ -15,7 +15,7 @@ public sealed class ProjectArrowTests
         ["Actors"] = ["Core", "Protocol", "Wire"],
         ["Effects"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
-        ["Node"] = ["Core", "Protocol", "Wire", "Actors", "Effects"],
+        ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects"],
         ["Http"] = ["Node"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],

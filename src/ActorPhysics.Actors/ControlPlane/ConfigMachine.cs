@@ -13,7 +13,7 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// config actor beside the replica may look at it between applies.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator
+public sealed class ConfigMachine : IReplicatedStateMachine, IPayloadValidator, ICanonicalState
 {
     /// <summary>The machine's name in settings: <c>config</c>.</summary>
     public const string Name = "config";

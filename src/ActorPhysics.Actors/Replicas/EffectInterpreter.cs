@@ -4,6 +4,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
@@ -50,6 +51,8 @@ internal sealed class EffectInterpreter(
 
     /// <summary>Null while the replica applies its log.</summary>
     public Halt? Halt { get; private set; }
+
+    public List<(LeaderEpoch Epoch, ReplicaId Leader)> RecentLeaders { get; } = [];
 
     public bool HasToApply => _toApply is not null;
 
@@ -168,10 +171,21 @@ internal sealed class EffectInterpreter(
                 ports.Observer.PeerRejected(NodeOf(rejected.Peer), rejected.Reason);
                 break;
             case RoleChanged change:
+                RememberLeader(change);
                 ports.Observer.RoleChanged(_configuration, change);
                 break;
             default:
                 throw new InvariantViolationException("ClosedEffects", $"no interpretation for {effect.GetType().Name}");
+        }
+    }
+
+    private void RememberLeader(RoleChanged change)
+    {
+        const int MaxRemembered = 16;
+        if (!change.Leader.IsNone && !RecentLeaders.Contains((change.Epoch, change.Leader)))
+        {
+            RecentLeaders.RemoveRange(0, RecentLeaders.Count == MaxRemembered ? 1 : 0);
+            RecentLeaders.Add((change.Epoch, change.Leader));
         }
     }
 
@@ -238,6 +252,7 @@ internal sealed class EffectInterpreter(
                 continue;
             }
 
+            LogTime before = State.Time;
             Halt = TryApply(at, entry);
             if (Halt is not null)
             {
@@ -248,6 +263,7 @@ internal sealed class EffectInterpreter(
             Invariant.Require(_results.Count == entry.CommandCount, "EntryDecodable", (at, entry, _results),
                 static x => $"entry {x.at} holds {x._results.Count} commands and says {x.entry.CommandCount}");
             commands += entry.CommandCount;
+            engine.EntryApplied?.Invoke(before);
             engine.BlockedReads.Retry(State);
             if (item.Waiting.Count == 0 || item.Waiting[0] == Unanswered)
             {

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Diagnostics.Metrics;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Wire.Journal;
@@ -16,7 +14,7 @@ public sealed class JournalFaultException(JournalFault fault) : Exception($"The 
 /// A replica's stream in the node's journal. Appends that found the disk full are kept and handed over again, in order; a journal that
 /// failed for good stops the replica.
 /// </summary>
-internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, JournalStreamId stream, IEventLoop loop, Histogram<double>? fsyncDuration)
+internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, JournalStreamId stream, IEventLoop loop, JournalLatency? latency)
     : IRecordLog, IJournalCallback, ILoopWork, ITimerTarget
 {
     // As the journal counts an append's size.
@@ -43,6 +41,9 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     private bool _waitingForSpace;
 
     public bool AcceptsCommands => !_waitingForSpace;
+
+    /// <summary>Whether the last append that was answered found the disk full. It stays true during retries.</summary>
+    public bool IsDiskFull { get; private set; }
 
     public void Append(RecordNumber first, IReadOnlyList<HistoryEvent> records)
     {
@@ -125,6 +126,7 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
             advanced = true;
         }
 
+        IsDiskFull = _waitingForSpace || (IsDiskFull && !advanced);
         if (advanced)
         {
             engine.OnDurable(news.Durable);
@@ -159,11 +161,11 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     private void HandOver(JournalSequence first, JournalRecord[] records)
     {
         _handedOver++;
-        if (fsyncDuration is { Enabled: true })
+        if (latency is not null)
         {
             lock (_news)
             {
-                _timed ??= (LastOf((first, records)).Value, Stopwatch.GetTimestamp());
+                _timed ??= (LastOf((first, records)).Value, latency.Now);
             }
         }
 
@@ -180,7 +182,7 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
             if (_timed is { } timed && durable >= timed.Through)
             {
                 _timed = null;
-                fsyncDuration!.Record(Stopwatch.GetElapsedTime(timed.Since).TotalSeconds);
+                latency!.Record(timed.Since);
             }
 
             _answered++;

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Diagnostics.Metrics;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Capacity;
@@ -40,8 +39,8 @@ public sealed record ReplicaHost(
     IReplicaObserver Observer,
     IReplicaClock Clock)
 {
-    /// <summary>Takes the seconds from an append until it is durable.</summary>
-    internal Histogram<double>? FsyncDuration { get; init; }
+    /// <summary>Times each append until it is durable.</summary>
+    internal JournalLatency? Latency { get; init; }
 }
 
 /// <summary>
@@ -77,7 +76,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         Replica = replica.Self;
         Group = recovered.Replica.Configuration.Group;
         var stream = new JournalStreamId(Group, Replica);
-        _log = new JournalRecordLog(this, host.Journal, stream, settings.Loop, host.FsyncDuration);
+        _log = new JournalRecordLog(this, host.Journal, stream, settings.Loop, host.Latency);
         _timers = new LoopTimers(this, settings.Loop);
         _lockTimer = new WakeTimer(this, settings.Loop);
         var snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
@@ -102,6 +101,11 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>Whether the replica still votes and replicates, but applies nothing. To clients and to the leader's duties it looks stopped.</summary>
     internal bool IsHalted => !IsStopped && _engine.Halt is not null && _engine.Role != LineRole.Retired;
+
+    /// <summary>For reports and digests, on the replica's loop.</summary>
+    internal ReplicaEngine Engine => _engine;
+
+    internal bool IsDiskFull => !IsStopped && _log.IsDiskFull;
 
     /// <inheritdoc cref="HaltHandler.Reason"/>
     internal string? HaltReason => _halts.Reason;

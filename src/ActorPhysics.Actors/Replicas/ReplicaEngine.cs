@@ -93,6 +93,12 @@ public sealed class ReplicaEngine
 
     internal Halt? Halt => _interpreter.Halt;
 
+    /// <summary>The last leaders that this replica has known, oldest first.</summary>
+    internal IReadOnlyList<(LeaderEpoch Epoch, ReplicaId Leader)> RecentLeaders => _interpreter.RecentLeaders;
+
+    /// <summary>Called after each entry of commands, with the state's time before it.</summary>
+    internal Action<LogTime>? EntryApplied { get; set; }
+
     internal QuarantineIndex ScanQuarantines() => _interpreter.ScanQuarantines();
 
     /// <summary>Ends a halt with a state that has applied everything before the halt's entry.</summary>

@@ -9,14 +9,15 @@ internal interface IMachineWrapper
 }
 
 /// <summary>A machine's optional interfaces at the level of bytes; null for one that it does not implement.</summary>
-internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Versions)
+internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Versions, bool IsCanonical)
 {
     public static MachineTraits Of(IReplicatedStateMachine machine) => (machine as IMachineWrapper)?.Traits
-        ?? new(machine as IQuotaAware<ReadOnlySpan<byte>>, machine as IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>);
+        ?? new(machine as IQuotaAware<ReadOnlySpan<byte>>, machine as IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, machine is ICanonicalState);
 
     public static MachineTraits OfTyped<TCommand, TQuery>(object machine, ICommandCodec<TCommand> commands, ICommandCodec<TQuery> queries) => new(
         machine is IQuotaAware<TCommand> quota ? new TypedQuota<TCommand>(quota, commands) : null,
-        machine is IVersioned<TCommand, TQuery> versions ? new TypedVersions<TCommand, TQuery>(versions, commands, queries) : null);
+        machine is IVersioned<TCommand, TQuery> versions ? new TypedVersions<TCommand, TQuery>(versions, commands, queries) : null,
+        machine is ICanonicalState);
 
     private sealed class TypedQuota<TCommand>(IQuotaAware<TCommand> machine, ICommandCodec<TCommand> codec) : IQuotaAware<ReadOnlySpan<byte>>
     {

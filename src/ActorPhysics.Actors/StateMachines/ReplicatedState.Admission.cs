@@ -17,6 +17,8 @@ public sealed partial class ReplicatedState
 
     private MachineTraits Traits => _traits ??= MachineTraits.Of(_machine);
 
+    internal bool IsCanonical => !IsLogOnly && Traits.IsCanonical;
+
     /// <summary>The machine's own estimate, plus the ranges in transit; null if it gives none.</summary>
     internal long? SizeBytes => Traits.Quota?.SizeBytes + (_keys?.TransitBytes ?? 0);
 

@@ -10,5 +10,5 @@ namespace ActorPhysics.Checking.Diagnosis;
 public sealed record Evidence(Symptom Symptom, string Invariant, string Detail, TimeSpan After)
 {
     public override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{After.TotalSeconds:0.000000} s: {Invariant}: {Symptom}: {Detail}");
+        string.Create(CultureInfo.InvariantCulture, $"{After.TotalSeconds:0.000000} s: {(Invariant.Length > 0 ? $"{Invariant}: " : "")}{Symptom}: {Detail}");
 }

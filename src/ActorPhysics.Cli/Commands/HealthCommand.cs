@@ -16,9 +16,9 @@ internal static class HealthCommand
     public static Command Create()
     {
         var json = new Option<bool>("--json") { Description = "Print JSON." };
-        var strict = new Option<bool>("--strict") { Description = "Also exit with 1 if a node or a replica is out of service." };
+        var strict = new Option<bool>("--strict") { Description = "Also exit with 1 if a node or a replica is out of service or out of room." };
         var access = new ClusterAccess();
-        var command = new Command("health", "Exit with 0 if every group has a leader and a quorum. Example: actorphysics health --strict") { json, strict };
+        var command = new Command("health", "Exit with 0 if every group has a leader and a quorum with disk space. Example: actorphysics health --strict") { json, strict };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -44,17 +44,22 @@ internal static class HealthCommand
 
     private static async Task<Health> EvaluateAsync(ActorPhysicsClient client, CancellationToken cancellation)
     {
-        var reports = await client.StatusAsync(cancellation: cancellation);
-        NodeStatus[] answers = [.. reports.Select(report => report.Status).OfType<NodeStatus>()];
-        if (answers.Length == 0)
-        {
-            throw new ClusterUnreachableException($"No node answered. {string.Join(' ', reports.Select(report => report.Trouble))}");
-        }
-
+        NodeStatus[] answers = AnswersIn(await client.StatusAsync(cancellation: cancellation));
         Health health = Health.OfCluster(answers);
-        if (health.Level != HealthLevel.Degraded || answers.All(status => status.ConfigGroup == default))
+        return health.Level == HealthLevel.Degraded ? Health.OfCluster(answers, await ExpectedGroupsAsync(client, answers, cancellation)) : health;
+    }
+
+    /// <exception cref="ClusterUnreachableException">There are none.</exception>
+    public static NodeStatus[] AnswersIn(IReadOnlyCollection<Client.NodeReport> reports) => reports.Select(report => report.Status).OfType<NodeStatus>().ToArray() is [_, ..] answers
+        ? answers
+        : throw new ClusterUnreachableException($"No node answered. {string.Join(' ', reports.Select(report => report.Trouble))}");
+
+    /// <summary>The groups of all spaces; empty unless the config group has a leader.</summary>
+    public static async Task<List<GroupId>> ExpectedGroupsAsync(ActorPhysicsClient client, NodeStatus[] answers, CancellationToken cancellation)
+    {
+        if (!GroupView.AllOf(answers).Any(group => group.Id == group.Leader?.Node.ConfigGroup))
         {
-            return health;
+            return [];
         }
 
         // Only the config group knows of a shard whose nodes are all down.
@@ -68,6 +73,6 @@ internal static class HealthCommand
             }
         }
 
-        return Health.OfCluster(answers, shards);
+        return shards;
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Cli.Diagnose;
 using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Cli.Simulate;
 using ActorPhysics.Hosting.Nodes;
@@ -29,17 +30,26 @@ internal static class SimulateCommand
         var shiviz = new Option<bool>("--shiviz") { Description = "Write the trace in the log format of ShiViz, with vector clocks." };
         var shrink = new Option<string?>("--shrink") { Description = "With --seed: minimize the failing run and write it to this .scenario file." };
         var json = new Option<bool>("--json") { Description = "Print one JSON line." };
+        var diagnose = new Option<bool>("--diagnose") { Description = "Judge one group by the rules of 'diagnose' alone. With --mutants: one mutant of each failure class." };
         var mutants = new MutantOptions();
         var command = new Command("simulate", "Simulate whole groups under faults. Example: actorphysics simulate --minutes 5")
         {
             seed, seeds, minutes, scenario, threads, measured, spaces, trace, shiviz, shrink, json,
         };
+        command.Options.Add(diagnose);
         mutants.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
+            bool diagnoses = parsed.GetValue(diagnose);
+            if (diagnoses && (parsed.GetValue(spaces) || (parsed.GetValue(scenario) ?? parsed.GetValue(trace) ?? parsed.GetValue(shrink)) is not null))
+            {
+                throw new ArgumentException("--diagnose cannot be combined with --spaces, --scenario, --trace or --shrink");
+            }
+
             if (mutants.PlanOf(parsed, Math.Max(1, parsed.GetValue(threads))) is { } plan)
             {
-                int code = await MutantSession.RunAsync(plan, SimulateProcess.HuntAsync, parsed.GetValue(json) ? Console.Error : Console.Out, cancellation).ConfigureAwait(false);
+                HuntSeeds hunt = diagnoses ? SimulateProcess.DiagnoseAsync : SimulateProcess.HuntAsync;
+                int code = await MutantSession.RunAsync(diagnoses ? SimulatedDiagnosis.Narrow(plan) : plan, hunt, parsed.GetValue(json) ? Console.Error : Console.Out, cancellation).ConfigureAwait(false);
                 if (parsed.GetValue(json))
                 {
                     Console.WriteLine(new JsonObject { ["passed"] = code == ExitCodes.Done }.ToJsonString());
@@ -73,9 +83,10 @@ internal static class SimulateCommand
             TimeSpan? limit = parsed.GetValue(minutes) is { } given ? TimeSpan.FromMinutes(given) : null;
             var search = new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), parsed.GetValue(spaces)
                 ? static seed => SpaceRun.Execute(SpaceSwarm.Draw(seed)).Outcome
+                : diagnoses ? seed => SimulatedDiagnosis.Run(draw(seed))
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
             string kind = parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
-            return Search(search, range, limit, parsed.GetValue(json), kind, cancellation);
+            return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
         return command;
     }
@@ -155,6 +166,7 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed} --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario");
+        string outputs = kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
+        Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");
     }
 }

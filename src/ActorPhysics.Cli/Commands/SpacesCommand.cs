@@ -111,7 +111,8 @@ internal static class SpacesCommand
                 FailureModel = parsed.GetValue(crashStop) ? CrashStop.Instance : CrashRecovery.Instance,
                 Quorums = new SpaceQuorumSettings { Kind = parsed.GetValue(quorum), Election = parsed.GetValue(election), Commit = parsed.GetValue(commit) }.ToShape(),
             };
-            var description = SpaceDescription.Create(settings);
+            SpaceDescription description = SpaceDescription.TryCreate(settings, out SpaceRefusal? refusal)
+                ?? throw new ArgumentException(DesignPoint.Of(refusal!).Refusal($"{refusal}"));
             return line.ChangeAsync(
                 parsed,
                 _ => Task.FromResult($"{description}, {settings.InitialShards} shards"),

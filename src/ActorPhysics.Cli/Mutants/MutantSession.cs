@@ -8,7 +8,15 @@ namespace ActorPhysics.Cli.Mutants;
 /// <param name="MostSeeds">From each base seed, also where a mutant's own budget is larger; null: each has its own.</param>
 /// <param name="Threads">How many mutants at once.</param>
 /// <param name="Notes">A file that keeps what is found, from which a run that was interrupted goes on; null for none.</param>
-internal sealed record MutantPlan(string? Name, int BaseSeeds, int? MostSeeds, int Threads, string? Notes = null);
+internal sealed record MutantPlan(string? Name, int BaseSeeds, int? MostSeeds, int Threads, string? Notes = null)
+{
+    /// <summary>If set, exactly these mutants are run.</summary>
+    public IReadOnlyList<string>? Only { get; init; }
+
+    public bool IsComplete => Name is null && Only is null;
+
+    public bool Includes(Mutant mutant) => Only?.Contains(mutant.Name) ?? mutant.Name.Contains(Name ?? "", StringComparison.Ordinal);
+}
 
 /// <summary>Runs mutants from a terminal.</summary>
 internal static class MutantSession
@@ -23,7 +31,7 @@ internal static class MutantSession
             throw new ArgumentException("mutants are compiled from source: run this command from a checkout of the repository");
         }
 
-        IReadOnlyList<Mutant> mutants = [.. checkout.Mutants().Where(mutant => plan.Name is null || mutant.Name.Contains(plan.Name, StringComparison.Ordinal))];
+        IReadOnlyList<Mutant> mutants = [.. checkout.Mutants().Where(plan.Includes)];
         if (mutants.Count == 0)
         {
             throw new ArgumentException($"there is no mutant '{plan.Name}' in tests/mutants");
@@ -39,7 +47,7 @@ internal static class MutantSession
         void Done(MutantReport report)
         {
             notes?.Add(report);
-            Print(report, output, detailed: plan.Name is not null);
+            Print(report, output, detailed: !plan.IsComplete);
         }
 
         var run = new MutantRun(checkout, hunt, plan);
@@ -49,7 +57,7 @@ internal static class MutantSession
         }
 
         IReadOnlyList<MutantReport> reports = [.. mutants.Select(mutant => known[mutant.Name])];
-        if (plan.Name is null)
+        if (plan.IsComplete)
         {
             await File.WriteAllTextAsync(checkout.PathOf(Page), MutantTable.Markdown(reports, plan.BaseSeeds, plan.MostSeeds), cancellation);
         }

@@ -17,11 +17,17 @@ internal static class SimulateProcess
 
     /// <summary>As a <see cref="HuntSeeds"/>.</summary>
     /// <exception cref="MutantException">The command refused its arguments or printed no report, and did not die of the mutant either.</exception>
-    public static async Task<Hunt> HuntAsync(TestBuild build, ulong firstSeed, int budgetSeeds, CancellationToken cancellation)
+    public static Task<Hunt> HuntAsync(TestBuild build, ulong firstSeed, int budgetSeeds, CancellationToken cancellation) => RunAsync(build, firstSeed, budgetSeeds, [], cancellation);
+
+    /// <summary>As <see cref="HuntAsync"/>, with the rules of <c>diagnose</c> in place of the monitors.</summary>
+    public static Task<Hunt> DiagnoseAsync(TestBuild build, ulong firstSeed, int budgetSeeds, CancellationToken cancellation) =>
+        RunAsync(build, firstSeed, budgetSeeds, ["--diagnose"], cancellation);
+
+    private static async Task<Hunt> RunAsync(TestBuild build, ulong firstSeed, int budgetSeeds, string[] options, CancellationToken cancellation)
     {
         string seeds = string.Create(CultureInfo.InvariantCulture, $"{firstSeed}..{firstSeed + (ulong)budgetSeeds - 1}");
         TimeSpan patience = PatiencePerSeed * budgetSeeds > LeastPatience ? PatiencePerSeed * budgetSeeds : LeastPatience;
-        ChildOutcome outcome = await ChildProcess.RunAsync(build.PathOf(Command), ["simulate", .. build.Mutant.InSpaces ? (string[])["--spaces"] : [], "--seeds", seeds, "--threads", "1", "--json"], patience, cancellation);
+        ChildOutcome outcome = await ChildProcess.RunAsync(build.PathOf(Command), ["simulate", .. build.Mutant.InSpaces ? (string[])["--spaces"] : [], "--seeds", seeds, "--threads", "1", "--json", .. options], patience, cancellation);
         if (outcome.ExitCode is not (ExitCodes.Done or ExitCodes.Failed))
         {
             return outcome.ExitCode == ExitCodes.Usage

@@ -39,7 +39,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public CommandKind CommandKind;
     public ReadLevel ReadLevel;
     public NodeId TransferTarget;
-    public bool WithStateHash;
+    public StatusOperation StatusOperation;
     public GroupId Group;
 
     /// <summary>The caller's memory, left alone by the caller until the outcome is there.</summary>
@@ -165,7 +165,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     {
         RequestKind.Command => ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(AsCommand()),
         RequestKind.Read => ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(AsRead()),
-        RequestKind.Status => ProtoEncoding.ToArray<StatusOperation.Encoder, StatusOperation>(new StatusOperation(WithStateHash)),
+        RequestKind.Status => ProtoEncoding.ToArray<StatusOperation.Encoder, StatusOperation>(StatusOperation),
         RequestKind.TransferLeadership => ProtoEncoding.ToArray<TransferOperation.Encoder, TransferOperation>(new TransferOperation(TransferTarget)),
         _ => Payload.ToArray(),
     };
@@ -247,7 +247,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         CommandKind = default;
         ReadLevel = default;
         TransferTarget = default;
-        WithStateHash = false;
+        StatusOperation = default;
         Group = default;
         Payload = default;
         Space = null;

@@ -21,6 +21,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
     private const string GroupDefaults = $"{Root}.group-defaults";
     private const string Protocol = $"{Root}.protocol";
     private const string Transport = $"{Root}.transport";
+    private const string VolatileJournal = "crash-recovery needs a journal that survives the process; journal.kind is memory";
 
     public void Validate()
     {
@@ -110,7 +111,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             if (group.FailureModel == GroupFailureModel.CrashRecovery && options.Journal.Kind == JournalKind.Memory)
             {
                 findings.Conflict(
-                    "crash-recovery needs a journal that survives the process; journal.kind is memory",
+                    DesignPoint.FailureModel.Refusal(VolatileJournal),
                     $"{key}.failure-model",
                     $"{Root}.journal.kind",
                     GroupDefaults);
@@ -123,7 +124,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         // "All nodes" would be another founding once a node is added.
         Require(
             !findings.IsAkka || !group.Members.IsEmpty,
-            $"'{group.Name}' must name its founding members, such as members = [1, 2, 3]; they stay as they are when nodes are added",
+            DesignPoint.Membership.Refusal($"'{group.Name}' must name its founding members, such as members = [1, 2, 3]; they stay as they are when nodes are added"),
             key);
         HashSet<NodeId> seen = [];
         for (int i = 0; i < group.Members.Length; i++)
@@ -131,7 +132,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             NodeId member = group.Members[i];
             if (!seen.Add(member))
             {
-                findings.Conflict($"node {member.Value} is a member twice", $"{key}[{i}]");
+                findings.Conflict(DesignPoint.Membership.Refusal($"node {member.Value} is a member twice"), $"{key}[{i}]");
             }
             else if (!options.Config.IsOn && options.Cluster.Discovery is null && !options.Cluster.Nodes.Any(node => node.Id == member))
             {
@@ -162,7 +163,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         {
             Require(
                 !options.Groups[i].Members.IsEmpty,
-                "with a config group every group names its founding members: the nodes' lists of nodes may differ",
+                DesignPoint.Membership.Refusal("with a config group every group names its founding members: the nodes' lists of nodes may differ"),
                 $"{Root}.groups[{i}].members",
                 ConfigGroup);
         }
@@ -215,7 +216,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             QuorumSystem.TryCreate(rule, group.ToFailureModel(), out QuorumRefusal? refusal);
             Require(
                 refusal is null,
-                $"the quorums are refused: {refusal?.Explanation}",
+                DesignPoint.CommitRules.Refusal($"the quorums are refused: {refusal?.Explanation}"),
                 [$"{key}.election", $"{key}.commit", $"{key}.weights", $"{key}.zones", $"{key}.kind", $"{key}.members", Nodes, GroupDefaults]);
         }
     }
@@ -256,7 +257,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
     {
         const string Spaces = $"{Root}.spaces";
         RequireUnique(options.Spaces, space => space.Name, Spaces, "name");
-        Require(options.Spaces.IsEmpty || options.Config.IsOn, "a space is created by the config group, and the cluster has none", Spaces, $"{Root}.config.group");
+        Require(options.Spaces.IsEmpty || options.Config.IsOn, DesignPoint.Ownership.Refusal("a space is created by the config group, and the cluster has none"), Spaces, $"{Root}.config.group");
         for (int i = 0; i < options.Spaces.Length; i++)
         {
             SpaceQuorumSettings quorum = options.Spaces[i].Quorum;
@@ -264,6 +265,11 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
                 quorum.Kind != SpaceQuorumKind.Majority || (quorum.Election is null && quorum.Commit is null),
                 "election and commit are for the kinds flexible and domains",
                 $"{Spaces}[{i}].quorum");
+            Require(
+                findings.IsAkka || options.Journal.Kind != JournalKind.Memory || options.Spaces[i].FailureModel != GroupFailureModel.CrashRecovery,
+                DesignPoint.FailureModel.Refusal(VolatileJournal),
+                $"{Spaces}[{i}].failure-model",
+                $"{Root}.journal.kind");
             int voters = options.Spaces[i].Replicas + options.Spaces[i].Witnesses;
             if (voters > options.Cluster.Nodes.Length && options.Cluster.Discovery is null)
             {
@@ -272,7 +278,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
 
             if (SpaceDescription.TryCreate(options.Spaces[i].ToSpaceSettings(), out SpaceRefusal? refusal) is null)
             {
-                findings.Conflict($"the space cannot be: {refusal!.Reason}", $"{Spaces}[{i}]");
+                findings.Conflict(DesignPoint.Of(refusal!).Refusal($"the space cannot be: {refusal!.Reason}"), $"{Spaces}[{i}]");
             }
         }
     }
@@ -290,12 +296,12 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         // Equal bounds would let all followers stand at once, for ever.
         Require(
             electionMin < protocol.ElectionTimeout.Max,
-            "election-timeout.min must be shorter than election-timeout.max",
+            DesignPoint.Synchrony.Refusal("election-timeout.min must be shorter than election-timeout.max"),
             ElectionMin,
             ElectionMax);
         Advise(
             protocol.HeartbeatInterval * 2 < electionMin,
-            "heartbeat-interval must be shorter than half of election-timeout.min: one lost heartbeat must not start an election",
+            DesignPoint.Synchrony.Refusal("heartbeat-interval must be shorter than half of election-timeout.min: one lost heartbeat must not start an election"),
             Heartbeat,
             ElectionMin);
 
@@ -303,13 +309,13 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         ClockDriftBound drift = protocol.Lease.MaxClockDrift;
         Advise(
             protocol.Lease.Duration < drift.Shorten(electionMin),
-            "lease.duration must be shorter than election-timeout.min less lease.max-clock-drift",
+            DesignPoint.Synchrony.Refusal("lease.duration must be shorter than election-timeout.min less lease.max-clock-drift"),
             Lease,
             Drift,
             ElectionMin);
         Require(
             drift.Shorten(protocol.Lease.Duration) > protocol.HeartbeatInterval,
-            "lease.duration less lease.max-clock-drift must be longer than heartbeat-interval, or every lease ends before it is renewed",
+            DesignPoint.Synchrony.Refusal("lease.duration less lease.max-clock-drift must be longer than heartbeat-interval, or every lease ends before it is renewed"),
             Lease,
             Drift,
             Heartbeat);
@@ -320,7 +326,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         TransportSettings transport = options.Transport;
         Require(
             transport.IdleTimeout > options.Protocol.ElectionTimeout.Max,
-            "idle-timeout must be longer than election-timeout.max",
+            DesignPoint.Synchrony.Refusal("idle-timeout must be longer than election-timeout.max"),
             $"{Transport}.idle-timeout",
             $"{Protocol}.election-timeout.max");
         CheckBackoff(transport.Reconnect, $"{Transport}.reconnect");
@@ -351,12 +357,12 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             Frame);
         Require(
             protocol.MaxAppendBytes <= protocol.MaxInflightBytes,
-            "max-inflight-bytes must have room for one message of max-append-bytes",
+            DesignPoint.Progress.Refusal("max-inflight-bytes must have room for one message of max-append-bytes"),
             $"{Protocol}.max-inflight-bytes",
             Append);
         Require(
             protocol.MaxBatchBytes <= protocol.MaxUncommittedBytes,
-            "max-uncommitted-bytes must have room for one batch of max-batch-bytes",
+            DesignPoint.Progress.Refusal("max-uncommitted-bytes must have room for one batch of max-batch-bytes"),
             $"{Protocol}.max-uncommitted-bytes",
             Batch);
         Require(

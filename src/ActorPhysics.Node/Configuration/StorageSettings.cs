@@ -54,4 +54,8 @@ public sealed record SnapshotSettings
     /// <summary>The piece in which a snapshot is sent to a replica that fell behind the log.</summary>
     [Within("4 KiB", "64 MiB")]
     public required int ChunkBytes { get; init; }
+
+    /// <summary>How often replicas compare digests of a state of up to 16 MiB. Larger states are compared less often. Null: never.</summary>
+    [Within("100 ms", "30 d")]
+    public TimeSpan? DigestInterval { get; init; } = TimeSpan.FromSeconds(30);
 }

@@ -16,7 +16,26 @@ public enum HealthLevel
     Unhealthy,
 }
 
-public readonly record struct HealthProblem(HealthLevel Level, string Description);
+public readonly record struct HealthProblem(HealthLevel Level, string Description)
+{
+    internal ProblemKind Kind { get; init; }
+    internal NodeId Node { get; init; }
+    internal GroupId Group { get; init; }
+}
+
+/// <summary>The problems that other code tells apart.</summary>
+internal enum ProblemKind
+{
+    Other,
+    SilentNode,
+    SilentGroup,
+    Starting,
+    Stopped,
+    Repairing,
+    FullDisk,
+    NoRoomOnQuorum,
+    Quota,
+}
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
 public sealed class Health
@@ -34,17 +53,19 @@ public sealed class Health
     public static Health OfNode(NodeStatus status)
     {
         ArgumentNullException.ThrowIfNull(status);
-        LocalReplica[] replicas = [.. ReplicasOf(status)];
+        LocalReplica[] replicas = [.. LocalReplica.AllOf(status)];
         HealthLevel outage = replicas.Any(replica => replica.Outage is null) ? HealthLevel.Degraded : HealthLevel.Unhealthy;
         return new Health(
         [
             .. Starting(status, HealthLevel.Unhealthy),
             .. Outages(replicas, outage),
             .. Leaderless(replicas, HealthLevel.Unhealthy),
+            .. Shortages(status),
+            .. Divergences(replicas),
         ]);
     }
 
-    /// <summary>A cluster is unhealthy if a group has no leader that a commit quorum follows.</summary>
+    /// <summary>A cluster is unhealthy if a group has no leader that a commit quorum follows, or no commit quorum with free disk space.</summary>
     /// <param name="answers">The status of every node that answered.</param>
     /// <param name="expectedGroups">Groups that are known to exist, even if none of these nodes hosts them.</param>
     public static Health OfCluster(IReadOnlyCollection<NodeStatus> answers, IEnumerable<GroupId>? expectedGroups = null)
@@ -52,21 +73,21 @@ public sealed class Health
         ArgumentNullException.ThrowIfNull(answers);
         if (answers.Count == 0)
         {
-            return new Health([new(HealthLevel.Unhealthy, "no node answers")]);
+            return new Health([new(HealthLevel.Unhealthy, "no node answers") { Kind = ProblemKind.SilentNode }]);
         }
 
-        LocalReplica[] replicas = [.. answers.SelectMany(ReplicasOf)];
-        ILookup<GroupId, LocalReplica> groups = replicas.ToLookup(replica => replica.Group.Group);
+        LocalReplica[] replicas = [.. answers.SelectMany(LocalReplica.AllOf)];
+        GroupView[] groups = GroupView.AllOf(answers);
         IEnumerable<GroupId> missing = answers.Select(status => status.ConfigGroup).Union(expectedGroups ?? [])
-            .Where(group => group != default && !groups.Contains(group));
+            .Except(groups.Select(group => group.Id)).Where(group => group != default);
         IEnumerable<ClusterNodeStatus> silent = answers.SelectMany(status => status.Nodes).ExceptBy(answers.Select(status => status.Node), node => node.Node);
         return new Health(
         [
-            .. missing.Select(group => new HealthProblem(HealthLevel.Unhealthy, $"group {group} has no quorum: none of its replicas answers")),
-            .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name} at {node.Address} does not answer")),
-            .. groups.SelectMany(group => HasQuorum(group)
-                ? Leaderless(group, HealthLevel.Degraded)
-                : [new HealthProblem(HealthLevel.Unhealthy, $"group '{group.First().Group.Name}' has no leader with a quorum")]),
+            .. missing.Select(group => new HealthProblem(HealthLevel.Unhealthy, $"group {group} has no quorum: none of its replicas answers") { Kind = ProblemKind.SilentGroup, Group = group }),
+            .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name} at {node.Address} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
+            .. groups.SelectMany(OfGroup),
+            .. answers.SelectMany(Shortages),
+            .. Divergences(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
             .. Outages(replicas, HealthLevel.Degraded),
         ]);
@@ -77,40 +98,40 @@ public sealed class Health
         string.Join('\n', Problems.Take(MaxProblemsInText).Select(problem => problem.Description).Prepend(Level.ToString().ToLowerInvariant()))
         + (Problems.Length > MaxProblemsInText ? $"\nand {Problems.Length - MaxProblemsInText} more" : "");
 
-    // A leader that has just lost its followers still calls itself leader, so the followers are counted.
-    private static bool HasQuorum(IEnumerable<LocalReplica> group) => group.Any(leader =>
-        leader is { Status.Role: ReplicaRole.Leader, Outage: null, Group.Configuration.Quorums: { } quorums }
-        && quorums.IsCommitQuorum(quorums.SetOf([.. group.Where(replica => replica.Follows(leader)).Select(replica => replica.Status.Replica).Intersect(quorums.Members)])));
+    private static IEnumerable<HealthProblem> OfGroup(GroupView group)
+    {
+        if (group.Leader is null)
+        {
+            return [new(HealthLevel.Unhealthy, $"group '{group.Name}' has no leader with a quorum")];
+        }
+
+        IEnumerable<HealthProblem> problems = Leaderless(group.Replicas, HealthLevel.Degraded);
+        return group.CanCommit(group.Replicas.Where(replica => replica.Node.DiskShortage.Length == 0))
+            ? problems
+            : problems.Append(new(HealthLevel.Unhealthy, $"group '{group.Name}' has no quorum with free disk space") { Kind = ProblemKind.NoRoomOnQuorum });
+    }
+
+    // Reads and deletes still work, so the node stays ready.
+    private static IEnumerable<HealthProblem> Shortages(NodeStatus status) => status.DiskShortage.Length > 0
+        ? [new(HealthLevel.Degraded, $"the disk of {status.Node} is full: {status.DiskShortage}") { Kind = ProblemKind.FullDisk, Node = status.Node }]
+        : LocalReplica.AllOf(status).Where(replica => replica.Group.QuotaReached.Length > 0)
+            .Select(replica => About(replica, HealthLevel.Degraded, ProblemKind.Quota, $"has reached a quota: {replica.Group.QuotaReached}"));
+
+    private static IEnumerable<HealthProblem> Divergences(IEnumerable<LocalReplica> replicas) => replicas
+        .Where(replica => replica.Group.Divergence.Length > 0).DistinctBy(replica => replica.Group.Group)
+        .Select(replica => new HealthProblem(HealthLevel.Degraded, $"group '{replica.Group.Name}': {replica.Group.Divergence}"));
 
     private static IEnumerable<HealthProblem> Starting(NodeStatus status, HealthLevel level) => status.GroupsStarted < status.GroupsToStart
-        ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups")]
+        ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups") { Kind = ProblemKind.Starting, Node = status.Node }]
         : [];
 
     private static IEnumerable<HealthProblem> Outages(IEnumerable<LocalReplica> replicas, HealthLevel level) =>
-        replicas.Where(replica => replica.Outage is not null).Select(replica => new HealthProblem(level, $"{replica} {replica.Outage}"));
+        replicas.Where(replica => replica.Outage is not null)
+            .Select(replica => About(replica, level, replica.Status.Role == ReplicaRole.Repairing ? ProblemKind.Repairing : ProblemKind.Stopped, replica.Outage!));
 
     private static IEnumerable<HealthProblem> Leaderless(IEnumerable<LocalReplica> replicas, HealthLevel level) =>
         replicas.Where(replica => replica is { Outage: null, KnowsLeader: false }).Select(replica => new HealthProblem(level, $"{replica} has no leader"));
 
-    private static IEnumerable<LocalReplica> ReplicasOf(NodeStatus status) =>
-        from hosted in status.Groups
-        from replica in hosted.Replicas
-        where replica is { IsLocal: true, Role: not ReplicaRole.Retired }
-        select new LocalReplica(hosted, replica);
-
-    private sealed record LocalReplica(GroupStatus Group, ReplicaStatus Status)
-    {
-        public string? Outage =>
-            Status.Role == ReplicaRole.Stopped || Status.StoppedBecause.Length > 0 ? $"is stopped: {Status.StoppedBecause}"
-            : Status.Role == ReplicaRole.Repairing ? "is repairing its log"
-            : null;
-
-        public bool KnowsLeader =>
-            Group.LeaderReplica != ReplicaId.None && Status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Learner or ReplicaRole.Witness;
-
-        public bool Follows(LocalReplica leader) =>
-            KnowsLeader && Group.Incarnation == leader.Group.Incarnation && Group.LeaderEpoch == leader.Group.LeaderEpoch;
-
-        public override string ToString() => $"group '{Group.Name}' on {Status.Node}";
-    }
+    private static HealthProblem About(LocalReplica replica, HealthLevel level, ProblemKind kind, string what) =>
+        new(level, $"{replica} {what}") { Kind = kind, Node = replica.Status.Node, Group = replica.Group.Group };
 }

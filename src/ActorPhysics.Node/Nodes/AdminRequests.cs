@@ -25,7 +25,7 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         switch (request.Kind)
         {
             case RequestKind.Status when StatusOperation.TryRead(request.Operation, out StatusOperation status):
-                node.Status.Answer(requester, request.Group, status.WithStateHash, encoded => reply.Answer(encoded.Span));
+                node.Status.Answer(requester, request.Group, status, encoded => reply.Answer(encoded.Span));
                 break;
             case RequestKind.DiscardReplica when DiscardReplicaOperation.TryRead(request.Operation, out DiscardReplicaOperation discard):
                 node.Replicas.Discard(request.Group, discard.Replica, reply.Answer);

@@ -35,11 +35,11 @@ public static class GroupPlan
         QuorumRule rule = group.Quorum.ToRule(nodes, GroupFounding.ReplicaOn);
         if (QuorumSystem.TryCreate(rule, model, out QuorumRefusal? refusal) is not { } quorums)
         {
-            throw new NodeStartException($"group '{group.Name}' cannot have such quorums: {refusal!.Explanation}");
+            throw new NodeStartException(DesignPoint.CommitRules.Refusal($"group '{group.Name}' cannot have such quorums: {refusal!.Explanation}"));
         }
 
         return GroupFounding.TryFound(options.Cluster.Id, group.Id, group.Name, nodes, quorums, model, out string? complaint)
-            ?? throw new NodeStartException($"group '{group.Name}' cannot be founded: {complaint}");
+            ?? throw new NodeStartException(DesignPoint.Membership.Refusal($"group '{group.Name}' cannot be founded: {complaint}"));
     }
 
     internal static ReplicaSettings SettingsOf(NodeOptions options, string group, string machine, KeysAtBirth? keys, StateMachineRegistry machines, ReplicaId self)

@@ -5,6 +5,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;
@@ -44,6 +45,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     /// <summary>Why the replica left its group; null while it is a member.</summary>
     public string? RetiredBecause { get; set; }
 
+    /// <summary>Null if the state is not compared with other replicas.</summary>
+    public ReplicaDigests? Digests { get; private set; }
+
     /// <summary>Null until the replica has effects to deliver.</summary>
     public OutboxActor? Outbox { get; set; }
 
@@ -80,9 +84,10 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         {
             Mailbox = new MailboxBounds(Node.Options.Limits.MailboxCapacity, PeerReserve: 4096, SignalReserve: 1024),
         };
-        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, new ReplicaObserver(Node, this), Node.Clock) { FsyncDuration = Node.Metrics.FsyncDuration };
+        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, new ReplicaObserver(Node, this), Node.Clock) { Latency = Node.Evidence.Journal };
         Replies = replies;
         Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
+        Digests = Node.Audit.Watch(Actor);
         Node.Control?.Settled(Actor);
         if (_isStarted)
         {

@@ -12,6 +12,7 @@ using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Transport;
@@ -50,6 +51,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Startup = new StagedStart(this);
         Status = new StatusReporter(this);
         Metrics = new NodeMetrics(this);
+        Evidence = new EvidenceCollector(this);
+        Audit = new StateAudit(this);
         Router = new RequestRouter(this);
         Requests = new NodeRequests(this);
         Inbox = new PeerInbox(Replicas, Metrics);
@@ -118,6 +121,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public NodeMetrics Metrics { get; }
 
+    public EvidenceCollector Evidence { get; }
+
+    public StateAudit Audit { get; }
+
     public WriteTelemetry Writes { get; }
 
     public RequestRouter Router { get; }
@@ -158,6 +165,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Startup.Begin(since);
         Reporter?.Start();
         _warden.Start();
+        Audit.Start();
         _replacer.Start();
         Causal.Start();
 
@@ -193,6 +201,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     {
         Backups.Dispose();
         Capacity.Dispose();
+        Audit.Dispose();
         Metrics.Dispose();
     }
 

@@ -25,6 +25,9 @@ internal sealed record NodePorts(
 {
     /// <summary>Where the node's data lies; null if it is on a database server.</summary>
     public string? DataFolder { get; init; }
+
+    /// <summary>The Akka.Persistence plugin that stores the log; null in the standalone host.</summary>
+    public string? JournalPlugin { get; init; }
 }
 
 /// <summary>The links to other nodes. Used on the loop.</summary>

@@ -4,10 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
-using ActorPhysics.Core.Transactions;
-using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -17,10 +14,16 @@ internal sealed class StatusReporter(NodeCore node)
 {
     /// <summary>Reads the status now, and calls <paramref name="answer"/> on the loop: at once, or when the hashes are ready.</summary>
     /// <param name="only">One group, or <c>default</c> for all.</param>
-    public void Answer(Requester requester, GroupId only, bool withStateHash, Action<ReadOnlyMemory<byte>> answer)
+    public void Answer(Requester requester, GroupId only, StatusOperation operation, Action<ReadOnlyMemory<byte>> answer)
     {
         NodeStatus status = Read(only, requester);
-        if (!withStateHash)
+        status = operation.WithEvidence ? node.Evidence.AddTo(status) : status;
+        if (operation.WithDesign && node.Replicas.Find(only) is { Actor: not null } described)
+        {
+            status = status with { Groups = [.. status.Groups.Select(group => group with { Design = new DesignCard(described).Answers() })] };
+        }
+
+        if (!operation.WithStateHash)
         {
             answer(Encode(status));
             return;
@@ -37,6 +40,7 @@ internal sealed class StatusReporter(NodeCore node)
         {
             Nodes = [.. node.Directory.Nodes.Select(known => known with { Address = node.Directory.TextOf(known.Node, requester) })],
             ConfigGroup = node.Options.Config.Group,
+            DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.Replicas.Actors.Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,
@@ -68,74 +72,19 @@ internal sealed class StatusReporter(NodeCore node)
 
     private GroupStatus StatusOf(HostedGroup group, ReplicaActor actor, ImmutableArray<ReplicaStatus> retired, Requester? requester)
     {
-        LineStatus status = actor.Status;
-        ConfigurationTrail trail = actor.Configurations;
-        ImmutableArray<ReplicaStatus>.Builder replicas = ImmutableArray.CreateBuilder<ReplicaStatus>();
-        replicas.Add(Own(group, status));
-        foreach (PeerStatus peer in status.Peers)
+        GroupStatus status = ReplicaReport.StatusOf(actor, node.Id, group.Name, group.StoppedBecause ?? group.RetiredBecause ?? "");
+        return status with
         {
-            replicas.Add(new ReplicaStatus(
-                peer.Replica, actor.NodeOf(peer.Replica), RoleOf(trail.Newest, peer.Replica), IsLocal: false,
-                default, peer.Match, default, default, default, default, peer.LagEntries, StateHash: null, StoppedBecause: ""));
-        }
-
-        replicas.AddRange(retired.Where(replica => replica.Replica != status.Replica));
-        NodeId leader = actor.NodeOf(status.Leader);
-        return actor.Describe(new GroupStatus(
-            status.Group, status.Incarnation, group.Name, status.ConfigEpoch, status.LeaderEpoch, status.Leader,
-            leader, node.Directory.TextOf(leader, requester), replicas.ToImmutable())
-        {
-            Configuration = trail.Newest,
-            IsConfigurationCommitted = trail.NewestFrom <= status.Boundaries.Committed,
+            Replicas = status.Replicas.AddRange(retired.Where(replica => replica.Replica != actor.Replica)),
+            LeaderAddress = node.Directory.TextOf(status.LeaderNode, requester),
             HighestReplicaHere = node.Replicas.HighestOf(status.Group),
-            Ownership = actor.Ownership,
             Activity = new((ulong)group.Commands, group.Traffic.Reads, group.Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
-            SizeBytes = (ulong)status.SizeBytes,
-            Transactions = actor.Transactions is { IsEmpty: false } transactions ? StatusOf(transactions) : [],
-        });
+            Divergence = group.Digests?.Divergence ?? "",
+        };
     }
-
-    private static ImmutableArray<TransactionStatus> StatusOf(TransactionTable transactions)
-    {
-        const int MaxListed = 100;
-        IEnumerable<TransactionStatus> prepared = transactions.Prepared.Select(part => new TransactionStatus(part.Id, PartState.Prepared, part.Time, part.Parts));
-        IEnumerable<TransactionStatus> open = transactions.OpenDecisions
-            .Select(decision => new TransactionStatus(new TransactionPartId(decision.Id, PartNumber.Home), PartState.Committed, decision.Time, decision.Parts));
-        return [.. prepared.Take(MaxListed).Concat(open.Take(MaxListed)).OrderBy(transaction => transaction.Id).Take(MaxListed)];
-    }
-
-    private ReplicaStatus Own(HostedGroup group, LineStatus status) => new(
-        status.Replica, node.Id, RoleOf(group, status), IsLocal: true,
-        status.Boundaries.Appended, status.Boundaries.Durable, status.Boundaries.Applied, status.Boundaries.Committed,
-        status.Boundaries.TrimmedThrough.Index, status.Boundaries.StableRead,
-        LagEntries: 0, StateHash: null, StoppedBecause: group.StoppedBecause ?? group.RetiredBecause ?? "")
-    {
-        TailEpoch = status.Tail.Epoch,
-    };
 
     private ReplicaStatus Inactive(ReplicaId replica, ReplicaRole role, string reason) =>
         new(replica, node.Id, role, IsLocal: true, default, default, default, default, default, default, LagEntries: 0, StateHash: null, StoppedBecause: reason);
-
-    /// <summary>A leader knows a peer's role in the configuration, and not its role in elections.</summary>
-    private static ReplicaRole RoleOf(GroupConfiguration configuration, ReplicaId replica) => configuration.Find(replica)?.Role switch
-    {
-        MemberRole.Learner => ReplicaRole.Learner,
-        MemberRole.Witness => ReplicaRole.Witness,
-        _ => ReplicaRole.Unknown,
-    };
-
-    private static ReplicaRole RoleOf(HostedGroup group, LineStatus status) => status.Role switch
-    {
-        _ when group.Actor is { IsStopped: true } or { IsHalted: true, IsStateBroken: true } => ReplicaRole.Stopped,
-        LineRole.Retired => ReplicaRole.Retired,
-        _ when status.Damage is not null => ReplicaRole.Repairing,
-        LineRole.Starting => ReplicaRole.Starting,
-        LineRole.Follower => RoleOf(status.Configuration, status.Replica) is var place and not ReplicaRole.Unknown ? place : ReplicaRole.Follower,
-        LineRole.PreCandidate => ReplicaRole.PreCandidate,
-        LineRole.Candidate => ReplicaRole.Candidate,
-        LineRole.Leader => ReplicaRole.Leader,
-        _ => ReplicaRole.Unknown,
-    };
 
     private static ReadOnlyMemory<byte> Encode(NodeStatus status)
     {

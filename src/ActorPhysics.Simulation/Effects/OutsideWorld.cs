@@ -37,6 +37,9 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
 
     public bool IsHealed { get; set; }
 
+    /// <summary>Hears of each accepted delivery, and whether it was executed or a duplicate.</summary>
+    public Action<EffectDelivery, bool>? Accepted { get; set; }
+
     /// <summary>A replica begins an attempt.</summary>
     public void Carry(SimulatedReplica from, EffectDelivery delivery, Action<DeliveryResult> ended)
     {
@@ -128,6 +131,7 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
         string body = Encoding.UTF8.GetString(delivery.Effect.Payload.Span);
         if (_done.TryGetValue(delivery.IdempotencyKey, out string? first))
         {
+            Accepted?.Invoke(delivery, false);
             if (first != body)
             {
                 Report(observatory, $"{delivery.IdempotencyKey} came as '{first}' first, and then as '{body}'");
@@ -144,6 +148,7 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
 
         observatory.Trace?.Note($"the outside world carries {delivery.IdempotencyKey} out, for {delivery.Token}");
         _done.Add(delivery.IdempotencyKey, body);
+        Accepted?.Invoke(delivery, true);
         return DeliveryResult.Delivered;
     }
 

@@ -69,7 +69,10 @@ internal sealed class Observatory
     public RecordDecoder Decoder { get; } = new();
     public IReadOnlyList<Subject> Subjects => _subjects;
     public IReadOnlyList<Evidence> Evidence => _evidence;
-    public bool HasEvidence => _evidence.Count > 0;
+    public bool HasEvidence => OutsideVerdict?.Invoke() ?? _evidence.Count > 0;
+
+    /// <summary>If set, this ends the run in place of the monitors, so that a bug runs on until it shows from outside.</summary>
+    public Func<bool>? OutsideVerdict { get; set; }
     public CoverageMarks Marks { get; } = new();
 
     /// <summary>Where each thing that happens is told, for people; null when nobody reads.</summary>
@@ -112,6 +115,7 @@ internal sealed class Observatory
     public void ProductFault(Subject subject, Exception fault)
     {
         string invariant = (fault as InvariantViolationException)?.Invariant ?? fault.GetType().Name;
+        subject.LastFault = fault.Message;
         Each(subject, static (monitor, subject) => monitor.Stopped(subject));
         Report(Symptom.InvariantThrown, invariant, $"{subject.Id}: {fault.Message}");
     }

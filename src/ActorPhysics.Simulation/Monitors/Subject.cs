@@ -39,6 +39,9 @@ internal sealed class Subject : IDiskWatcher
     public bool IsUp => Actor is not null;
     public bool HasCrashed { get; private set; }
 
+    /// <summary>Why the replica last stopped itself.</summary>
+    public string LastFault { get; set; } = "";
+
     /// <summary>The log as written.</summary>
     public ShadowLog Memory { get; private set; } = new();
 

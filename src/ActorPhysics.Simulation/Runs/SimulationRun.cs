@@ -126,6 +126,16 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         return run.Execute();
     }
 
+    /// <summary>Runs the plan until <paramref name="view"/> has seen enough, whatever the monitors find.</summary>
+    internal static SimulationResult Watch(SimulationPlan plan, IWorkload workload, OperatorView view)
+    {
+        var run = new SimulationRun(plan, workload, trace: null);
+        run.Observatory.OutsideVerdict = () => view.IsDone || run.Events.Happened >= MostEvents;
+        run._outside?.Accepted = view.Record;
+        view.Poll(run, run._processes, () => run._healedAt == WorldTime.Never ? null : run._faults.Core);
+        return run.Execute();
+    }
+
     private SimulationResult Execute()
     {
         try

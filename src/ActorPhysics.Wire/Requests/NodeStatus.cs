@@ -25,6 +25,12 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>The group that knows the cluster's spaces; <c>default</c> when there is none.</summary>
     public GroupId ConfigGroup { get; init; }
 
+    /// <summary>Why the node's disk counts as full; empty while there is room.</summary>
+    public string DiskShortage { get; init; } = "";
+
+    /// <summary>Null unless it was asked for, and from an older node.</summary>
+    internal NodeEvidence? Evidence { get; init; }
+
     /// <summary>How many of the replicas that the node had when it started have begun, and how many those are; the node starts a few at a time.</summary>
     public int GroupsStarted { get; init; }
     public int GroupsToStart { get; init; }
@@ -89,6 +95,15 @@ public sealed record GroupStatus(
 
     /// <summary>The quota that is reached, in words; empty while there is room.</summary>
     public string QuotaReached { get; init; } = "";
+
+    /// <summary>How the replica's state differs from another member's at one index; empty if no difference is known.</summary>
+    public string Divergence { get; init; } = "";
+
+    /// <inheritdoc cref="NodeStatus.Evidence"/>
+    internal ReplicaEvidence? Evidence { get; init; }
+
+    /// <summary>The answers to the design points, in order; empty unless they were asked for.</summary>
+    internal ImmutableArray<string> Design { get; init; } = [];
 
     /// <summary>The machine version in force; 0 when the node does not say, or the machine is not versioned.</summary>
     public int MachineVersion { get; init; }
@@ -167,6 +182,8 @@ internal static class StatusMapping
             ProcessRun = status.Run.Value,
             Software = status.Software,
             ConfigGroup = status.ConfigGroup.Value,
+            DiskShortage = status.DiskShortage,
+            Evidence = status.Evidence?.ToMessage(),
             GroupsStarted = (uint)status.GroupsStarted,
             GroupsToStart = (uint)status.GroupsToStart,
             GroupsSilent = (uint)status.GroupsSilent,
@@ -185,6 +202,8 @@ internal static class StatusMapping
     {
         Nodes = [.. message.Nodes.Select(node => new ClusterNodeStatus(new NodeId(node.Node), node.Name, node.Address))],
         ConfigGroup = new GroupId(message.ConfigGroup),
+        DiskShortage = message.DiskShortage,
+        Evidence = NodeEvidence.FromMessage(message.Evidence),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
         GroupsToStart = (int)Math.Min(message.GroupsToStart, int.MaxValue),
         GroupsSilent = (int)Math.Min(message.GroupsSilent, int.MaxValue),
@@ -210,6 +229,9 @@ internal static class StatusMapping
             StateBytes = status.StateBytes,
             QuotaReached = status.QuotaReached,
             Activity = status.Activity?.ToMessage(),
+            Divergence = status.Divergence,
+            Evidence = status.Evidence?.ToMessage(),
+            Design = { status.Design },
             MachineVersion = status.MachineVersion,
             SupportedMachineVersion = status.SupportedMachineVersion,
         };
@@ -237,6 +259,9 @@ internal static class StatusMapping
         StateBytes = message.StateBytes,
         QuotaReached = message.QuotaReached,
         Activity = GroupActivity.FromMessage(message.Activity),
+        Divergence = message.Divergence,
+        Evidence = ReplicaEvidence.FromMessage(message.Evidence),
+        Design = [.. message.Design],
         MachineVersion = message.MachineVersion,
         SupportedMachineVersion = message.SupportedMachineVersion,
         Transactions = [.. message.Transactions.Select(TransactionMapping.FromMessage)],

@@ -89,24 +89,38 @@ public readonly ref struct ReadOperation
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StatusOperation(bool WithStateHash)
 {
+    /// <summary>The encoded operation that a diagnosis sends.</summary>
+    internal static ReadOnlyMemory<byte> EvidenceRequest { get; } = ProtoEncoding.ToArray<Encoder, StatusOperation>(new StatusOperation { WithEvidence = true });
+
+    internal bool WithEvidence { get; init; }
+
+    /// <summary>Ignored unless the request names one group.</summary>
+    internal bool WithDesign { get; init; }
+
     /// <summary>Reads the operation; false when it is malformed.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out StatusOperation status)
     {
-        bool withStateHash = false;
+        status = default;
         var reader = new ProtoReader(bytes);
         while (reader.Next(out int field))
         {
-            if (field == 1)
+            switch (field)
             {
-                withStateHash = reader.Bool();
-            }
-            else
-            {
-                reader.Skip();
+                case 1:
+                    status = status with { WithStateHash = reader.Bool() };
+                    break;
+                case 2:
+                    status = status with { WithEvidence = reader.Bool() };
+                    break;
+                case 3:
+                    status = status with { WithDesign = reader.Bool() };
+                    break;
+                default:
+                    reader.Skip();
+                    break;
             }
         }
 
-        status = new StatusOperation(withStateHash);
         return !reader.Failed;
     }
 
@@ -118,8 +132,12 @@ public readonly record struct StatusOperation(bool WithStateHash)
         }
 
         public static void Encode<TSink>(ref TSink sink, in StatusOperation message)
-            where TSink : struct, IProtoSink, allows ref struct =>
+            where TSink : struct, IProtoSink, allows ref struct
+        {
             sink.UInt64(1, message.WithStateHash ? 1UL : 0UL);
+            sink.UInt64(2, message.WithEvidence ? 1UL : 0UL);
+            sink.UInt64(3, message.WithDesign ? 1UL : 0UL);
+        }
     }
 }
 

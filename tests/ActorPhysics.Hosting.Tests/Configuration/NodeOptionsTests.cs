@@ -109,9 +109,9 @@ public sealed class NodeOptionsTests
             n.conf:10: actorphysics.groups[1].name: `two words` is not a name: letters, digits, '-', '_' and '.' are allowed, 64 characters at most
             n.conf:10: actorphysics.groups[1].members[1]: `x` is not a whole number
             n.conf:11: actorphysics.groups[2]: must be an object, not a single value
-            n.conf:13: actorphysics.protocol.election-timeout.min: election-timeout.min must be shorter than election-timeout.max
-            n.conf:13: actorphysics.protocol.heartbeat-interval: heartbeat-interval must be shorter than half of election-timeout.min: one lost heartbeat must not start an election
-            n.conf:13: actorphysics.protocol.heartbeat-interval: lease.duration less lease.max-clock-drift must be longer than heartbeat-interval, or every lease ends before it is renewed
+            n.conf:13: actorphysics.protocol.election-timeout.min: election-timeout.min must be shorter than election-timeout.max (design point 15, Synchrony Assumptions)
+            n.conf:13: actorphysics.protocol.heartbeat-interval: heartbeat-interval must be shorter than half of election-timeout.min: one lost heartbeat must not start an election (design point 15, Synchrony Assumptions)
+            n.conf:13: actorphysics.protocol.heartbeat-interval: lease.duration less lease.max-clock-drift must be longer than heartbeat-interval, or every lease ends before it is renewed (design point 15, Synchrony Assumptions)
             """,
             string.Join('\n', error.Errors));
     }
@@ -218,6 +218,15 @@ public sealed class NodeOptionsTests
         AssertError(ThreeNodes + line, expected);
 
     [Theory]
+    [InlineData("journal.kind = memory", "3, Failure Model")]
+    [InlineData("journal.kind = memory, group-defaults.failure-model = crash-stop, spaces = [{ name = s }]", "3, Failure Model")]
+    [InlineData("group-defaults.quorum { kind = flexible, election = 2, commit = 1 }", "5, Commit Rules")]
+    [InlineData("spaces = [{ name = s, quorum { kind = flexible, election = 1, commit = 1 } }]", "5, Commit Rules")]
+    [InlineData("protocol.lease.duration = 5 s", "15, Synchrony Assumptions")]
+    public void An_unsafe_combination_is_refused_by_its_design_point(string settings, string point) => Assert.Contains(
+        $"(design point {point})", Assert.Throws<ConfigurationException>(() => NodeOptions.FromText($"{ThreeNodes}actorphysics {{ {settings} }}")).Message, StringComparison.Ordinal);
+
+    [Theory]
     [InlineData("actorphysics { journal.kind = memory, group-defaults.failure-model = crash-stop }")]
     [InlineData("actorphysics { listen.address = \"0.0.0.0:1\", transport.tls { enabled = yes, certificate = c, ca = d } }")]
     [InlineData("actorphysics.effects { destination-defaults { certificate = c, ca = d }, destinations = [ { name = a, url = \"https://a\" } ] }")]
@@ -269,6 +278,6 @@ public sealed class NodeOptionsTests
     {
         ConfigurationError error = Assert.Single(Assert.Throws<ConfigurationException>(() => NodeOptions.FromText(text, "n.conf")).Errors);
 
-        Assert.Equal($"n.conf:{1 + text.Count(c => c == '\n')}: {expected}", error.ToString());
+        Assert.Equal($"n.conf:{1 + text.Count(c => c == '\n')}: {expected}", error.ToString().Split(" (design point ")[0]);
     }
 }

@@ -12,7 +12,7 @@ namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 /// share the tree, so they cost nothing until keys change.
 /// <para>A key that came from another group keeps the version that it had there: versions of one key rise within a group, not across groups.</para>
 /// </summary>
-internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>
+internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, ICanonicalState, IQuotaAware<ReadOnlySpan<byte>>
 {
     private const int LongestNumberBytes = 20;
     private const int MaxDetachedBytes = 4 * 1024 * 1024;

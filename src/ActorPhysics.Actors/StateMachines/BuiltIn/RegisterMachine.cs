@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 
 /// <summary>The built-in register: one value with read, write and compare-and-set; empty at first.</summary>
-internal sealed class RegisterMachine : IReplicatedStateMachine, IPayloadValidator
+internal sealed class RegisterMachine : IReplicatedStateMachine, IPayloadValidator, ICanonicalState
 {
     private const int HeadBytes = 1 + sizeof(ulong) + sizeof(uint);
 

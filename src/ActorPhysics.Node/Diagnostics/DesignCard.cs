@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.FailureModels;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+
+namespace ActorPhysics.Hosting.Diagnostics;
+
+/// <summary>Answers each <see cref="DesignPoint"/> from a running replica's configuration and its node's settings. Used on the loop.</summary>
+internal sealed class DesignCard(HostedGroup group)
+{
+    private readonly NodeOptions _options = group.Node.Options;
+    private readonly GroupConfiguration _configuration = group.Actor!.Configurations.Newest;
+    private readonly ReplicatedState _state = group.Actor.Engine.State;
+
+    private ProtocolSettings Protocol => _options.Protocol;
+
+    private bool IsDurable => _configuration.FailureModel.Acknowledgement == AcknowledgementMeaning.Durable;
+
+    public ImmutableArray<string> Answers() =>
+    [
+        $"The state machine '{_state.Definition.Name}', version {_state.Definition.Version}, as one linearizable object. All replicas apply the same commands in the same order.",
+        "A line: one totally ordered log, agreed by consensus.",
+        Failures(),
+        $"One leader per epoch, elected by {Quorum(_configuration.Quorums.Rule, QuorumPhase.Election)} after a pre-vote. Messages of older epochs are refused. "
+            + "An entry's coordinate is (group, config epoch, leader epoch, index).",
+        $"An entry of the leader's own epoch commits when it is {(IsDurable ? "durable" : "appended")} on {Quorum(_configuration.Quorums.Rule, QuorumPhase.Commit)}. "
+            + "Earlier entries commit with it. The commit certificate lists the acknowledgements.",
+        Boundaries(),
+        Retention(),
+        _state.Ownership is { } keys
+            ? $"A shard of a space with {keys.Kind.ToString().ToLowerInvariant()} sharding. It owns {keys.Owned?.ToString() ?? "no keys"}. The shard map is in group {_options.Config.Group.Value}; keys move by handoffs in both groups' logs."
+            : "Not sharded: the group holds its whole state, and clients address it by its number.",
+        $"Configuration {_configuration.Epoch.Value}, {_configuration.Stage.ToString().ToLowerInvariant()}: "
+            + string.Join(", ", _configuration.Members.Select(member => $"{member.Replica} on {member.Node} ({member.Role.ToString().ToLowerInvariant()})"))
+            + ". Changes are log entries. A new member catches up as a learner, then a joint configuration needs both the old and the new quorum.",
+        "Serializable, or snapshot isolation on request. Across groups by two-phase commit with prepare and decision certificates, at one log time in all of them. "
+            + $"A transaction locks {(_state.Machine is IPartitionedStateMachine ? "the keys that it touches" : "the whole group, because the machine names no keys")}. "
+            + $"Nodes finish an abandoned one after {Text(_options.Transactions.InDoubtAfter)}.",
+        "Effects enter an outbox with their command. The leader delivers them after the commit, at least once, with an idempotency key and a fencing token; "
+            + $"a receiver that checks both acts once. An attempt may take {Text(_options.Effects.Timeout)}.",
+        Observation(),
+        Coordination(),
+        "A command in a session takes effect exactly once, however often it is retried: replicas deduplicate by session and sequence number. "
+            + $"This node founds groups with up to {Protocol.Session.MaxSessions} sessions, which expire after {Text(Protocol.Session.Timeout)} idle. After a timeout the outcome is unknown.",
+        $"Partial synchrony. The leader sends heartbeats every {Text(Protocol.HeartbeatInterval)}; a follower suspects it after {Text(Protocol.ElectionTimeout.Min)} to {Text(Protocol.ElectionTimeout.Max)}. "
+            + (Protocol.Quiescence.Enabled ? $"After {Text(Protocol.Quiescence.After)} idle the heartbeats stop, and a lost link wakes the group. " : "")
+            + (Protocol.Lease.Enabled ? $"Lease reads assume a clock drift within {Protocol.Lease.MaxClockDrift}." : "Linearizable reads assume nothing about clocks."),
+        $"Elections settle and commits advance while a quorum runs, has disk space, and answers within {Text(Protocol.ElectionTimeout.Min)}. "
+            + $"Beyond {Protocol.MaxUncommittedCommands} commands or {Size(Protocol.MaxUncommittedBytes)} uncommitted, the leader refuses more as overloaded."
+            + (_options.Quota.MaxStateBytes is { } quota ? $" The state may grow to {Size(quota)}." : ""),
+    ];
+
+    /// <summary>How many voters may fail, whichever they are, while the rest can elect and commit.</summary>
+    internal static int Tolerance(QuorumRule rule) => rule switch
+    {
+        MajorityRule majority => (majority.Voters.Length - 1) / 2,
+        FlexibleRule flexible => flexible.Voters.Length - Math.Max(flexible.ElectionSize, flexible.CommitSize),
+        WeightedRule weighted => Enumerable.Range(1, weighted.Voters.Length)
+            .Count(failed => weighted.Voters.Select(voter => voter.Weight).OrderDescending().Skip(failed).Sum() >= Math.Max(weighted.ElectionWeight, weighted.CommitWeight)),
+        FailureDomainRule zoned => zoned.Voters.CountBy(voter => voter.Domain).Select(zone => (zone.Value + 1) / 2).Order()
+            .SkipLast(Math.Max(Zones(zoned, QuorumPhase.Election), Zones(zoned, QuorumPhase.Commit)) - 1).Sum() - 1,
+        JointRule joint => Math.Min(Tolerance(joint.Old), Tolerance(joint.New)),
+        ByzantineRule byzantine => byzantine.Faults,
+        _ => 0,
+    };
+
+    private string Failures()
+    {
+        int tolerated = Math.Min(Tolerance(_configuration.Quorums.Rule), _configuration.Members.Count(member => member.Role == MemberRole.Voter) - 1);
+        return $"The model is {_configuration.FailureModel}: a replica that fails {(IsDurable ? "returns with what its journal made durable" : "never returns under its identity")}. "
+            + $"The journal is {JournalOf(group.Node)}. The group tolerates the failure of {tolerated} of its {_configuration.Quorums.Members.Length} voters.";
+    }
+
+    private string Boundaries() =>
+        "Each replica keeps trimmed T <= applied A <= committed C <= appended E, and durable D <= E, and stops if that breaks. It recovers them from its snapshot and journal. "
+        + (_options.Snapshots.DigestInterval is not { } interval ? "State digests are off."
+            : _state.IsCanonical ? $"Replicas compare state digests every {Text(interval)} per 16 MiB of state."
+            : $"States are not compared, because the machine does not implement {nameof(ICanonicalState)}.");
+
+    private string Retention() =>
+        $"A snapshot is due after {Size(_options.Snapshots.EveryLogBytes)} of log{(_options.Snapshots.EveryEntries is { } entries ? $" or {entries} entries" : "")}; {_options.Snapshots.Keep} are kept. "
+        + "The log is trimmed only behind a durable snapshot. A follower at or above T catches up from the log; below T it is sent a snapshot.";
+
+    private string Observation() =>
+        "The leader takes writes. A strong read waits until A reaches a C that a quorum has confirmed, and carries a read certificate. "
+        + (Protocol.Lease.Enabled ? $"A lease read is served by the leader alone, under a lease of {Text(Protocol.Lease.Duration)}. " : "Lease reads are off. ")
+        + "A follower read returns any replica's A, and may be stale.";
+
+    private string Coordination() =>
+        "These coordinate with a quorum: writes, strong reads, transactions and membership changes. "
+        + $"These do not: follower reads{(Protocol.Lease.Enabled ? ", and lease reads while the lease holds" : "")}.";
+
+    private static string JournalOf(NodeCore node) => node.Ports.JournalPlugin is { } plugin ? $"the Akka.Persistence plugin {plugin}" : node.Options.Journal.Kind switch
+    {
+        JournalKind.Memory => "in memory, so nothing survives the process",
+        JournalKind.Sqlite => "a SQLite database",
+        _ => "a write-ahead log with fsync",
+    };
+
+    private static string Quorum(QuorumRule rule, QuorumPhase phase) => rule switch
+    {
+        MajorityRule majority => $"a majority ({(majority.Voters.Length / 2) + 1} of {majority.Voters.Length} voters)",
+        FlexibleRule flexible => $"a flexible quorum ({(phase == QuorumPhase.Election ? flexible.ElectionSize : flexible.CommitSize)} of {flexible.Voters.Length} voters)",
+        WeightedRule weighted => $"a weighted quorum (weight {(phase == QuorumPhase.Election ? weighted.ElectionWeight : weighted.CommitWeight)} of {weighted.Voters.Sum(voter => voter.Weight)})",
+        FailureDomainRule zoned => $"a majority in each of {Zones(zoned, phase)} zones",
+        JointRule joint => $"{Quorum(joint.Old, phase)} of the old members and {Quorum(joint.New, phase)} of the new",
+        _ => "a Byzantine quorum",
+    };
+
+    private static int Zones(FailureDomainRule rule, QuorumPhase phase) =>
+        (phase == QuorumPhase.Election ? rule.ElectionDomains : rule.CommitDomains) ?? ((rule.Voters.DistinctBy(voter => voter.Domain).Count() / 2) + 1);
+
+    private static string Text(TimeSpan time) =>
+        time.TotalSeconds < 1 ? Figure(time.TotalMilliseconds, "ms") : time.TotalMinutes < 2 ? Figure(time.TotalSeconds, "s") : Figure(time.TotalMinutes, "min");
+
+    private static string Size(long bytes) => bytes < 1 << 20 ? Figure(bytes / 1024.0, "KiB") : Figure(bytes / 1024.0 / 1024, "MiB");
+
+    private static string Figure(double value, string unit) => string.Create(CultureInfo.InvariantCulture, $"{value:0.###} {unit}");
+}

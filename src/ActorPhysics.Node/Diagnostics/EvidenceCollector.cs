@@ -1,0 +1,54 @@
+using System.Security.Cryptography.X509Certificates;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorPhysics.Hosting.Diagnostics;
+
+/// <summary>Adds to a node's status what a diagnosis needs. It wakes no group and reads no state. Used on the loop.</summary>
+internal sealed class EvidenceCollector(NodeCore node)
+{
+    private readonly TlsCredentials? _credentials = CredentialsOf(node);
+
+    public JournalLatency Journal { get; } = new(node.Ports.Time, node.Metrics.FsyncDuration);
+
+    public NodeStatus AddTo(NodeStatus status) => status with
+    {
+        Evidence = new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
+        {
+            SlowWrite = Journal.SlowWrite,
+            Certificate = _credentials is null ? null : FirstToExpire(_credentials.Current),
+        },
+        Groups =
+        [
+            .. status.Groups.Select(group => node.Replicas.Find(group.Group) is { Actor: { } actor } hosted
+                ? group with { Evidence = ReplicaReport.EvidenceOf(actor) with { Digests = hosted.Digests?.Recent ?? [] } }
+                : group),
+        ],
+    };
+
+    private (string Subject, TimeSpan Left) FirstToExpire(TlsMaterial material)
+    {
+        X509Certificate2[] chain = [material.OwnCertificate, .. material.Own.IntermediateCertificates];
+
+        // During a rotation the file also holds authorities that are on their way out.
+        IEnumerable<X509Certificate2> issuer = material.Authorities.Where(authority => authority.Subject == chain[^1].Issuer).OrderBy(authority => authority.NotAfter).TakeLast(1);
+        X509Certificate2 first = chain.Concat(issuer).MinBy(certificate => certificate.NotAfter)!;
+        return (first.Subject, first.NotAfter.ToUniversalTime() - node.Ports.Time.GetUtcNow().UtcDateTime);
+    }
+
+    private static TlsCredentials? CredentialsOf(NodeCore node)
+    {
+        try
+        {
+            return node.Options.Transport.Tls.Enabled ? new TlsCredentials(node.Options.Transport.Tls.ToOptions(), NullLogger.Instance, node.Ports.Time) : null;
+        }
+        catch (TransportConfigurationException)
+        {
+            // A transport that uses the files reports this itself.
+            return null;
+        }
+    }
+}

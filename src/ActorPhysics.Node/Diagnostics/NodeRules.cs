@@ -1,0 +1,83 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Diagnostics;
+
+/// <summary>Everyday trouble of nodes: the problems of <see cref="Health"/> with advice, and what only the evidence shows.</summary>
+internal static class NodeRules
+{
+    private const string DiskAdvice = "Check the disk or database and what else uses it, reduce the write load, or move the replicas away with 'actorphysics drain'.";
+
+    public static IEnumerable<Suspicion> Check(Survey survey, TimeSpan certificateWarning) =>
+    [
+        .. Health.OfCluster(survey.Answers, survey.ExpectedGroups).Problems.Select(problem => Explain(problem, survey)).OfType<Suspicion>(),
+        .. survey.Answers.SelectMany(status => Disk(status).Concat(Certificate(status, certificateWarning))),
+        .. Versions(survey.Answers),
+    ];
+
+    private static Suspicion? Explain(HealthProblem problem, Survey survey)
+    {
+        Finding As(string title, string advice) => new(title, problem.Group, problem.Description, advice);
+
+        return problem.Kind switch
+        {
+            ProblemKind.SilentNode => As("Node down or unreachable", IsLinked(problem.Node, survey)
+                ? "Other nodes still count it as connected. It has just died, hangs, or cannot be reached from here: check its process and its address for clients."
+                : "Start it again, or check its log and network. If it is gone for good, replace it with 'actorphysics members' and 'actorphysics drain'.").AtOnce(),
+            ProblemKind.SilentGroup => As("Quorum lost", "Start the group's nodes. If all their data is gone, restore a backup.").IfLasting(),
+            ProblemKind.Starting => As("Node starting", "Wait for its recovery. If the count stands still, read its log.").IfLasting(problem.Node),
+            ProblemKind.Stopped => As("Replica stopped", "Remove the cause that it names, then restart the node. See docs/operations/halted-replicas.md.").AtOnce(),
+            ProblemKind.Repairing => As("Damaged log", "The replica fetches what it lost from the leader, and does not vote until then. Check its disk.").IfLasting(problem.Node),
+            ProblemKind.FullDisk => As("Disk full", "Free space or enlarge the volume; the node resumes by itself. Never delete files of its journal.").AtOnce(),
+            ProblemKind.Quota => As("Quota reached", "Delete data, split the shard or raise the quota. See docs/operations/capacity.md.").AtOnce(),
+
+            // The rules for groups say more about the others.
+            _ => null,
+        };
+    }
+
+    private static bool IsLinked(NodeId node, Survey survey) =>
+        survey.Answers.Any(status => status.Evidence?.Unlinked.Contains(node) == false && status.Nodes.Any(known => known.Node == node));
+
+    private static IEnumerable<Suspicion> Disk(NodeStatus status)
+    {
+        if (status.DiskShortage.Length > 0)
+        {
+            yield break;
+        }
+
+        if (status.Evidence is { SlowWrite: var slow } && slow > TimeSpan.Zero)
+        {
+            yield return new Finding("Slow disk", default, $"every recent journal write of {status.Node} took {slow.TotalMilliseconds:0} ms or more", DiskAdvice).IfLasting(status.Node);
+        }
+
+        foreach (LocalReplica replica in LocalReplica.AllOf(status).Where(replica => replica.Outage is null && replica.Status.Durable < replica.Status.Appended))
+        {
+            string evidence = $"{status.Node} has appended through index {replica.Status.Appended}, and its journal stays at {replica.Status.Durable}";
+            yield return new Finding("Slow disk", replica.Group.Group, evidence, DiskAdvice).IfLasting(status.Node, replica.Status.Durable);
+        }
+    }
+
+    private static IEnumerable<Suspicion> Certificate(NodeStatus status, TimeSpan warning)
+    {
+        if (status.Evidence?.Certificate is var (subject, left) && left < warning)
+        {
+            string when = left < TimeSpan.Zero ? "has expired" : $"expires in {left.Days} d {left.Hours} h {left.Minutes} min";
+            yield return new Finding("Certificate expiring", default, $"the certificate '{subject}' on {status.Node} {when}", "Replace the files of transport.tls. The node reloads them without a restart.").AtOnce();
+        }
+    }
+
+    private static IEnumerable<Suspicion> Versions(IReadOnlyCollection<NodeStatus> answers)
+    {
+        string[] builds =
+        [
+            .. answers.OrderBy(status => status.Node).GroupBy(status => status.Software + (status.Evidence is null ? " (an older build)" : ""), status => status.Node)
+                .Select(build => $"{build.Key} runs on {string.Join(", ", build)}"),
+        ];
+        return builds.Length > 1 ? [MixedVersions(default, builds)] : [];
+    }
+
+    public static Suspicion MixedVersions(GroupId group, IEnumerable<string> versions) =>
+        new Finding("Mixed versions", group, string.Join("; ", versions), "Finish the upgrade, one node at a time. See docs/operations/upgrades.md.").AtOnce();
+}

@@ -1,0 +1,138 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Diagnostics;
+
+/// <summary>Compares each new state digest of this node's replicas with their peers'. A difference is logged and shown in the status. Used on the loop.</summary>
+internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposable
+{
+    private const int TicksPerInterval = 10;
+    private const int MaxGroupsPerTick = 64;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _gate = new();
+
+    // Not the node's worker: snapshots and the registry must not wait for a large state.
+    private BackgroundWorker? _worker;
+    private int _hashing;
+
+    private TimeSpan? Interval => node.Options.Snapshots.DigestInterval;
+
+    public void Start()
+    {
+        if (Interval is { } interval && !_stopping.IsCancellationRequested)
+        {
+            node.Loop.SetTimer(node.Loop.Now + (interval / TicksPerInterval), this, 0);
+        }
+    }
+
+    /// <returns>Null if the replica's state is not compared.</returns>
+    public ReplicaDigests? Watch(ReplicaActor replica)
+    {
+        if (Interval is not { } interval || !replica.Engine.State.IsCanonical)
+        {
+            return null;
+        }
+
+        var digests = new ReplicaDigests(node, replica, interval);
+        replica.Engine.EntryApplied = digests.OnEntryApplied;
+        return digests;
+    }
+
+    public void RunAside(Action<CancellationToken> work, Action<Exception?> then)
+    {
+        lock (_gate)
+        {
+            if (!_stopping.IsCancellationRequested)
+            {
+                _hashing++;
+                _worker ??= new BackgroundWorker($"{node.Options.OwnNode.Name}-digests");
+                _worker.Start(new BlockingJob(() => work(_stopping.Token), Finish), node.Loop);
+            }
+        }
+
+        void Finish(Exception? fault)
+        {
+            _hashing--;
+            then(fault);
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        Start();
+        MonotonicTime now = node.Loop.Now;
+        IEnumerable<HostedGroup> watched = node.Replicas.All.Where(group => group is { Digests: not null, RetiredBecause: null, Actor.IsStopped: false });
+        foreach (HostedGroup group in watched.TakeWhile(_ => _hashing < MaxGroupsPerTick))
+        {
+            group.Digests!.TakeIfIdle(now);
+        }
+
+        foreach (HostedGroup group in watched.Where(group => group.Digests!.CompareAt <= now).OrderBy(group => group.Digests!.CompareAt).Take(MaxGroupsPerTick))
+        {
+            AskPeers(group, group.Digests!);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            if (!_stopping.IsCancellationRequested)
+            {
+                _stopping.Cancel();
+                _worker?.Dispose();
+                _stopping.Dispose();
+            }
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "{Replica}: the state's digest could not be taken.")]
+    internal static partial void LogNoDigest(ILogger logger, Exception fault, string replica);
+
+    // Every replica asks, so the last one to finish a digest sees all the others.
+    private void AskPeers(HostedGroup group, ReplicaDigests digests)
+    {
+        digests.CompareAt = digests.Divergence is null ? null : node.Loop.Now + Interval!.Value;
+        NodeId[] peers = [.. group.Actor!.Configurations.Newest.Members.Select(member => member.Node).Distinct().Where(peer => peer != node.Id)];
+        List<NodeStatus> answers = [node.Evidence.AddTo(node.Status.Read(group.Id))];
+        int open = peers.Length;
+        digests.Divergence = open == 0 ? null : digests.Divergence;
+        foreach (NodeId peer in peers)
+        {
+            node.Requests.Ask(peer, group.Id, RequestKind.Status, StatusOperation.EvidenceRequest.Span, RequestTimeout, reply =>
+            {
+                if (reply.IsDone && NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status))
+                {
+                    answers.Add(status);
+                }
+
+                if (--open == 0)
+                {
+                    Conclude(group, digests, GroupView.AllOf(answers).Select(SafetyRules.DivergenceIn).FirstOrDefault());
+                }
+            });
+        }
+    }
+
+    private void Conclude(HostedGroup group, ReplicaDigests digests, string? divergence)
+    {
+        if (divergence is not null && digests.Divergence is null)
+        {
+            LogDiverged(node.Logger, group.Name, divergence);
+            digests.CompareAt ??= node.Loop.Now + Interval!.Value;
+        }
+
+        digests.Divergence = divergence;
+    }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "Group '{Group}': {Divergence}. Run actorphysics diagnose.")]
+    private static partial void LogDiverged(ILogger logger, string group, string divergence);
+}

@@ -1,0 +1,69 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Monitoring;
+
+/// <summary>A replica as its own node reports it.</summary>
+internal sealed record LocalReplica(NodeStatus Node, GroupStatus Group, ReplicaStatus Status)
+{
+    public ReplicaEvidence Evidence => Group.Evidence ?? ReplicaEvidence.None;
+
+    public string? Outage =>
+        Status.Role == ReplicaRole.Stopped || Status.StoppedBecause.Length > 0 ? $"is stopped: {Status.StoppedBecause}"
+        : Status.Role == ReplicaRole.Repairing ? "is repairing its log"
+        : null;
+
+    public bool KnowsLeader =>
+        Group.LeaderReplica != ReplicaId.None && Status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Learner or ReplicaRole.Witness;
+
+    public static IEnumerable<LocalReplica> AllOf(NodeStatus status) =>
+        from hosted in status.Groups
+        from replica in hosted.Replicas
+        where replica is { IsLocal: true, Role: not ReplicaRole.Retired }
+        select new LocalReplica(status, hosted, replica);
+
+    public bool Follows(LocalReplica leader) =>
+        KnowsLeader && Group.Incarnation == leader.Group.Incarnation && Group.LeaderEpoch == leader.Group.LeaderEpoch;
+
+    public override string ToString() => $"group '{Group.Name}' on {Status.Node}";
+}
+
+/// <summary>The replicas of one group that answered. Their reports are from slightly different moments.</summary>
+internal sealed class GroupView
+{
+    private GroupView(LocalReplica[] replicas)
+    {
+        Replicas = replicas;
+
+        // A leader that has just lost its followers still calls itself leader, so the followers are counted.
+        Leaders = [.. replicas.Where(leader => leader is { Status.Role: ReplicaRole.Leader, Outage: null }
+            && IsCommitQuorum(leader.Group.Configuration, replicas.Where(replica => replica.Follows(leader))))];
+        Leader = Leaders.MaxBy(leader => leader.Group.LeaderEpoch);
+        Newest = Leader ?? replicas.MaxBy(replica => (replica.Status.TailEpoch, replica.Status.Appended, replica.Group.ConfigEpoch))!;
+    }
+
+    public IReadOnlyList<LocalReplica> Replicas { get; }
+
+    /// <summary>The leaders that a commit quorum follows.</summary>
+    public IReadOnlyList<LocalReplica> Leaders { get; }
+
+    public LocalReplica? Leader { get; }
+
+    /// <summary>The leader, or else the replica with the newest log.</summary>
+    public LocalReplica Newest { get; }
+
+    public GroupId Id => Newest.Group.Group;
+
+    public string Name => Newest.Group.Name;
+
+    public static GroupView[] AllOf(IEnumerable<NodeStatus> answers) =>
+        [.. answers.OrderBy(status => status.Node).SelectMany(LocalReplica.AllOf).GroupBy(replica => replica.Group.Group).Select(group => new GroupView([.. group]))];
+
+    public LocalReplica? Find(ReplicaId member) => Replicas.FirstOrDefault(replica => replica.Status.Replica == member && replica.Group.Incarnation == Newest.Group.Incarnation);
+
+    public bool CanCommit(IEnumerable<LocalReplica> replicas) => IsCommitQuorum(Newest.Group.Configuration, replicas);
+
+    private static bool IsCommitQuorum(GroupConfiguration? configuration, IEnumerable<LocalReplica> replicas) =>
+        configuration?.Quorums is { } quorums && quorums.IsCommitQuorum(quorums.SetOf([.. replicas.Select(replica => replica.Status.Replica).Intersect(quorums.Members)]));
+}

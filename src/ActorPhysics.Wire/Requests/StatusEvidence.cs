@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using ActorPhysics.Core.Certificates;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Wire.Certificates;
+
+namespace ActorPhysics.Wire.Requests;
+
+/// <summary>What a node adds to its status for a diagnosis.</summary>
+/// <param name="ElectionTimeout">The longest that it draws.</param>
+/// <param name="Unlinked">The nodes to which it has no connection.</param>
+internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<NodeId> Unlinked)
+{
+    /// <summary>The fastest of the recent journal writes if all were slow, or zero.</summary>
+    public TimeSpan SlowWrite { get; init; }
+
+    /// <summary>The certificate that expires first; null without TLS.</summary>
+    public (string Subject, TimeSpan Left)? Certificate { get; init; }
+
+    public static NodeEvidence? FromMessage(Protos.NodeEvidence? message) => message is null ? null
+        : new(TimeSpan.FromMilliseconds(message.ElectionTimeoutMs), [.. message.UnlinkedNodes.Select(node => new NodeId(node))])
+        {
+            SlowWrite = TimeSpan.FromMilliseconds(message.SlowWriteMs),
+            Certificate = message.Certificate is { } certificate ? (certificate.Subject, TimeSpan.FromMinutes(certificate.MinutesLeft)) : null,
+        };
+
+    public Protos.NodeEvidence ToMessage() => new()
+    {
+        ElectionTimeoutMs = (uint)ElectionTimeout.TotalMilliseconds,
+        UnlinkedNodes = { Unlinked.Select(node => node.Value) },
+        SlowWriteMs = (uint)SlowWrite.TotalMilliseconds,
+        Certificate = Certificate is var (subject, left) ? new() { Subject = subject, MinutesLeft = int.CreateSaturating(Math.Floor(left.TotalMinutes)) } : null,
+    };
+}
+
+/// <summary>What a replica adds to its status for a diagnosis. Lists hold the recent items, oldest first.</summary>
+internal sealed record ReplicaEvidence
+{
+    public static ReplicaEvidence None { get; } = new();
+
+    public EpochRuns Runs { get; init; } = EpochRuns.Empty;
+
+    /// <summary>The leaders that it has known since it started, including itself.</summary>
+    public ImmutableArray<(LeaderEpoch Epoch, ReplicaId Leader)> Leaders { get; init; } = [];
+
+    /// <summary>Those of its retained log; empty if there is only one.</summary>
+    public ImmutableArray<GroupConfiguration> Configurations { get; init; } = [];
+
+    /// <summary>On a leader, the members that are to get a snapshot.</summary>
+    public ImmutableArray<ReplicaId> Reseeding { get; init; } = [];
+
+    public ImmutableArray<AppliedStateHash> Digests { get; init; } = [];
+
+    /// <summary>In the config group, the handoffs under way.</summary>
+    public ImmutableArray<(GroupId Giver, GroupId Taker, string Stage)> Handoffs { get; init; } = [];
+
+    public static ReplicaEvidence? FromMessage(Protos.ReplicaEvidence? message) => message is null ? null : new()
+    {
+        Runs = EvidenceMapping.FromMessages(message.Runs) ?? EpochRuns.Empty,
+        Leaders = [.. message.Leaders.Select(leader => (new LeaderEpoch(leader.Epoch), new ReplicaId(leader.Replica)))],
+        Configurations = [.. message.Configurations.Select(each => ConfigurationMapping.TryFromMessage(each, out GroupConfiguration? read, out _) ? read : null).OfType<GroupConfiguration>()],
+        Reseeding = [.. message.Reseeding.Select(replica => new ReplicaId(replica))],
+        Digests = [.. message.Digests.Select(digest => new AppliedStateHash(digest.Value, new LogIndex(digest.Index)))],
+        Handoffs = [.. message.Handoffs.Select(handoff => (new GroupId(handoff.Giver), new GroupId(handoff.Taker), handoff.Stage))],
+    };
+
+    public Protos.ReplicaEvidence ToMessage() => new()
+    {
+        Runs = { EvidenceMapping.ToMessages(Runs) },
+        Leaders = { Leaders.Select(known => new Protos.ReplicaEvidence.Types.Leader { Epoch = known.Epoch.Value, Replica = known.Leader.Value }) },
+        Configurations = { Configurations.Select(ConfigurationMapping.ToMessage) },
+        Reseeding = { Reseeding.Select(replica => replica.Value) },
+        Digests = { Digests.Select(digest => new Protos.ReplicaEvidence.Types.Digest { Value = digest.Value, Index = digest.At.Value }) },
+        Handoffs = { Handoffs.Select(handoff => new Protos.ReplicaEvidence.Types.Handoff { Giver = handoff.Giver.Value, Taker = handoff.Taker.Value, Stage = handoff.Stage }) },
+    };
+}

@@ -1,0 +1,59 @@
+using System.Buffers;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosts.Tests;
+
+public sealed class DiagnoseTests
+{
+    [Theory]
+    [BothHosts]
+    public async Task A_cluster_describes_itself_and_its_troubles_are_named(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: "snapshots.digest-interval = 200 ms")
+        {
+            Machines = (node, machines) => machines.Add(new StateMachineDefinition("counter", 1, () => new Counter(step: node == 3 ? 2 : 1))),
+            Overrides = node => $$"""
+                actorphysics.snapshots.keep = {{(node == 2 ? 7 : 2)}}
+                actorphysics.groups = [{ id = 1, name = main, machine = counter, members = [1, 2, 3] }, { id = 2, name = config, machine = config, members = [1, 2, 3] }]
+                """,
+        }.StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        async Task<Health> HealthAsync() => Health.OfCluster([.. (await client.StatusAsync()).Select(report => report.Status).OfType<NodeStatus>()]);
+        await HostCluster.UntilAsync(async () => (await HealthAsync()).Level == HealthLevel.Healthy);
+
+        AssertContains(await cluster.SucceedsAsync("describe", "main"), "'counter'", "2 of 3 voters", "Differs on", "7 are kept", "16. Progress Guarantees");
+
+        // The nodes find the difference by themselves.
+        await client.WriteAsync(new GroupId(1), new byte[1]);
+        await HostCluster.UntilAsync(async () => (await HealthAsync()).ToString().Contains("on n1 and n2, digest", StringComparison.Ordinal));
+
+        await Task.WhenAll(cluster.KillAsync(2), cluster.KillAsync(3));
+        CliResult result = await cluster.RunAsync("diagnose");
+        Assert.Equal(1, result.ExitCode);
+        AssertContains(result.Output, "Node down", "Quorum lost in group 1 'main'", "r2 on n2 does not answer, r3 on n3 does not answer");
+    }
+
+    private static void AssertContains(string output, params string[] parts) => Assert.All(parts, part => Assert.Contains(part, output, StringComparison.Ordinal));
+
+    private sealed class Counter(int step) : IReplicatedStateMachine, ICanonicalState
+    {
+        private int _count;
+
+        public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+        {
+            _count += step;
+            return MachineOutcome.Done;
+        }
+
+        public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) => MachineOutcome.Done;
+
+        public IStateCapture Capture() => StateCapture.Json(_count);
+
+        public void Restore(Stream snapshot) => _count = StateCapture.ReadJson<int>(snapshot);
+    }
+}
