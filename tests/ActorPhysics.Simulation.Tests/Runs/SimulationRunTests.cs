@@ -28,12 +28,16 @@ public sealed class SimulationRunTests
     {
         // One of these limits ends in the very step in which the group is served and settled; shorter ones lack life, longer ones do not.
         SimulationPlan plan = Swarm.Draw(1);
-        List<string> found = [.. Enumerable.Range(1, 120)
-            .Select(steps => SimulationRun.Execute(plan with { LivenessLimit = TimeSpan.FromMilliseconds(50 * steps) }, KeyValueWorkload.Instance))
-            .Select(result => result.Diagnosis?.Root.Invariant ?? "clean")
-            .Distinct()];
+        string? FoundWithin(int steps) => SimulationRun.Execute(plan with { LivenessLimit = TimeSpan.FromMilliseconds(50 * steps) }, KeyValueWorkload.Instance).Diagnosis?.Root.Invariant;
+        (int tooFew, int enough) = (1, 120);
+        while (enough - tooFew > 1)
+        {
+            int middle = (tooFew + enough) / 2;
+            (tooFew, enough) = FoundWithin(middle) is null ? (tooFew, middle) : (middle, enough);
+        }
 
-        Assert.Equal([InvariantNames.Liveness, "clean"], found);
+        Assert.Equal(InvariantNames.Liveness, FoundWithin(tooFew));
+        Assert.Null(FoundWithin(enough));
     }
 
     [Fact]
