@@ -62,6 +62,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 Register(system, options, database, sharesJournal ? ofJournal : DurableOptionsFor(database));
             }
 
+            Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginTables.Of(system).RequireDataInConfiguredTable);
             return usesJournal && located.FilePath is not null ? WithChosenTable(system, located) : null;
         }
     }

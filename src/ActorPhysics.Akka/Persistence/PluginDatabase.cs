@@ -32,6 +32,8 @@ internal sealed record PluginDatabase(
     public static bool IsKnown(string provider) =>
         provider.StartsWith(ProviderName.SQLite, StringComparison.Ordinal) || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);
 
+    public static string OwnTableNameOf(string plugin) => plugin == Journal ? "actorphysics_journal" : "actorphysics_snapshot";
+
     public static string TableKeyOf(string plugin) => plugin == Journal ? "default.journal.table-name" : "default.snapshot.table-name";
 
     public static PluginDatabase Of(Config system, string plugin)
@@ -51,7 +53,7 @@ internal sealed record PluginDatabase(
             plugin, own.GetString("provider-name"), own.GetString("connection-string"), Name("table-name"),
             Name("columns.persistence-id"), Name("columns.sequence-number"), Name("columns.manifest"), Name(plugin == Journal ? "columns.message" : "columns.snapshot"))
         {
-            OwnTable = chooses ? $"actorphysics_{kind}" : null,
+            OwnTable = chooses ? OwnTableNameOf(plugin) : null,
         };
     }
 

@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Coordinates;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -39,6 +40,34 @@ internal sealed class PluginTables
             }
 
             return table;
+        }
+    }
+
+    /// <summary>Refuses settings that name an empty table while the data is in the one that an earlier start chose.</summary>
+    /// <exception cref="PhysicsConfigurationException">The node would start empty beside its data.</exception>
+    public void RequireDataInConfiguredTable(PluginDatabase database)
+    {
+        string own = PluginDatabase.OwnTableNameOf(database.Plugin);
+        if (database.OwnTable is not null || database.Table == own)
+        {
+            return;
+        }
+
+        try
+        {
+            using var chosen = TableInspector.TryCreate(_system, database with { IdColumn = "persistence_id" });
+            using var configured = TableInspector.TryCreate(_system, database);
+            if (chosen is not null && chosen.IsReadable(own) && chosen.HasPrefix(own, ClusterPrefix) && !configured!.HasPrefix(database.Table, ClusterPrefix))
+            {
+                throw new PhysicsConfigurationException(
+                    $"This cluster's data is in the table {own}, but the class, table-mapping or table-name of {database.Plugin} selects {database.Table}. "
+                    + $"Name the current tables in {PluginDatabase.TableSettings}");
+            }
+        }
+        catch (Exception failure) when (failure is not PhysicsConfigurationException)
+        {
+            // A node may start before its database does.
+            _system.Log.Warning("Could not check whether the table {0} holds data of this node: {1}", own, failure.Message);
         }
     }
 

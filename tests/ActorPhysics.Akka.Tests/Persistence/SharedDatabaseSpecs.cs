@@ -43,6 +43,12 @@ public sealed class SharedDatabaseSpecs
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, $"actorphysics.journal {database.Plugin}\nactorphysics.snapshots.every-entries = 2");
         long sum = await AddUntilTrimmedAsync(cluster, database, "actorphysics_journal");
         await RunApplicationAsync(database);
+        foreach (string edit in new[] { "journal.table-mapping = sqlite", "snapshot-store.default.snapshot.table-name = other" })
+        {
+            var refusal = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => RestartAsync(cluster, $"actorphysics.{edit}"));
+            Assert.Contains("data is in the table actorphysics_", refusal.Message, StringComparison.Ordinal);
+        }
+
         await RestartAsync(cluster, "");
 
         Assert.Equal(sum + 1, await AddAsync(cluster));
