@@ -1,0 +1,132 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Protos.Streams;
+
+namespace ActorPhysics.Client.Streams;
+
+/// <summary>
+/// Reads one feed of all shards. Each pass notes the shards' clocks, then merges their entries up to those clocks by position.
+/// docs/design/streams.md says why this skips nothing while shards change.
+/// </summary>
+internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset after, bool isLive)
+{
+    private readonly Poller _poller = new(streams.Client, isLive);
+    private ShardingKind _kind;
+
+    // Invariant: in order, and together they cover the key space.
+    private Cursor[] _cursors = [.. after.Segments().Select(each => new Cursor(each.Range, each.Position, each.Position, End: 0))];
+    private KeyRange[]? _ranges;
+
+    /// <summary>Resumes the feed after the entry that was returned last.</summary>
+    public FeedOffset Offset => new(_ranges ??= Array.ConvertAll(_cursors, cursor => cursor.Range), Array.ConvertAll(_cursors, cursor => cursor.Position));
+
+    public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
+    {
+        await BeginPassAsync(cancellation).ConfigureAwait(false);
+        return new FeedOffset([.. _cursors.Select(cursor => cursor.Range)], [.. _cursors.Select(cursor => After(cursor.End))]);
+    }
+
+    public async IAsyncEnumerable<FeedEntry> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            await BeginPassAsync(cancellation).ConfigureAwait(false);
+            bool hadNews = false;
+            while (await NextAsync(cancellation).ConfigureAwait(false) is { } entry)
+            {
+                hadNews = true;
+                yield return entry;
+            }
+
+            if (!isLive)
+            {
+                yield break;
+            }
+
+            await _poller.PauseAsync(hadNews, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static UInt128 PositionOf(FeedEntry entry) => new(entry.Clock, entry.Group);
+
+    private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
+
+    private async Task BeginPassAsync(CancellationToken cancellation)
+    {
+        (KeyRange Range, StreamReply Reply)[] clocks = await AskAsync(KeyRange.All, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        _kind = (await streams.Space.KnownMapAsync(streams.Timeout, cancellation).ConfigureAwait(false)).Kind;
+        if (!_cursors[0].Range.Fits(_kind))
+        {
+            throw new ArgumentException($"The offset is not of space '{streams.Space.Space}', which is sharded differently.");
+        }
+
+        Replace(
+            from segment in Offset.Segments()
+            from shard in clocks
+            let shared = segment.Range.Intersect(shard.Range)
+            where shared is not null
+            select new Cursor(shared.Value, segment.Position, segment.Position, shard.Reply.Clock));
+    }
+
+    private async ValueTask<FeedEntry?> NextAsync(CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        while (Array.Exists(_cursors, cursor => cursor.NeedsPage))
+        {
+            Cursor[][] filled = await Task.WhenAll(_cursors.Select(cursor => FillAsync(cursor, cancellation))).ConfigureAwait(false);
+            Replace(filled.SelectMany(cursors => cursors));
+        }
+
+        return _cursors.Where(cursor => cursor.Page.Count > 0).MinBy(cursor => PositionOf(cursor.Page.Peek()))?.Take();
+    }
+
+    /// <summary>Returns one cursor for each shard that owns a part of the range by now.</summary>
+    private async Task<Cursor[]> FillAsync(Cursor cursor, CancellationToken cancellation)
+    {
+        if (!cursor.NeedsPage)
+        {
+            return [cursor];
+        }
+
+        var query = new ReadFeed(feed) { AfterClock = (ulong)(cursor.Fetched >> 64), AfterGroup = (ulong)cursor.Fetched, ThroughClock = cursor.End, Limit = streams.PageSize };
+        (KeyRange Range, StreamReply Reply)[] pages = await AskAsync(cursor.Range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
+        return Array.ConvertAll(pages, page =>
+            new Cursor(page.Range, cursor.Fetched, page.Reply.HasMore ? PositionOf(page.Reply.Entries[^1]) : After(page.Reply.Clock), page.Reply.Clock)
+            {
+                // After a merge the shard also answers for the ranges of other cursors.
+                Page = new(page.Reply.Entries.Where(entry => page.Range.Contains(_kind, entry.Stream.Span))),
+            });
+    }
+
+    private async Task<(KeyRange Range, StreamReply Reply)[]> AskAsync(KeyRange range, StreamRequest request, CancellationToken cancellation)
+    {
+        byte[] query = StreamMapping.Encode(request);
+        IReadOnlyList<ShardAnswer> answers =
+            await _poller.AskAsync(() => streams.Space.ReadShardsAsync(range, query, ReadLevel.Strong, streams.Timeout, cancellation), cancellation).ConfigureAwait(false);
+        return [.. answers.Select(answer => (answer.Range, StreamMapping.Decode(request, answer.Reply)))];
+    }
+
+    private void Replace(IEnumerable<Cursor> cursors) => (_cursors, _ranges) = (cursors.ToArray(), null);
+
+    /// <summary>The progress of a pass in one key range.</summary>
+    /// <param name="Taken">The position through which entries were returned.</param>
+    /// <param name="Fetched">The position through which entries were returned or are in the page.</param>
+    /// <param name="End">The clock at which the pass ends.</param>
+    private sealed record Cursor(KeyRange Range, UInt128 Taken, UInt128 Fetched, ulong End)
+    {
+        public UInt128 Taken { get; private set; } = Taken;
+
+        public Queue<FeedEntry> Page { get; init; } = [];
+
+        public UInt128 Position => Page.Count == 0 ? Fetched : Taken;
+
+        public bool NeedsPage => Page.Count == 0 && Fetched < After(End);
+
+        public FeedEntry Take()
+        {
+            Taken = PositionOf(Page.Peek());
+            return Page.Dequeue();
+        }
+    }
+}

@@ -1,0 +1,101 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Unicode;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+using Operation = ActorPhysics.Wire.Protos.Streams.StreamRequest.OperationOneofCase;
+
+namespace ActorPhysics.Wire.Machines;
+
+/// <summary>Decodes and checks requests of the <c>stream</c> machine, for the client and the machine alike.</summary>
+internal static class StreamRequests
+{
+    /// <summary>A shard's clock is the log's time in milliseconds, followed by a counter of so many bits.</summary>
+    public const int ClockCounterBits = 16;
+
+    private const string Negative = "Sequence numbers and limits cannot be negative.";
+
+    private static readonly MessageParser<StreamRequest> Parser = StreamRequest.Parser.WithDiscardUnknownFields(true);
+
+    /// <summary>Finds the stream's name without decoding the rest.</summary>
+    public static bool TryGetStream(ReadOnlySpan<byte> encoded, out ReadOnlySpan<byte> stream)
+    {
+        var reader = new ProtoReader(encoded);
+        stream = reader.Next(out int field) && field == StreamRequest.StreamFieldNumber ? reader.Bytes() : default;
+        return !stream.IsEmpty;
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> encoded, bool isQuery, [NotNullWhen(true)] out StreamRequest? request, [NotNullWhen(false)] out string? refusal)
+    {
+        // The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.
+        if (!GeneratedMessages.TryParse(Parser, encoded, out request) || request.CalculateSize() != encoded.Length || request.OperationCase == Operation.None
+            || TryGetStream(encoded, out _) == request.Stream.IsEmpty)
+        {
+            refusal = "This is not a request of the stream machine.";
+            return false;
+        }
+
+        refusal = isQuery == (request.OperationCase >= Operation.Describe) ? Check(request) : "A stream command was sent as a query, or a query as a command.";
+        return refusal is null;
+    }
+
+    /// <summary>Returns the limit that the request breaks, or null.</summary>
+    public static string? Check(StreamRequest request)
+    {
+        if (request.OperationCase is Operation.ReadFeed or Operation.ReadClock)
+        {
+            return request.Stream.IsEmpty ? CheckText(request.ReadFeed?.Tag ?? ByteString.Empty, "A tag", 0) : "A feed belongs to no stream.";
+        }
+
+        return CheckText(request.Stream, "A stream's name") ?? request.OperationCase switch
+        {
+            Operation.Append => Check(request.Append),
+            Operation.Delete when request.Delete.Through < 0 => Negative,
+            Operation.SetRetention when request.SetRetention is { MaxAgeMs: < 0 } or { MaxBytes: < 0 } or { MaxEvents: < 0 } => Negative,
+            Operation.OpenConsumer => CheckConsumer(request.OpenConsumer.Name, request.OpenConsumer.Position),
+            Operation.Commit => CheckConsumer(request.Commit.Name, request.Commit.Position),
+            Operation.DeleteConsumer => CheckConsumer(request.DeleteConsumer, 0),
+            Operation.PutBlob => request.PutBlob.Data.Length > StreamLimits.MaxBlobBytes
+                ? $"A blob has at most {StreamLimits.MaxBlobBytes} bytes."
+                : CheckText(request.PutBlob.Key, "A blob's key"),
+            Operation.DeleteBlobs => CheckText(request.DeleteBlobs, "A prefix", 0),
+            Operation.Read when request.Read is { From: < 0 } or { To: < 0 } or { Limit: < 0 } => Negative,
+            _ => null,
+        };
+    }
+
+    private static string? Check(AppendEvents append)
+    {
+        long bytes = 0, items = 0, previous = 0;
+        foreach (EventRecord each in append.Events)
+        {
+            if (previous == StreamLimits.MaxSequence || each.Sequence > StreamLimits.MaxSequence || (each.Sequence != 0 && each.Sequence <= previous))
+            {
+                return $"The sequence numbers of an append must rise, between 1 and {StreamLimits.MaxSequence}.";
+            }
+
+            for (int i = 0; i < each.Tags.Count; i++)
+            {
+                if (CheckText(each.Tags[i], "A tag", 0) is { } refusal)
+                {
+                    return refusal;
+                }
+            }
+
+            previous = Math.Max(each.Sequence, previous + 1);
+            bytes += ProtoSize.Delimited(AppendEvents.EventsFieldNumber, each.CalculateSize());
+            items += 1 + each.Tags.Count;
+        }
+
+        return items == 0 ? "An append needs at least one event."
+            : items > StreamLimits.MaxAppendItems ? $"The append has {items} events and tags; the limit is {StreamLimits.MaxAppendItems}."
+            : bytes > StreamLimits.MaxAppendBytes ? $"The append is too large: its size limit is {StreamLimits.MaxAppendBytes} bytes."
+            : append.ExpectedSequence < 0 ? Negative
+            : null;
+    }
+
+    private static string? CheckConsumer(ByteString name, long position) => position < 0 ? Negative : CheckText(name, "A consumer's name");
+
+    private static string? CheckText(ByteString text, string what, int minBytes = 1) =>
+        text.Length >= minBytes && text.Length <= StreamLimits.MaxNameBytes && Utf8.IsValid(text.Span) ? null : $"{what} has {minBytes} to {StreamLimits.MaxNameBytes} bytes of UTF-8.";
+}
