@@ -55,6 +55,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly LoopTimers _timers;
     private readonly WakeTimer _lockTimer;
     private readonly Compactor? _compactor;
+    private readonly MachineTimer? _machineTimer;
     private readonly HaltHandler _halts;
     private readonly QuarantineRequests _quarantines;
     private readonly IReplicaClock _clock;
@@ -86,6 +87,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _members = recovered.Replica.Configuration;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _quarantines = new QuarantineRequests(Replica, _engine, host);
+        _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
         _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica.KeptSnapshots, new WakeTimer(this, settings.Loop)) : null;
     }
 
@@ -324,6 +326,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     protected override void EndOfBatch()
     {
+        _machineTimer?.Review();
         _compactor?.Review(Loop.Now);
         _engine.Dispatch();
         if (!ReferenceEquals(_engine.Configurations.Newest, _members))

@@ -19,6 +19,7 @@ internal static class CommandValidation
         string? reason = command.Kind switch
         {
             CommandKind.User => Validate(machine, command.Payload, isQuery: false, needsKey),
+            CommandKind.Execute or CommandKind.Prepare when machine is Streams.StreamMachine => "Streams take no part in transactions; one append is atomic.",
             CommandKind.Execute or CommandKind.Prepare => ValidatePart(machine, command.Payload),
             _ => null,
         };

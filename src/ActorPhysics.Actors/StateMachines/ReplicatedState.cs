@@ -277,6 +277,7 @@ public sealed partial class ReplicatedState
                 results.Add(CarryOut(context, command, results), place, repeated: false, start);
                 break;
             case CommandKind.NoteTime or CommandKind.Quarantine:
+                (_machine as ITimedMachine)?.OnTime(context.Time);
                 results.Add(CommandStatus.Applied, place, repeated: false, start);
                 break;
             case CommandKind.TrackWrites:

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Machines;
@@ -14,8 +15,9 @@ public sealed class StateMachineRegistry
 {
     private readonly SortedDictionary<string, StateMachineDefinition> _byName = new(StringComparer.Ordinal);
 
-    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, and that of the config group.</summary>
-    public static StateMachineRegistry WithBuiltIns() => new StateMachineRegistry().Add(KvMachine.Definition).Add(RegisterMachine.Definition).Add(ControlPlane.ConfigMachine.Definition);
+    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, and that of the config group.</summary>
+    public static StateMachineRegistry WithBuiltIns() =>
+        new StateMachineRegistry().Add(KvMachine.Definition).Add(RegisterMachine.Definition).Add(StreamMachine.Definition).Add(ControlPlane.ConfigMachine.Definition);
 
     /// <summary>In ordinal order.</summary>
     public IReadOnlyCollection<string> Names => _byName.Keys;
@@ -26,6 +28,12 @@ public sealed class StateMachineRegistry
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public StateMachineRegistry Add(StateMachineDefinition definition)
     {
+        // Programs that are older than the built-in machine may use its name for their own.
+        if (ReferenceEquals(_byName.GetValueOrDefault(definition.Name), StreamMachine.Definition))
+        {
+            _byName.Remove(definition.Name);
+        }
+
         if (!_byName.TryAdd(definition.Name, definition))
         {
             throw new ArgumentException($"A state machine named '{definition.Name}' is registered already.", nameof(definition));

@@ -24,7 +24,7 @@ internal sealed class ValueInput
         });
     }
 
-    public ReadOnlySpan<byte> Read(ParseResult parsed)
+    public ReadOnlySpan<byte> Read(ParseResult parsed, int maxBytes = KvLimits.MaxValueBytes)
     {
         if (parsed.GetValue(_value) is { } text)
         {
@@ -37,7 +37,7 @@ internal sealed class ValueInput
         }
 
         // One byte past the limit is enough to have the value refused, however long the input is.
-        byte[] buffer = new byte[KvLimits.MaxValueBytes + 1];
+        byte[] buffer = new byte[maxBytes + 1];
         using Stream input = Console.OpenStandardInput();
         return buffer.AsSpan(0, input.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false));
     }

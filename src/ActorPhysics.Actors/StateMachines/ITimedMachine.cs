@@ -1,0 +1,13 @@
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>A machine with work that falls due without any command. The leader then logs its time, and every replica does the work at that entry.</summary>
+internal interface ITimedMachine
+{
+    /// <summary><see cref="LogTime.Never"/> when nothing is pending. Read after every batch.</summary>
+    LogTime NextDue { get; }
+
+    /// <summary>Does a bounded part of the work that is due.</summary>
+    void OnTime(LogTime now);
+}

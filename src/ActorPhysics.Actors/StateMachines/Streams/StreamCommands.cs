@@ -1,0 +1,199 @@
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+using Operation = ActorPhysics.Wire.Protos.Streams.StreamRequest.OperationOneofCase;
+
+namespace ActorPhysics.Actors.StateMachines.Streams;
+
+/// <summary>Applies the valid commands of the <c>stream</c> machine. A command whose outcome is not <c>Done</c> changes nothing.</summary>
+internal sealed class StreamCommands(StreamTables tables)
+{
+    public StreamTables Tables { get; } = tables;
+
+    public StreamTrimmer Trimmer { get; } = new(tables);
+
+    public StreamReply Apply(in ApplyContext context, StreamRequest request)
+    {
+        ReadOnlySpan<byte> stream = request.Stream.Span;
+        StreamHead head = Tables.HeadOf(stream);
+        return request.OperationCase switch
+        {
+            Operation.Append => Append(stream, head, request.Append, context),
+            Operation.Fence => Fence(stream, head, request.Fence, context.Time),
+            Operation.Delete => Delete(stream, head, request.Delete),
+            Operation.SetRetention => SetRetention(stream, head, request.SetRetention, context.Time),
+            Operation.OpenConsumer => Open(stream, head, request.OpenConsumer, context.Time),
+            Operation.Commit => Commit(stream, head, request.Commit),
+            Operation.DeleteConsumer => DeleteConsumer(stream, request.DeleteConsumer),
+            Operation.PutBlob => PutBlob(stream, request.PutBlob),
+            Operation.DeleteBlobs => DeleteBlobs(StreamKeys.Blob(stream, request.DeleteBlobs.Span)),
+            _ => throw new ArgumentException($"{request.OperationCase} is no command.", nameof(request)),
+        };
+    }
+
+    private static StreamReply Reply(StreamOutcome outcome, StreamHead? head = null, bool hasMore = false) => new() { Outcome = outcome, Head = head, HasMore = hasMore };
+
+    /// <summary>Gives each event its sequence number; false if the numbers do not fit after <paramref name="last"/>.</summary>
+    private static bool TryNumber(AppendEvents append, long last)
+    {
+        for (int i = 0; i < append.Events.Count; i++)
+        {
+            EventRecord record = append.Events[i];
+            record.Sequence = record.Sequence == 0 ? last + 1 : record.Sequence;
+            if (record.Sequence <= last || record.Sequence > StreamLimits.MaxSequence)
+            {
+                return false;
+            }
+
+            last = record.Sequence;
+        }
+
+        return true;
+    }
+
+    private StreamReply Append(ReadOnlySpan<byte> stream, StreamHead head, AppendEvents append, in ApplyContext context)
+    {
+        StreamOutcome outcome = head.Pinned && !append.Pin ? StreamOutcome.Pinned
+            : append.HasEpoch && append.Epoch != head.Epoch ? StreamOutcome.Fenced
+            : append.HasExpectedSequence && append.ExpectedSequence != head.LastSequence ? StreamOutcome.Conflict
+            : TryNumber(append, head.LastSequence) ? StreamOutcome.Done
+            : StreamOutcome.Conflict;
+        if (outcome != StreamOutcome.Done)
+        {
+            return Reply(outcome, head);
+        }
+
+        // An append may trim a little more than it adds, so retention keeps up with any writer and no entry takes long.
+        int budget = 16;
+        for (int i = 0; i < append.Events.Count; i++)
+        {
+            EventRecord record = append.Events[i];
+            (record.Clock, record.Group) = (Tables.Tick(context.Time), context.Coordinate.Group.Value);
+            Tables.Add(stream, head, record);
+            budget += StreamTables.CostOf(record.Data.Length, record.Tags.Count);
+        }
+
+        Tables.SaveClocks();
+        head.Pinned |= append.Pin;
+        TrimAndSave(stream, head, context.Time, budget);
+        return new StreamReply { Outcome = StreamOutcome.Done, LastSequence = head.LastSequence };
+    }
+
+    private StreamReply Fence(ReadOnlySpan<byte> stream, StreamHead head, FenceWriters fence, LogTime now)
+    {
+        head.Epoch = NextEpoch(now);
+        head.Pinned |= fence.Pin;
+        TrimAndSave(stream, head, now, budget: 0);
+        return Reply(StreamOutcome.Done, head);
+    }
+
+    private StreamReply SetRetention(ReadOnlySpan<byte> stream, StreamHead head, RetentionPolicy policy, LogTime now)
+    {
+        if (head.Pinned)
+        {
+            return Reply(StreamOutcome.Pinned, head);
+        }
+
+        head.Retention = policy;
+        TrimAndSave(stream, head, now, StreamTables.StepBudget);
+        return Reply(StreamOutcome.Done, head);
+    }
+
+    private void TrimAndSave(ReadOnlySpan<byte> stream, StreamHead head, LogTime now, int budget)
+    {
+        head.Retention = head.Pinned ? null : head.Retention;
+        Trimmer.Enforce(stream, head, now, budget);
+        Tables.Save(stream, head);
+    }
+
+    private StreamReply Delete(ReadOnlySpan<byte> stream, StreamHead head, DeleteEvents delete)
+    {
+        if (delete.HasEpoch && delete.Epoch != head.Epoch)
+        {
+            return Reply(StreamOutcome.Fenced, head);
+        }
+
+        long through = Math.Min(delete.Through, head.LastSequence);
+        if (through <= head.DeletedThrough)
+        {
+            return Reply(StreamOutcome.Done, head);
+        }
+
+        int budget = StreamTables.StepBudget;
+        while (budget > 0 && Tables.OldestOf(stream, head) is { } oldest && oldest.Sequence <= through)
+        {
+            Tables.Delete(stream, head, oldest);
+            budget -= StreamTables.CostOf(oldest.Data.Length, oldest.Tags.Count);
+        }
+
+        head.DeletedThrough = budget > 0 ? through : head.DeletedThrough;
+        Tables.Save(stream, head);
+        return Reply(StreamOutcome.Done, head, hasMore: head.DeletedThrough < through);
+    }
+
+    private StreamReply Open(ReadOnlySpan<byte> stream, StreamHead head, OpenConsumer open, LogTime now)
+    {
+        long position = open.HasPosition ? open.Position : Tables.ConsumerOf(stream, open.Name)?.Position ?? (StreamTables.FirstSequence(head) - 1);
+        return position > head.LastSequence
+            ? Reply(StreamOutcome.PastTheEnd, head)
+            : Save(stream, new ConsumerRecord { Name = open.Name, Epoch = NextEpoch(now), Position = position });
+    }
+
+    private StreamReply Commit(ReadOnlySpan<byte> stream, StreamHead head, ConsumerRecord commit)
+    {
+        if (Tables.ConsumerOf(stream, commit.Name) is not { } stored || stored.Epoch != commit.Epoch)
+        {
+            return Reply(StreamOutcome.Fenced, head);
+        }
+
+        stored.Position = Math.Max(stored.Position, commit.Position);
+        return stored.Position > head.LastSequence ? Reply(StreamOutcome.PastTheEnd, head) : Save(stream, stored);
+    }
+
+    private StreamReply Save(ReadOnlySpan<byte> stream, ConsumerRecord consumer)
+    {
+        Tables.Store.PutOwned(StreamKeys.Consumer(stream, consumer.Name.Span), consumer.ToByteArray());
+        return new StreamReply { Outcome = StreamOutcome.Done, Consumers = { consumer } };
+    }
+
+    private StreamReply DeleteConsumer(ReadOnlySpan<byte> stream, ByteString name)
+    {
+        StreamReply reply = Reply(StreamOutcome.Done);
+        if (Tables.ConsumerOf(stream, name) is { } consumer)
+        {
+            Tables.Store.Delete(StreamKeys.Consumer(stream, name.Span));
+            reply.Consumers.Add(consumer);
+        }
+
+        return reply;
+    }
+
+    private StreamReply PutBlob(ReadOnlySpan<byte> stream, PutBlob put)
+    {
+        Tables.Store.Put(StreamKeys.Blob(stream, put.Key.Span), put.Data.Span);
+        return Reply(StreamOutcome.Done);
+    }
+
+    private StreamReply DeleteBlobs(byte[] prefix)
+    {
+        List<byte[]> keys = [];
+        int budget = StreamTables.StepBudget;
+        for (StoreCursor cursor = Tables.Store.Scan(prefix, StreamKeys.After(prefix)); budget > 0 && cursor.MoveNext();)
+        {
+            keys.Add(cursor.Key.ToArray());
+            budget -= StreamTables.CostOf(cursor.Value.Length);
+        }
+
+        keys.ForEach(key => Tables.Store.Delete(key));
+        return Reply(StreamOutcome.Done, hasMore: budget <= 0);
+    }
+
+    /// <summary>A counter would repeat its epochs after a consumer is deleted or a backup is restored. The clock does not.</summary>
+    private long NextEpoch(LogTime now)
+    {
+        Tables.Tick(now);
+        Tables.SaveClocks();
+        return (long)Tables.Clock;
+    }
+}

@@ -1,0 +1,116 @@
+using System.Buffers;
+using System.Text;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+using Operation = ActorPhysics.Wire.Protos.Streams.StreamRequest.OperationOneofCase;
+
+namespace ActorPhysics.Actors.StateMachines.Streams;
+
+/// <summary>The built-in machine <c>stream</c>: append-only streams of events, sharded by name. See docs/design/streams.md.</summary>
+internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine
+{
+    // Caches a little of the store, so it is dropped whenever keys arrive or leave in bulk.
+    private StreamCommands? _commands;
+
+    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore("stream", 1, store => new StreamMachine(store));
+
+    public long? SizeBytes => store.SizeBytes;
+
+    public LogTime NextDue => Commands.Trimmer.NextDue;
+
+    private StreamCommands Commands => _commands ??= new StreamCommands(new StreamTables(store));
+
+    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+        StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out string? refusal) ? Done(Commands.Apply(context, request), result) : Refused(refusal, result);
+
+    public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
+        StreamRequests.TryRead(query, isQuery: true, out StreamRequest? request, out string? refusal) ? Done(StreamQueries.Answer(Commands.Tables, request), answer) : Refused(refusal, answer);
+
+    public void OnTime(LogTime now) => Commands.Trimmer.RunDue(now);
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => StreamRequests.TryRead(command, isQuery: false, out _, out string? refusal) ? null : refusal;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => StreamRequests.TryRead(query, isQuery: true, out _, out string? refusal) ? null : refusal;
+
+    public bool TryGetKey(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> key) => StreamRequests.TryGetStream(command, out key);
+
+    public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => StreamRequests.TryGetStream(query, out key);
+
+    /// <summary>Under a quota, what exists can still be recovered, consumed and trimmed.</summary>
+    public bool MayGrow(ReadOnlySpan<byte> command) => StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out _) && request.OperationCase switch
+    {
+        Operation.Append or Operation.PutBlob => true,
+        Operation.Fence or Operation.SetRetention => !store.TryGet(StreamKeys.Head(request.Stream.Span), out _),
+        Operation.OpenConsumer => Commands.Tables.ConsumerOf(request.Stream.Span, request.OpenConsumer.Name) is null,
+        _ => false,
+    };
+
+    public IStateCapture Capture() => store.Capture();
+
+    public void Restore(Stream snapshot)
+    {
+        store.Restore(snapshot);
+        _commands = null;
+    }
+
+    public IStateCapture Partition(KeyRange range, ShardingKind kind)
+    {
+        byte[] clocks = Commands.Tables.EncodeClocks();
+        _commands = null;
+        return new Part(clocks, store.Partition(key => range.Contains(kind, StreamKeys.StreamOf(key)), from: StreamKeys.After(StreamKeys.Clocks)));
+    }
+
+    public void Absorb(Stream part)
+    {
+        Span<byte> clocks = stackalloc byte[StreamTables.ClocksBytes];
+        part.ReadExactly(clocks);
+        Commands.Tables.RaiseClocks(clocks);
+        Commands.Tables.SaveClocks();
+        store.Absorb(part);
+        _commands = null;
+    }
+
+    public SpaceKey? MiddleKey(KeyRange range)
+    {
+        byte[] from = StreamKeys.Head(range.From is { } first ? first.Key.Bytes : []);
+        byte[] to = range.To is { } end ? StreamKeys.Head(end.Key.Bytes) : StreamKeys.After(StreamKeys.Heads);
+
+        // One cursor moves at half the pace of the other.
+        StoreCursor fast = store.Scan(from, to), slow = store.Scan(from, to);
+        bool hasTwo = false;
+        while (slow.MoveNext() && fast.MoveNext() && fast.MoveNext())
+        {
+            hasTwo = true;
+        }
+
+        return hasTwo ? new SpaceKey([.. StreamKeys.StreamOf(slow.Key)]) : null;
+    }
+
+    private static MachineOutcome Done(StreamReply reply, IBufferWriter<byte> output)
+    {
+        int size = reply.CalculateSize();
+        reply.WriteTo(output.GetSpan(size)[..size]);
+        output.Advance(size);
+        return MachineOutcome.Done;
+    }
+
+    private static MachineOutcome Refused(string reason, IBufferWriter<byte> output)
+    {
+        Encoding.UTF8.GetBytes(reason, output);
+        return MachineOutcome.Refused;
+    }
+
+    private sealed class Part(byte[] clocks, IStateCapture keys) : IStateCapture
+    {
+        public void WriteTo(Stream output)
+        {
+            output.Write(clocks);
+            keys.WriteTo(output);
+        }
+
+        public void Dispose() => keys.Dispose();
+    }
+}

@@ -1,0 +1,146 @@
+using System.Buffers.Binary;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Actors.StateMachines.Streams;
+
+/// <summary>One shard's heads, events, feeds and clocks in the store, kept consistent with each other.</summary>
+internal sealed class StreamTables
+{
+    public const int ClocksBytes = 2 * sizeof(ulong);
+
+    /// <summary>How much one command removes, in the units of <see cref="CostOf"/>. It decides replicated state, so it cannot change.</summary>
+    public const int StepBudget = 1024;
+
+    public StreamTables(StateStore store)
+    {
+        Store = store;
+        if (store.TryGet(StreamKeys.Clocks, out ReadOnlyMemory<byte> clocks))
+        {
+            RaiseClocks(clocks.Span);
+        }
+    }
+
+    public StateStore Store { get; }
+
+    /// <summary>Invariant: at least every clock that any shard has shown while it owned one of this shard's keys.</summary>
+    public ulong Clock { get; private set; }
+
+    /// <summary>Invariant: at least the clock of every cliff marker here, and at most <see cref="Clock"/>.</summary>
+    public ulong TrimClock { get; private set; }
+
+    public static long FirstSequence(StreamHead head) => Math.Max(head.DeletedThrough, head.TrimmedThrough) + 1;
+
+    public static int CostOf(int bytes, int tags = 0) => 1 + tags + (bytes / 4096);
+
+    /// <summary>Advances the clock; <see cref="SaveClocks"/> must follow.</summary>
+    public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+
+    public byte[] EncodeClocks()
+    {
+        byte[] clocks = new byte[ClocksBytes];
+        BinaryPrimitives.WriteUInt128BigEndian(clocks, new UInt128(Clock, TrimClock));
+        return clocks;
+    }
+
+    public void RaiseClocks(ReadOnlySpan<byte> clocks)
+    {
+        Clock = Math.Max(Clock, BinaryPrimitives.ReadUInt64BigEndian(clocks));
+        TrimClock = Math.Max(TrimClock, BinaryPrimitives.ReadUInt64BigEndian(clocks[sizeof(ulong)..]));
+    }
+
+    public void SaveClocks() => Store.PutOwned(StreamKeys.Clocks, EncodeClocks());
+
+    public StreamHead HeadOf(ReadOnlySpan<byte> stream) => Find(StreamKeys.Head(stream), StreamHead.Parser) ?? new StreamHead();
+
+    public void Save(ReadOnlySpan<byte> stream, StreamHead head) => Store.PutOwned(StreamKeys.Head(stream), head.ToByteArray());
+
+    public ConsumerRecord? ConsumerOf(ReadOnlySpan<byte> stream, ByteString name) => Find(StreamKeys.Consumer(stream, name.Span), ConsumerRecord.Parser);
+
+    public EventRecord? EventOf(ReadOnlySpan<byte> stream, long sequence) => Find(StreamKeys.Event(stream, sequence), EventRecord.Parser);
+
+    public EventRecord? OldestOf(ReadOnlySpan<byte> stream, StreamHead head)
+    {
+        if (head.Events == 0)
+        {
+            return null;
+        }
+
+        // A lookup is cheaper than a scan, and most streams have no gaps.
+        if (EventOf(stream, FirstSequence(head)) is { } next)
+        {
+            return next;
+        }
+
+        StoreCursor cursor = Store.Scan(StreamKeys.Event(stream, FirstSequence(head)), StreamKeys.Event(stream, long.MaxValue));
+        return cursor.MoveNext() ? EventRecord.Parser.ParseFrom(cursor.Value) : null;
+    }
+
+    public void Add(ReadOnlySpan<byte> stream, StreamHead head, EventRecord record)
+    {
+        byte[] sequence = StreamKeys.Number(record.Sequence);
+        Store.PutOwned(StreamKeys.Event(stream, record.Sequence), record.ToByteArray());
+        for (int feed = 0; feed <= record.Tags.Count; feed++)
+        {
+            Store.PutOwned(StreamKeys.FeedEntry(FeedOf(record, feed), record, stream), sequence);
+        }
+
+        if (head.LastSequence == 0)
+        {
+            Store.PutOwned(StreamKeys.FeedEntry(StreamKeys.NameFeed, record, stream), sequence);
+        }
+
+        head.LastSequence = record.Sequence;
+        head.Events++;
+        head.Bytes += record.Data.Length;
+    }
+
+    /// <summary>Removes the stream's oldest event, and its feed entries with it.</summary>
+    public void Delete(ReadOnlySpan<byte> stream, StreamHead head, EventRecord oldest)
+    {
+        for (int feed = 0; feed <= oldest.Tags.Count; feed++)
+        {
+            Store.Delete(StreamKeys.FeedEntry(FeedOf(oldest, feed), oldest, stream));
+        }
+
+        head.DeletedThrough = oldest.Sequence;
+        Remove(stream, head, oldest);
+    }
+
+    /// <summary>Removes the stream's oldest event. Its feed entries stay as cliff markers, and replace the stream's earlier markers in those feeds.</summary>
+    public void Trim(ReadOnlySpan<byte> stream, StreamHead head, EventRecord oldest)
+    {
+        for (int feed = 0; feed <= oldest.Tags.Count; feed++)
+        {
+            ReadOnlySpan<byte> prefix = FeedOf(oldest, feed);
+            (byte[] pointer, byte[] marker) = (StreamKeys.Marker(stream, prefix), StreamKeys.FeedEntry(prefix, oldest, stream));
+
+            // They are equal if the event has a tag twice.
+            if (Store.TryGet(pointer, out ReadOnlyMemory<byte> earlier) && !earlier.Span.SequenceEqual(marker))
+            {
+                Store.Delete(earlier.Span);
+            }
+
+            Store.PutOwned(pointer, marker);
+        }
+
+        head.TrimmedThrough = oldest.Sequence;
+        Remove(stream, head, oldest);
+        TrimClock = Math.Max(TrimClock, oldest.Clock);
+        SaveClocks();
+    }
+
+    private static ReadOnlySpan<byte> FeedOf(EventRecord record, int feed) => feed == 0 ? StreamKeys.AllFeed : StreamKeys.TagFeed(record.Tags[feed - 1].Span);
+
+    private void Remove(ReadOnlySpan<byte> stream, StreamHead head, EventRecord record)
+    {
+        Store.Delete(StreamKeys.Event(stream, record.Sequence));
+        head.Events--;
+        head.Bytes -= record.Data.Length;
+    }
+
+    private T? Find<T>(ReadOnlySpan<byte> key, MessageParser<T> parser)
+        where T : class, IMessage<T> => Store.TryGet(key, out ReadOnlyMemory<byte> value) ? parser.ParseFrom(value.Span) : null;
+}
