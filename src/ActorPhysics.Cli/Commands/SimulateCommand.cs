@@ -26,6 +26,8 @@ internal static class SimulateCommand
         var threads = new Option<int>("--threads") { Description = "The number of seeds or mutants to run in parallel.", DefaultValueFactory = _ => Environment.ProcessorCount };
         var measured = new Option<bool>("--measured") { Description = "Run each seed at one fixed size: five nodes, 60 simulated seconds, every kind of fault." };
         var spaces = new Option<bool>("--spaces") { Description = "Simulate sharded spaces of many groups: shards are split, merged and moved, clients route by key." };
+        var streams = new Option<bool>("--streams") { Description = "Simulate a sharded space of streams with competing writers, consumers and feed readers." };
+        var entities = new Option<int>("--entities") { Description = "With --streams: the number of streams that two writers compete for.", DefaultValueFactory = _ => 4 };
         var trace = new Option<string?>("--trace") { Description = "With --seed or --scenario: write a readable trace to this file." };
         var shiviz = new Option<bool>("--shiviz") { Description = "Write the trace in the log format of ShiViz, with vector clocks." };
         var shrink = new Option<string?>("--shrink") { Description = "With --seed: minimize the failing run and write it to this .scenario file." };
@@ -34,7 +36,7 @@ internal static class SimulateCommand
         var mutants = new MutantOptions();
         var command = new Command("simulate", "Simulate whole groups under faults. Example: actorphysics simulate --minutes 5")
         {
-            seed, seeds, minutes, scenario, threads, measured, spaces, trace, shiviz, shrink, json,
+            seed, seeds, minutes, scenario, threads, measured, spaces, streams, entities, trace, shiviz, shrink, json,
         };
         command.Options.Add(diagnose);
         mutants.AddTo(command);
@@ -64,9 +66,11 @@ internal static class SimulateCommand
                 return SingleRun.OfScenario(file, parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(json));
             }
 
-            if (parsed.GetValue(spaces) && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
+            int entityCount = parsed.GetValue(entities) is >= 1 and <= 10_000 and var count ? count : throw new ArgumentException("--entities must be between 1 and 10000");
+            Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount) : parsed.GetValue(spaces) ? SpaceSwarm.Draw : null;
+            if (drawSpace is not null && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
             {
-                return SingleRun.OfSpace(SpaceSwarm.Draw(SeedRange.Parse(one).Single), story, parsed.GetValue(json));
+                return SingleRun.OfSpace(drawSpace(SeedRange.Parse(one).Single), story, parsed.GetValue(json));
             }
 
             SeedRange range = RangeOf(parsed.GetValue(seed), parsed.GetValue(seeds), parsed.GetValue(minutes));
@@ -81,11 +85,11 @@ internal static class SimulateCommand
             }
 
             TimeSpan? limit = parsed.GetValue(minutes) is { } given ? TimeSpan.FromMinutes(given) : null;
-            var search = new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), parsed.GetValue(spaces)
-                ? static seed => SpaceRun.Execute(SpaceSwarm.Draw(seed)).Outcome
+            var search = new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), drawSpace is not null
+                ? seed => SpaceRun.Execute(drawSpace(seed)).Outcome
                 : diagnoses ? seed => SimulatedDiagnosis.Run(draw(seed))
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
-            string kind = parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
+            string kind = parsed.GetValue(streams) ? $" --streams --entities {entityCount}" : parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
         return command;

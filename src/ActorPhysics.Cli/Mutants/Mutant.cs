@@ -25,8 +25,8 @@ internal sealed record Mutant(
     string About,
     IReadOnlyList<Hunk> Hunks)
 {
-    /// <summary>It shows where keys change their group: it is hunted among runs of sharded spaces.</summary>
-    public bool InSpaces { get; init; }
+    /// <summary>The option of <c>simulate</c> whose runs show it, without the dashes; null for runs of one group.</summary>
+    public string? Swarm { get; init; }
 
     public bool Admits(FailureClass named) => named == Class || named == OtherClass;
 }

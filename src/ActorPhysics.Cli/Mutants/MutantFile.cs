@@ -77,14 +77,14 @@ internal sealed class MutantFile
         Required("about"),
         _hunks)
     {
-        InSpaces = InSpaces(_properties.GetValueOrDefault("swarm")),
+        Swarm = SwarmOf(_properties.GetValueOrDefault("swarm")),
     };
 
-    private bool InSpaces(string? swarm) => swarm switch
+    private string? SwarmOf(string? swarm) => swarm switch
     {
-        null => false,
-        "spaces" => true,
-        _ => throw Error(0, $"'{swarm}' is no swarm: leave it out for groups, or write spaces"),
+        null => null,
+        "spaces" or "streams" => swarm,
+        _ => throw Error(0, $"'{swarm}' is no swarm: leave it out for groups, or write spaces or streams"),
     };
 
     private bool SkipToNext()

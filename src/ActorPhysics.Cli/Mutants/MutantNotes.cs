@@ -50,7 +50,7 @@ internal sealed class MutantNotes(string path, string program, int baseSeeds, in
 
     private string SubjectOf(Mutant mutant)
     {
-        string text = string.Join('\n', [program, $"{baseSeeds} {mostSeeds} {mutant.BudgetSeeds} {mutant.InSpaces}", .. mutant.Hunks.Select(hunk => $"{hunk.File}\n{hunk.Find}\n{hunk.With}")]);
+        string text = string.Join('\n', [program, $"{baseSeeds} {mostSeeds} {mutant.BudgetSeeds} {mutant.Swarm}", .. mutant.Hunks.Select(hunk => $"{hunk.File}\n{hunk.Find}\n{hunk.With}")]);
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
@@ -38,7 +39,7 @@ internal sealed class ClientNetwork(EventQueue events, SimulatedNetwork network,
 
     /// <summary>Sends a command or a query to a node's replica of a group.</summary>
     /// <param name="moment">For a snapshot read.</param>
-    public void Ask(int node, GroupId group, byte[] encoded, ConsistencyLevel level, LogTime? moment, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
+    public void Ask(int node, GroupId group, byte[] encoded, ConsistencyLevel level, LogTime? moment, KeyRange? scope, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
     {
         if (IsStandIn(group))
         {
@@ -47,7 +48,7 @@ internal sealed class ClientNetwork(EventQueue events, SimulatedNetwork network,
         else if (nodes[node].Find(group) is { Actor: not null } replica)
         {
             _waiting.Add(++_requests, reply);
-            replica.Offer(new RequestToken(Source, _requests), encoded, level, moment);
+            replica.Offer(new RequestToken(Source, _requests), encoded, level, moment, scope);
         }
         else
         {

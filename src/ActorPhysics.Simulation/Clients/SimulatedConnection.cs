@@ -2,10 +2,12 @@ using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
+using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Simulation.Clients;
 
@@ -40,7 +42,8 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
             ? (request.Payload.ToArray(), request.ReadLevel.Level)
             : (request.EncodeOperation(), ConsistencyLevel.StrongWrite);
         network.Trace?.Note($"{Core.Options.Name} asks {network.Nodes[node].Node}, try {request.Attempts + 1}: {level} ({request.CommandKind}) in {request.Group}");
-        network.Ask(node, request.Group, encoded, level, isSnapshot ? request.ReadLevel.Moment : null, reply =>
+        KeyRange? scope = !request.Scope.IsEmpty && KeyScopeCodec.TryDecode(request.Scope.Span, out KeyRange range) ? range : null;
+        network.Ask(node, request.Group, encoded, level, isSnapshot ? request.ReadLevel.Moment : null, scope, reply =>
         {
             if (nonce != 0 && reply is ClientReply.Applied applied && SessionOpened.TryRead(applied.Result, out SessionOpened opened))
             {

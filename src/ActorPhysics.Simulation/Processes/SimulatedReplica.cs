@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -111,7 +112,7 @@ internal sealed class SimulatedReplica : ISupervisionListener
 
     /// <summary>Hands a client's request to the replica, or answers at once that it cannot be taken in.</summary>
     /// <param name="moment">For a snapshot read.</param>
-    public void Offer(RequestToken token, byte[] encoded, ConsistencyLevel level, LogTime? moment = null)
+    public void Offer(RequestToken token, byte[] encoded, ConsistencyLevel level, LogTime? moment = null, KeyRange? scope = null)
     {
         ReadLevel? read = level switch
         {
@@ -121,7 +122,7 @@ internal sealed class SimulatedReplica : ISupervisionListener
             _ => null,
         };
         _ports.TakenIn(token);
-        bool taken = read is { } asked ? Actor!.TryOfferRead(token, encoded, asked, level, scope: null, moment) : Actor!.TryOfferCommand(token, encoded);
+        bool taken = read is { } asked ? Actor!.TryOfferRead(token, encoded, asked, level, scope, moment) : Actor!.TryOfferCommand(token, encoded);
         RefuseUnless(taken, token);
     }
 

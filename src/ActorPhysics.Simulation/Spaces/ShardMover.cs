@@ -72,7 +72,7 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
     }
 
     private void Send(ulong attempt, int node, GroupId group, byte[] command) =>
-        run.Clients.Ask(node, group, command, ConsistencyLevel.StrongWrite, moment: null, reply => OnReply(attempt, reply));
+        run.Clients.Ask(node, group, command, ConsistencyLevel.StrongWrite, moment: null, scope: null, reply => OnReply(attempt, reply));
 
     private void OnReply(ulong attempt, ClientReply reply)
     {

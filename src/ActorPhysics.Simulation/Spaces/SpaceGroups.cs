@@ -12,7 +12,6 @@ using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Simulation.Spaces;
 
@@ -83,7 +82,7 @@ internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
         ShardMap map = run.Plan.Kind == ShardingKind.Hash ? ShardMap.Uniform(SpaceRun.Space, groups) : ShardMap.Founding(SpaceRun.Space, ShardingKind.Ordered, [.. starts], groups);
         foreach (Shard shard in map.Shards)
         {
-            Found(shard.Group, DrawSeats(run.Plan.Replicas), KeyValueWorkload.Sharded.Machine, new KeysAtBirth(SpaceRun.Space, map.Kind, map.Version, shard.Range));
+            Found(shard.Group, DrawSeats(run.Plan.Replicas), run.Machine, new KeysAtBirth(SpaceRun.Space, map.Kind, map.Version, shard.Range));
         }
 
         return map;

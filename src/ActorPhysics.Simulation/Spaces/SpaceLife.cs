@@ -24,12 +24,13 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
                 served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
             }
 
-            return served.All(each => each) && run.Transactions?.IsServedSince(healedAt) != false;
+            return served.All(each => each) && run.Transactions?.IsServedSince(healedAt) != false && (run.Streams is null || run.Streams.ServedAt >= healedAt);
         }
     }
 
     /// <summary>Nothing is under way any more, and every member of every group has applied the whole of its trunk.</summary>
-    public bool IsSettled => clients.All(client => client.Current is null) && driver.IsIdle && Living.All(IsSettledIn) && UnfinishedTransaction is null;
+    public bool IsSettled =>
+        clients.All(client => client.Current is null) && driver.IsIdle && Living.All(IsSettledIn) && UnfinishedTransaction is null && run.Streams?.IsFinished != false;
 
     public void Accuse()
     {
@@ -49,6 +50,10 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
         else if (Living.FirstOrDefault(group => !IsSettledIn(group)) is { } behind)
         {
             Report(behind, Symptom.LeftBehind, $"{waited} {behind.Founding.Group} is not settled; its trunk ends at {behind.Observatory.Trunk.End}: {Describe(behind)}");
+        }
+        else if (run.Streams is not null)
+        {
+            Report(run.Groups.First(), Symptom.Unanswered, $"{waited} a writer or reader of streams has not finished, or a live feed lacks events");
         }
         else
         {

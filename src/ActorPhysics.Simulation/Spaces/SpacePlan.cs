@@ -25,6 +25,9 @@ public sealed record SpacePlan(
     /// <summary>Who carries transactions out; null where nobody does.</summary>
     public TransactionPlan? Transactions { get; init; }
 
+    /// <summary>Above 0, the space runs the <c>stream</c> machine, for so many persistent entities.</summary>
+    public int StreamEntities { get; init; }
+
     public int Nodes => World.Group.Nodes;
 }
 

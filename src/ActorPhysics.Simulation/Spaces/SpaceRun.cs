@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Linearizability;
 using ActorPhysics.Core;
@@ -23,6 +24,7 @@ using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Spaces.Transactions;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Traces;
@@ -91,6 +93,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         };
         _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SimulatedClient(index, world.Clients, KeyValueWorkload.Sharded, this, _random.Fork()))];
         Transactions = plan.Transactions is { } transactions ? new SpaceTransactions(this, transactions, SeededRandom.For(world.Seed, 13)) : null;
+        Streams = plan.StreamEntities > 0 ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null;
         _faults = new SpaceFaults(this, _nodes, _network);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
     }
@@ -120,8 +123,12 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
     /// <summary>The transactions of the run; null where there are none.</summary>
     internal SpaceTransactions? Transactions { get; }
 
+    /// <summary>The clients of a space of streams; null in a key-value space.</summary>
+    internal StreamWorkload? Streams { get; }
+
     /// <summary>The state machine of the space.</summary>
-    internal StateMachineDefinition Machine => EmittingMachine.Around(KeyValueWorkload.Sharded.Machine, Outside is null ? 0 : Plan.World.EffectsPercent);
+    internal StateMachineDefinition Machine =>
+        Plan.StreamEntities > 0 ? StreamMachine.Definition : EmittingMachine.Around(KeyValueWorkload.Sharded.Machine, Outside is null ? 0 : Plan.World.EffectsPercent);
 
     /// <summary>The newest shard map that was published where anybody can look it up; null where the config group must be asked.</summary>
     internal ShardMap? Map { get; private set; }
@@ -284,6 +291,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         _faults.PlanAll();
         Driver.PlanAll();
         Transactions?.PlanAll();
+        Streams?.Start();
         Advance(new WorldTime((long)Plan.World.FaultPhase.TotalMicroseconds));
         if (!HasEvidence)
         {
@@ -344,7 +352,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         string? undecided = null;
         try
         {
-            evidence.AddRange(new SpaceJudge(this).Judge());
+            evidence.AddRange(Streams is null ? new SpaceJudge(this).Judge() : []);
             Judgement order = OrderJudge.Judge(KeyValueWorkload.Sharded, History, SearchOptions.Default);
             evidence.AddRange(order.Evidence);
             undecided = order.Undecided;
@@ -389,7 +397,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
-                    _faults.Counts.AddRange(Driver.Counts).AddRange(Transactions?.Counts ?? []).Add("Redirection", Redirected).Add("SharedSession", SessionsShared)),
+                    _faults.Counts.AddRange(Driver.Counts).AddRange(Transactions?.Counts ?? Streams?.Counts ?? []).Add("Redirection", Redirected).Add("SharedSession", SessionsShared)),
             },
             Groups = _groups.All.Count(),
             Handoffs = Driver.HandoffsDone,

@@ -15,12 +15,44 @@ public static class SpaceSwarm
 {
     private const ulong Purpose = 6;
     private const ulong ControlPurpose = 8;
+    private const ulong StreamsPurpose = 23;
 
     /// <summary>Half of the spaces are run by the shipped config group, the others by the stand-in, which asks for what that never would.</summary>
     public static SpacePlan Draw(ulong seed)
     {
         SeededRandom control = SeededRandom.For(seed, ControlPurpose);
         return control.OneIn(2) ? DrawControlled(seed, control) : DrawMoved(seed);
+    }
+
+    /// <summary>A space of streams whose shards the stand-in changes, with two competing writers for each entity.</summary>
+    public static SpacePlan DrawStreams(ulong seed, int entities)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(entities);
+        SeededRandom random = SeededRandom.For(seed, StreamsPurpose);
+        SpacePlan plan = DrawAny(seed, random, nodes: 3 + random.Below(3), TimeSpan.FromSeconds(-3));
+
+        // The drawn sizes suit a state of ten short keys, and streams only grow.
+        LineOptions options = plan.World.Options;
+        int Scale(long size) => (int)Math.Max(size, Math.Min(size * entities, 1024 * 1024));
+        return plan with
+        {
+            StreamEntities = entities,
+            PieceBytes = Scale(plan.PieceBytes * 4),
+            World = plan.World with
+            {
+                Clients = plan.World.Clients with { Count = 0 },
+                Options = options with
+                {
+                    SnapshotEveryBytes = Scale(options.SnapshotEveryBytes),
+                    SnapshotChunkBytes = Scale(options.SnapshotChunkBytes * 4),
+                    MaximumBatchEntries = Scale(options.MaximumBatchEntries),
+                    MaximumBatchBytes = Scale(options.MaximumBatchBytes),
+                    MaximumInFlightBytes = Scale(options.MaximumInFlightBytes),
+                    MaximumUncommittedBytes = options.MaximumUncommittedBytes * entities,
+                },
+                LivenessLimit = plan.World.LivenessLimit + TimeSpan.FromSeconds(60),
+            },
+        };
     }
 
     private static SpacePlan DrawControlled(ulong seed, SeededRandom random)
