@@ -39,11 +39,11 @@ public sealed class StreamTests
         string[] names = [.. Enumerable.Range(0, 8).Select(each => $"order/{each} é")];
         Task AppendAsync(long last) => Task.WhenAll(names.Select(name =>
             streams.AppendAsync(name, [new NewEvent(Bytes(name)) { Tags = ["order"] }], new AppendOptions { ExpectedSequence = last }, cancellation)));
-        Task<List<FeedEvent>> live = streams.FollowFeedAsync(cancellation: cancellation).Take(24).ToListAsync(cancellation).AsTask();
-        Task<int> followed = streams.FollowAsync(names[0], to: 3, cancellation: cancellation).CountAsync(cancellation).AsTask();
+        Task<List<FeedEvent>> live = streams.FollowFeedAsync(cancellation: cancellation).CollectAsync(24);
+        Task<List<StreamEvent>> followed = streams.FollowAsync(names[0], to: 3, cancellation: cancellation).CollectAsync();
         List<FeedEvent> resumed = [];
         async Task ResumeAsync(int count) => resumed.AddRange(await streams
-            .ReadFeedAsync("order", resumed is [.., var last] ? FeedOffset.Parse(last.Offset.ToString()) : null, cancellation: cancellation).Take(count).ToListAsync(cancellation));
+            .ReadFeedAsync("order", resumed is [.., var last] ? FeedOffset.Parse(last.Offset.ToString()) : null, cancellation: cancellation).CollectAsync(count));
 
         await AppendAsync(0);
         await ResumeAsync(5);
@@ -58,12 +58,12 @@ public sealed class StreamTests
         foreach (List<FeedEvent> feed in new[] { resumed, await live })
         {
             Assert.All(names, name => Assert.Equal([1, 2, 3], feed.Where(each => each.Event.Stream == name).Select(each => each.Event.Sequence)));
-            Assert.All(feed.Zip(feed.Skip(1)), pair => Assert.True(pair.First.Offset < pair.Second.Offset));
+            Assert.Equal(feed, feed.DistinctBy(each => each.Offset).OrderBy(each => each.Offset));
         }
 
-        Assert.Equal(3, await followed);
-        Assert.Equal(8, await streams.ReadFeedAsync(after: end, cancellation: cancellation).CountAsync(cancellation));
-        Assert.Equal(names, (await streams.ListAsync(cancellation).ToListAsync(cancellation)).Order(StringComparer.Ordinal));
+        Assert.Equal(3, (await followed).Count);
+        Assert.Equal(8, (await streams.ReadFeedAsync(after: end, cancellation: cancellation).CollectAsync()).Count);
+        Assert.Equal(names, (await streams.ListAsync(cancellation).CollectAsync()).Order(StringComparer.Ordinal));
     }
 
     private static async Task WritersAndConsumersAreFenced(StreamClient streams)
@@ -78,10 +78,10 @@ public sealed class StreamTests
         await first.CommitAsync(1);
         StreamConsumer second = await streams.OpenConsumerAsync("cart", "billing");
         await Assert.ThrowsAsync<StreamFencedException>(() => first.CommitAsync(2));
-        await Assert.ThrowsAsync<StreamFencedException>(async () => await first.ReadAsync().CountAsync());
+        await Assert.ThrowsAsync<StreamFencedException>(() => first.ReadAsync().CollectAsync());
         await Assert.ThrowsAsync<RequestRefusedException>(() => second.CommitAsync(4));
-        Assert.Equal([2, 3], await second.ReadAsync().Select(each => each.Sequence).ToListAsync());
-        Assert.Equal(new ConsumerInfo("billing", 1, Lag: 2, IsBelowCliff: false), await streams.ListConsumersAsync("cart").SingleAsync());
+        Assert.Equal([2, 3], (await second.ReadAsync().CollectAsync()).Select(each => each.Sequence));
+        Assert.Equal(new ConsumerInfo("billing", 1, Lag: 2, IsBelowCliff: false), Assert.Single(await streams.ListConsumersAsync("cart").CollectAsync()));
     }
 
     private static async Task RetentionLeavesACliff(StreamClient streams)
@@ -94,21 +94,21 @@ public sealed class StreamTests
 
         var cliff = await Assert.ThrowsAsync<StreamCliffException>(() => streams.ReadPageAsync("clicks", from: 7));
         Assert.Equal((7L, 1500L, 1501L), (cliff.MissingFrom, cliff.MissingThrough, cliff.ResumeAt));
-        cliff = await Assert.ThrowsAsync<StreamCliffException>(async () => await streams.ReadFeedAsync("click").CountAsync());
-        Assert.Equal(0, await streams.ReadFeedAsync("click", cliff.ResumeOffset).CountAsync());
+        cliff = await Assert.ThrowsAsync<StreamCliffException>(() => streams.ReadFeedAsync("click").CollectAsync());
+        Assert.Empty(await streams.ReadFeedAsync("click", cliff.ResumeOffset).CollectAsync());
     }
 
     private static async Task LimitsHold(StreamClient streams, ActorPhysicsClient client)
     {
         string name = new('n', StreamLimits.MaxNameBytes);
         await streams.AppendAsync(name, new byte[StreamLimits.MaxAppendBytes - 8]);
-        Assert.Equal(StreamLimits.MaxAppendBytes - 8, (await streams.ReadAsync(name).SingleAsync()).Data.Length);
+        Assert.Equal(StreamLimits.MaxAppendBytes - 8, Assert.Single(await streams.ReadAsync(name).CollectAsync()).Data.Length);
         await Assert.ThrowsAsync<ArgumentException>(() => streams.AppendAsync(name, new byte[StreamLimits.MaxAppendBytes]));
         await Assert.ThrowsAsync<RequestRefusedException>(async () => await new KvSpaceClient(client, "events").PutAsync("key", Bytes("value")));
 
         await Task.WhenAll(streams.PutBlobAsync(name, "1/a", Bytes("old")), streams.PutBlobAsync(name, "2/a", default));
         await streams.DeleteBlobsAsync(name, "1/");
-        Assert.Equal("2/a", await streams.ListBlobsAsync(name).SingleAsync());
+        Assert.Equal("2/a", Assert.Single(await streams.ListBlobsAsync(name).CollectAsync()));
         Assert.Null(await streams.GetBlobAsync(name, "1/a"));
         Assert.Equal(0, (await streams.GetBlobAsync(name, "2/a"))?.Length);
     }
@@ -121,5 +121,21 @@ public sealed class StreamTests
         CliResult cliff = await cluster.RunAsync("consume", "cart", "--from", "2", "--space", "events");
         Assert.Equal(1, cliff.ExitCode);
         Assert.Contains("events 2 to 3 of stream 'cart' were trimmed by retention. Resume at 4.", cliff.ToString(), StringComparison.Ordinal);
+    }
+}
+
+/// <summary>Akka.Persistence.Sql brings System.Linq.Async, which makes the framework's operators ambiguous here.</summary>
+file static class AsyncSequences
+{
+    public static async Task<List<T>> CollectAsync<T>(this IAsyncEnumerable<T> items, int limit = int.MaxValue)
+    {
+        List<T> list = [];
+        await using IAsyncEnumerator<T> reader = items.GetAsyncEnumerator();
+        while (list.Count < limit && await reader.MoveNextAsync())
+        {
+            list.Add(reader.Current);
+        }
+
+        return list;
     }
 }

@@ -24,6 +24,7 @@ internal static class BenchCommand
         command.Subcommands.Add(CreateKv("write", "Store values under random keys, each acknowledged under a commit certificate.", KvMix.OnlyWrites));
         command.Subcommands.Add(CreateKv("read", "Read random keys.", KvMix.OnlyReads));
         command.Subcommands.Add(CreateTransfer());
+        command.Subcommands.Add(BenchAppendCommand.Create());
         command.Subcommands.Add(BenchIdleCommand.Create());
         return command;
     }

@@ -86,7 +86,12 @@ internal static class StreamsCommand
 
     private static async Task<int> PrintAsync(StreamClient streams, string stream, bool isJson, CancellationToken cancellation)
     {
-        List<ConsumerInfo> consumers = await streams.ListConsumersAsync(stream, cancellation).ToListAsync(cancellation).ConfigureAwait(false);
+        List<ConsumerInfo> consumers = [];
+        await foreach (ConsumerInfo consumer in streams.ListConsumersAsync(stream, cancellation).ConfigureAwait(false))
+        {
+            consumers.Add(consumer);
+        }
+
         StreamInfo info = await streams.DescribeAsync(stream, cancellation).ConfigureAwait(false);
         if (isJson)
         {

@@ -18,6 +18,6 @@ public static class StreamLimits
 
     public const int MaxPageEvents = 1000;
 
-    /// <summary>A page is larger only if it has a single event.</summary>
-    public const int MaxPageBytes = 256 * 1024;
+    /// <summary>A page is larger only if it has a single event. It fits the default frame of Akka.Remote.</summary>
+    public const int MaxPageBytes = 96 * 1024;
 }
