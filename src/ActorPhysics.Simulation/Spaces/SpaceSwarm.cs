@@ -43,7 +43,7 @@ public static class SpaceSwarm
                 Clients = plan.World.Clients with { Count = 0 },
                 Options = options with
                 {
-                    SnapshotEveryBytes = Scale(options.SnapshotEveryBytes),
+                    SnapshotEveryBytes = Scale(options.SnapshotEveryBytes / 8),
                     SnapshotChunkBytes = Scale(options.SnapshotChunkBytes * 4),
                     MaximumBatchEntries = Scale(options.MaximumBatchEntries),
                     MaximumBatchBytes = Scale(options.MaximumBatchBytes),
