@@ -31,12 +31,15 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     private static readonly TimeSpan GoodbyePatience = TimeSpan.FromMilliseconds(500);
 
     private readonly ClientCore _core;
+    private TransactionClient? _transactions;
 
     internal ActorPhysicsClient(ClientCore core)
     {
         _core = core;
-        Transactions = TransactionsBy(new ClientTransactionCarrier(this));
+        _transactions = TransactionsBy(new ClientTransactionCarrier(this));
     }
+
+    private ActorPhysicsClient(ClientCore core, CausalSession session) => (_core, Session) = (core, session);
 
     internal ClientCore GetCore() => _core;
 
@@ -44,7 +47,17 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     internal bool IsOwnedByNode { get; init; }
 
     /// <summary>Transactions over many keys.</summary>
-    public TransactionClient Transactions { get; }
+    public TransactionClient Transactions =>
+        _transactions ?? LazyInitializer.EnsureInitialized(ref _transactions, () => new TransactionClient(new ClientTransactionCarrier(this), _core.Runtime));
+
+    /// <summary>The session that all requests belong to; null unless this client came from <see cref="WithSession"/>.</summary>
+    public CausalSession? Session { get; }
+
+    /// <summary>
+    /// Returns a view of this client whose reads, writes and transactions advance a causal session. It is cheap, shares this client's
+    /// connections, and leaves them open when it is disposed.
+    /// </summary>
+    public ActorPhysicsClient WithSession(CausalSession session) => new(_core, session ?? throw new ArgumentNullException(nameof(session)));
 
     /// <summary>Connects to as many of the given nodes as answer; one is enough.</summary>
     /// <exception cref="ClusterUnreachableException">None answered.</exception>
@@ -76,6 +89,17 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     {
         return _core.Submit(Prepare(RequestKind.Command, group, command, timeout), cancellation);
     }
+
+    /// <summary>
+    /// Hands a command to any replica, which forwards it to the leader later. It needs no quorum, applies at most once and may be lost. An
+    /// exception means that it had no effect.
+    /// </summary>
+    public Task<Reply<WeakWriteStatus>> WriteWeakAsync(GroupId group, ReadOnlyMemory<byte> command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        WeakWriteCalls.WriteAsync(this, Prepare(RequestKind.WeakWrite, group, command, timeout), cancellation);
+
+    /// <summary>Asks what became of a weak write. For an applied one the reply has its coordinate and commit certificate.</summary>
+    public Task<Reply<WeakWriteStatus>> FateAsync(WeakWriteTicket ticket, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        WeakWriteCalls.FateAsync(this, ticket, timeout ?? Options.RequestTimeout, cancellation);
 
     /// <summary>Answers a query at a level of consistency.</summary>
     /// <param name="group">The group that is asked.</param>
@@ -130,6 +154,12 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
             return;
         }
 
+        if (Session is not null)
+        {
+            await (_transactions?.CloseAsync(GoodbyePatience) ?? Task.CompletedTask).ConfigureAwait(false);
+            return;
+        }
+
         List<ClientSession> sessions;
         lock (_core.Gate)
         {
@@ -166,6 +196,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         request.Kind = kind;
         request.Group = group;
         request.Payload = payload;
+        request.CausalSession = Session;
         request.Deadline = _core.Now + TimeLimit.Finite(timeout ?? _core.Options.RequestTimeout);
         return request;
     }

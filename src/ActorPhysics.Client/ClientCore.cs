@@ -443,6 +443,11 @@ internal sealed partial class ClientCore : IAsyncDisposable
             return new ObjectDisposedException(nameof(ActorPhysicsClient));
         }
 
+        if (request is { ReadLevel.Level: ConsistencyLevel.Causal, CausalSession: null })
+        {
+            return new InvalidOperationException($"A causal read needs a session: use the client that {nameof(ActorPhysicsClient.WithSession)} returns.");
+        }
+
         if (!isInternal && _pendingBytes + request.Payload.Length > Options.MaxPendingBytes)
         {
             return new OverloadedException($"{_pendingBytes} payload bytes are pending; the limit is {Options.MaxPendingBytes}.", TimeSpan.Zero);

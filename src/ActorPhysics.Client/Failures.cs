@@ -66,6 +66,12 @@ public sealed class RequestRefusedException(ResponseOutcome outcome, string deta
 {
     public ResponseOutcome Outcome { get; } = outcome;
 
+    /// <summary>For a bounded read that is too stale: the age of the replica's newest proof; null if it has none.</summary>
+    public TimeSpan? ProofAge => Reply.ProofAge;
+
+    /// <summary>For a read that is too stale: by how many entries the replica knows that it lags.</summary>
+    public ulong KnownLagEntries => Reply.KnownLagEntries;
+
     /// <summary>The node's response; <c>default</c> if the client itself refused.</summary>
     internal Reply<ReadOnlyMemory<byte>> Reply { get; set; }
 

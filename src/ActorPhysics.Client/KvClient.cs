@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client;
 
@@ -15,6 +16,10 @@ public sealed class KvClient(ActorPhysicsClient client, GroupId group)
     /// <summary>Stores a value.</summary>
     public ValueTask<Reply<KvResult>> PutAsync(string key, ReadOnlyMemory<byte> value, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         WriteAsync(KvCommands.Put(key, value.Span), timeout, cancellation);
+
+    /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
+    public Task<Reply<WeakWriteStatus>> PutWeakAsync(string key, ReadOnlyMemory<byte> value, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        client.WriteWeakAsync(Group, KvCommands.Put(key, value.Span), timeout, cancellation);
 
     /// <summary>Stores a value if the key is absent; otherwise returns <see cref="KvOutcome.AlreadyPresent"/>.</summary>
     public ValueTask<Reply<KvResult>> PutIfAbsentAsync(

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client;
 
@@ -16,6 +17,10 @@ public sealed class MachineClient<TCommand, TResult, TQuery, TAnswer>(
     /// <summary>Applies a command exactly once. <see cref="ActorPhysicsClient"/> lists the exceptions.</summary>
     public ValueTask<Reply<TResult>> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         MachineReplies.DecodeAsync(client.WriteAsync(Group, MachineReplies.Encode(_codecs.Command, command), timeout, cancellation), _codecs.Result);
+
+    /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
+    public Task<Reply<WeakWriteStatus>> ApplyWeakAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        client.WriteWeakAsync(Group, MachineReplies.Encode(_codecs.Command, command), timeout, cancellation);
 
     /// <summary>Runs a query, which is linearizable by default.</summary>
     public ValueTask<Reply<TAnswer>> QueryAsync(TQuery query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default) =>

@@ -28,23 +28,29 @@ public readonly record struct ReadLevel
     /// <summary>Reads any one replica, which may be stale. The reply gives its known lag.</summary>
     public static ReadLevel Follower => new(ConsistencyLevel.FollowerRead);
 
-    /// <summary>A read from a quorum, without the leader. Nodes do not implement this level and refuse it.</summary>
+    /// <summary>Reads any replica that has applied what the session has read and written. It needs <see cref="ActorPhysicsClient.WithSession"/>.</summary>
+    public static ReadLevel Causal => new(ConsistencyLevel.Causal);
+
+    /// <summary>Linearizable without the leader: a replica polls the voters, and answers when it has applied the highest entry that they hold.</summary>
     public static ReadLevel Quorum => new(ConsistencyLevel.QuorumRead);
 
-    /// <summary>A read with a bounded lag in entries. Nodes do not implement this level and refuse it.</summary>
+    /// <summary>Reads any replica that lags by at most so many entries, as of a proof whose age <see cref="Reply{T}.ProofAge"/> states.</summary>
     public static ReadLevel WithinEntries(ulong maxLagEntries)
     {
         ArgumentOutOfRangeException.ThrowIfZero(maxLagEntries);
         return new ReadLevel(ConsistencyLevel.BoundedStaleness, maxLagEntries);
     }
 
-    /// <summary>A read with a bounded lag in time, rounded up to milliseconds. Nodes do not implement this level and refuse it.</summary>
+    /// <summary>Reads any replica that can prove that it was up to date at most this long ago, rounded up to milliseconds.</summary>
     public static ReadLevel Within(TimeSpan maxLag)
     {
         maxLag = TimeLimit.Finite(maxLag);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(maxLag, TimeSpan.Zero);
         return new ReadLevel(ConsistencyLevel.BoundedStaleness, maxLagMs: (uint)Math.Clamp(Math.Ceiling(maxLag.TotalMilliseconds), 1, uint.MaxValue));
     }
+
+    /// <summary>A read with both bounds.</summary>
+    public static ReadLevel Within(TimeSpan maxLag, ulong maxLagEntries) => new(ConsistencyLevel.BoundedStaleness, WithinEntries(maxLagEntries).MaxLagEntries, Within(maxLag).MaxLagMs);
 
     /// <summary>The state of one moment, of whatever group is asked; see <see cref="ActorPhysicsClient.ReadSnapshotAsync"/>.</summary>
     internal static ReadLevel At(LogTime moment) => new(ConsistencyLevel.SnapshotRead, moment: moment);

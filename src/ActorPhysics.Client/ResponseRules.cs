@@ -30,6 +30,7 @@ internal sealed class ResponseRules(ClientCore core)
         PendingTable.EndAttempt(request);
         request.List?.Remove(request);
         request.OpenAttempts--;
+        request.CausalSession?.Observe(response);
         connection.LastWait = connection.LastHeard - request.SentAt;
         if (response.Outcome != ResponseOutcome.Overloaded)
         {
@@ -44,7 +45,7 @@ internal sealed class ResponseRules(ClientCore core)
         {
             request.Route?.Served();
             core.Remove(request);
-            request.Succeed(ReplyOf(response, proof));
+            request.Succeed(ReplyOf(request, response, proof));
             return request;
         }
 
@@ -56,15 +57,19 @@ internal sealed class ResponseRules(ClientCore core)
 
         if (failure is RequestRefusedException refusal)
         {
-            (refusal.Reply, refusal.Reason) = (ReplyOf(response, proof), Reason(response));
+            (refusal.Reply, refusal.Reason) = (ReplyOf(request, response, proof), Reason(response));
         }
 
         End(request, failure, response.Outcome);
         return request;
     }
 
-    private static Reply<ReadOnlyMemory<byte>> ReplyOf(in ClientResponse response, ReadOnlyMemory<byte> proof) =>
-        new(response.Result.ToArray(), response.Coordinate, response.Ordinal, response.Frontier, response.Level, proof, response.KnownLagEntries);
+    private static Reply<ReadOnlyMemory<byte>> ReplyOf(PendingRequest request, in ClientResponse response, ReadOnlyMemory<byte> proof) =>
+        new(response.Result.ToArray(), response.Coordinate, response.Ordinal, response.Frontier, response.Level, proof, response.KnownLagEntries)
+        {
+            Token = request.CausalSession?.Token,
+            ProofAgeMs = response.ProofAgeMs,
+        };
 
     /// <summary>Sees to it that the request goes on, or says how it ends.</summary>
     private Exception? Answer(NodeLink from, PendingRequest request, in ClientResponse response)
@@ -95,6 +100,12 @@ internal sealed class ResponseRules(ClientCore core)
                 return AskLater(request, response);
             case ResponseOutcome.KeyLocked when request.Route is not null:
                 core.LockMet();
+                if (request.Route.Kind == RouteKind.AnyReplica)
+                {
+                    // Only this replica may still hold the lock.
+                    request.Route.Lost(from);
+                }
+
                 core.Postpone(request, core.Backoff.PauseOfLock(request.Postponements));
                 return null;
             case ResponseOutcome.SessionExpired:
@@ -149,9 +160,18 @@ internal sealed class ResponseRules(ClientCore core)
     private RequestRefusedException? AskElsewhereLater(NodeLink from, GroupRoute route, PendingRequest request, in ClientResponse response)
     {
         route.Lost(from);
-        if (response.Outcome == ResponseOutcome.TooStale && request.Postponements >= core.Links.Count())
+        if (response.Outcome == ResponseOutcome.TooStale)
         {
-            return new RequestRefusedException(ResponseOutcome.TooStale, request.LastTrouble);
+            // Some replica has applied what a causal token covers, so that read goes on until its timeout.
+            request.StaleRefusal = new RequestRefusedException(ResponseOutcome.TooStale, $"{from.Address}: {Reason(response)}")
+            {
+                Reply = ReplyOf(request, response, default),
+                Reason = Reason(response),
+            };
+            if (request.ReadLevel.Level != ConsistencyLevel.Causal && request.Postponements >= core.Links.Count())
+            {
+                return request.StaleRefusal;
+            }
         }
 
         core.Postpone(request, core.Backoff.Pause(request.Postponements, AdvisedBy(response)));

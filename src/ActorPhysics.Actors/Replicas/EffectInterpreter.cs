@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -172,6 +173,7 @@ internal sealed class EffectInterpreter(
                 break;
             case RoleChanged change:
                 RememberLeader(change);
+                engine.HasKnownLeader |= !change.Leader.IsNone;
                 ports.Observer.RoleChanged(_configuration, change);
                 break;
             default:
@@ -265,6 +267,7 @@ internal sealed class EffectInterpreter(
             commands += entry.CommandCount;
             engine.EntryApplied?.Invoke(before);
             engine.BlockedReads.Retry(State);
+            engine.LocalReads?.RetryLocked();
             if (item.Waiting.Count == 0 || item.Waiting[0] == Unanswered)
             {
                 continue;
@@ -360,6 +363,12 @@ internal sealed class EffectInterpreter(
             if (State.IsLogOnly || Halt is not null)
             {
                 ports.Replies.Refused(read.Request, Refusal.Unavailable, HintAt(engine.Leader), State.IsLogOnly ? "a witness keeps no state" : "the replica is halted");
+                continue;
+            }
+
+            if (read is { Level: LevelRequests.CertificateOnly, Query.IsEmpty: true })
+            {
+                ports.Replies.Served(read.Request, QueryOutcome.Answered, [], read.Level, frontier, lag, proof);
                 continue;
             }
 

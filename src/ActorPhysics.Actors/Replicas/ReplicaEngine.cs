@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.StateMachines;
@@ -54,6 +55,13 @@ public sealed class ReplicaEngine
     internal LockQueue Locks { get; }
     internal BlockedReads BlockedReads { get; }
     internal Admission Admission { get; }
+    internal ReplicaPorts Ports => _ports;
+
+    /// <summary>Null until the replica needs one.</summary>
+    internal LocalReads? LocalReads { get; set; }
+
+    /// <summary>Whether the replica has led, or heard a leader, in this run.</summary>
+    internal bool HasKnownLeader { get; set; }
 
     /// <summary>The size of the state as the machine reports it, or else that of its newest snapshot.</summary>
     internal long StateBytes => (Halt is null ? State.SizeBytes : null) ?? _replica.SnapshotBytes;

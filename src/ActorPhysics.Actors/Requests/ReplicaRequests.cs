@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text;
+using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Runtime;
@@ -47,6 +48,9 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             _ when replica.IsHalted => new RequestRefusal(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica waits for the decision on a quarantine"),
             RequestKind.Command => OfferCommand(replica, request.Operation, token, isNode),
             RequestKind.Read => OfferRead(replica, request.Operation, token),
+            RequestKind.ReadPosition when ReplicaPosition.IsCertified(request.Operation) =>
+                Answer(replica, replica.TryOfferRead(token, [], ReadLevel.Strong, LevelRequests.CertificateOnly)),
+            RequestKind.ReadPosition => QuorumPoll.Answer(replica, token),
             RequestKind.TransferLeadership => OfferTransfer(replica, request.Operation, token),
             RequestKind.ChangeMembership => OfferMembership(replica, request.Operation, token),
             _ => Bad("the operation is malformed, or unknown to this version"),
@@ -112,7 +116,12 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
     {
         if (!ReadOperation.TryRead(operation, out ReadOperation read))
         {
-            return Bad("the read is malformed");
+            return Bad(read.Level switch
+            {
+                ConsistencyLevel.BoundedStaleness => "the read is malformed: bounded staleness needs a bound in time or in entries",
+                ConsistencyLevel.StrongWrite or ConsistencyLevel.WeakWrite => $"the read is malformed: {read.Level} is no level of reads",
+                _ => Enum.IsDefined(read.Level) ? "the read is malformed" : $"the read level {read.Level} is unknown to this version",
+            });
         }
 
         ReadLevel? level = read.Level switch

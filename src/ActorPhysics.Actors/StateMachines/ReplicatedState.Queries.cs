@@ -77,6 +77,9 @@ public sealed partial class ReplicatedState
         }
     }
 
+    /// <summary>Whether another group owns a command's key. If so, <paramref name="refusal"/> says which.</summary>
+    internal bool IsForAnotherShard(ReadOnlySpan<byte> command, Wire.Buffers.PooledBuffer refusal) => _keys?.Refuse(command, refusal) == Protocol.Sessions.CommandStatus.WrongShard;
+
     /// <summary>An undecodable query has no key, and would be sent from shard to shard until its deadline.</summary>
     private QueryOutcome NotAdmitted(ReadOnlySpan<byte> query, int start, Wire.Buffers.PooledBuffer answer)
     {

@@ -60,7 +60,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
             linkActor.Tell(this, ActorRefs.NoSender);
         }
 
-        int bytes = request.Payload.Length + request.Scope.Length;
+        int bytes = request.Payload.Length + request.Scope.Length + envelope.Token.Length;
         if (frame.Fits(node, bytes))
         {
             _queued.Add((envelope.Group, ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(envelope with { Operation = request.EncodeOperation() })));

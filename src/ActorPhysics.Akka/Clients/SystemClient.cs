@@ -66,9 +66,10 @@ internal sealed class SystemClient
         }
 
         OperationReply reply;
+        CausalSession? session = operation is { Token: not null } or GroupRead { Level: ConsistencyLevel.Causal } ? new CausalSession(operation.Token) : null;
         try
         {
-            reply = ReplyOf(await Client.GetCore().Submit(RequestOf(target, operation), CancellationToken.None, traceParent: operation.TraceParent).ConfigureAwait(false), operation);
+            reply = ReplyOf(await SubmitAsync(target, operation, session).ConfigureAwait(false), operation);
         }
         catch (Exception failure)
         {
@@ -76,16 +77,16 @@ internal sealed class SystemClient
         }
 
         _limits.Remove(group, operation.Payload.Length);
-        Reply(asker, reply, self);
+        Reply(asker, session is null ? reply : reply with { Token = session.Token }, self);
     }
 
     /// <summary>Tells a reply, without its result if that would not reach the asker.</summary>
     public void Reply(IActorRef asker, OperationReply reply, IActorRef self)
     {
-        int bytes = reply.Result.Length + reply.Proof.Length;
+        int bytes = reply.Result.Length + reply.Proof.Length + (reply.Token?.Bytes.Length ?? 0);
         if (!Frame.Fits(asker, bytes))
         {
-            reply = new OperationReply(reply.IsDone ? ResponseOutcome.ResultTooLarge : reply.Outcome, reply.MayHaveTakenEffect) { Detail = Frame.Refusal(bytes) };
+            reply = new OperationReply(reply.IsDone ? ResponseOutcome.ResultTooLarge : reply.Outcome, reply.MayHaveTakenEffect) { Detail = Frame.Refusal(bytes), Token = reply.Token };
         }
 
         asker.Tell(reply, self);
@@ -110,18 +111,33 @@ internal sealed class SystemClient
         }
     }
 
-    private PendingRequest RequestOf(PartAnchor target, GroupOperation operation)
+    private ValueTask<Reply<ReadOnlyMemory<byte>>> SubmitAsync(PartAnchor target, GroupOperation operation, CausalSession? session) => operation switch
+    {
+        WeakWrite => EncodeAsync(WeakWriteCalls.WriteAsync(Client, RequestOf(target, operation, session), CancellationToken.None)),
+        AskFate ask => EncodeAsync(Client.FateAsync(ask.Ticket, ask.Patience)),
+        _ => Client.GetCore().Submit(RequestOf(target, operation, session), CancellationToken.None, traceParent: operation.TraceParent),
+    };
+
+    private static async ValueTask<Reply<ReadOnlyMemory<byte>>> EncodeAsync(Task<Reply<WeakWriteStatus>> call)
+    {
+        Reply<WeakWriteStatus> reply = await call.ConfigureAwait(false);
+        return reply.With<ReadOnlyMemory<byte>>(reply.Result.Encode());
+    }
+
+    private PendingRequest RequestOf(PartAnchor target, GroupOperation operation, CausalSession? session)
     {
         RequestKind kind = operation switch
         {
             StrongWrite or GroupOrder => RequestKind.Command,
+            WeakWrite => RequestKind.WeakWrite,
             GroupRead => RequestKind.Read,
             OutboxRead => RequestKind.ReadOutbox,
             _ => throw new RequestRefusedException(ResponseOutcome.BadRequest, $"no request carries {operation.GetType().Name}"),
         };
         PendingRequest request = Client.PrepareFor(target, kind, operation.Payload, operation.Patience, isPatient: true);
         request.CommandKind = operation is GroupOrder order ? order.Kind : CommandKind.User;
-        request.ReadLevel = operation is GroupRead read ? new ReadLevel(read.Level) : default;
+        request.ReadLevel = operation is GroupRead read ? read.ReadLevel : default;
+        request.CausalSession = session;
         request.ContinueInline();
         return request;
     }
@@ -134,6 +150,8 @@ internal sealed class SystemClient
         Frontier = reply.Frontier,
         Level = reply.Level,
         Proof = reply.EncodedProof,
+        KnownLagEntries = reply.KnownLagEntries,
+        ProofAge = reply.ProofAge,
     };
 
     private static OperationReply ReplyOf(Exception failure, GroupOperation operation)
@@ -149,7 +167,12 @@ internal sealed class SystemClient
             _ => ResponseOutcome.Unknown,
         };
         bool hadNoEffect = failure is ObjectDisposedException or RequestException { MayHaveTakenEffect: false };
-        return new OperationReply(outcome, operation.IsWrite && !hadNoEffect) { Detail = refusal?.Reason ?? failure.Message, Result = refusal?.Reply.Result ?? default };
+        return ReplyOf(refusal?.Reply ?? default, operation) with
+        {
+            Outcome = outcome,
+            MayHaveTakenEffect = operation.IsWrite && !hadNoEffect,
+            Detail = refusal?.Reason ?? failure.Message,
+        };
     }
 
     // A single node without remoting needs no usable address.

@@ -41,16 +41,33 @@ internal static class MachineCalls
 
     /// <param name="message">What carries the operation; null: it goes as it is.</param>
     /// <exception cref="OperationException">There is no result.</exception>
-    public static async Task<(T Result, OperationReply Reply)> AskAsync<T>(IActorRef actor, GroupOperation operation, ICommandCodec<T> codec, object? message = null)
+    public static async Task<(T Result, OperationReply Reply)> AskAsync<T>(
+        IActorRef actor, GroupOperation operation, ICommandCodec<T> codec, object? message = null, CausalSession? session = null)
     {
-        OperationReply reply = await AskAsync(actor, operation, message ?? operation, Grace, CancellationToken.None).ConfigureAwait(false);
-        if (!reply.IsDone)
-        {
-            throw new OperationException(reply);
-        }
-
+        OperationReply reply = await RequireAsync(actor, operation, message, session).ConfigureAwait(false);
         return codec.TryDecode(reply.Result.Span, out T? result, out string? refusal)
             ? (result, reply)
             : throw new OperationException(reply with { Outcome = ResponseOutcome.BadRequest, Detail = $"the result cannot be read: {refusal}" });
+    }
+
+    /// <exception cref="OperationException">The operation failed.</exception>
+    public static async Task<(WeakWriteStatus Result, OperationReply Reply)> AskStatusAsync(IActorRef actor, GroupOperation operation, object? message = null)
+    {
+        OperationReply reply = await RequireAsync(actor, operation, message, session: null).ConfigureAwait(false);
+        return (reply.WeakWrite!, reply);
+    }
+
+    public static GroupRead Read(ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan? patience, CausalSession? session) =>
+        level.Level == ConsistencyLevel.Causal && session is null
+            ? throw new InvalidOperationException("A causal read needs a session: use the reference that WithSession returns.")
+            : new(query, patience ?? Patience, level.Level) { Within = TimeSpan.FromMilliseconds(level.MaxLagMs), WithinEntries = level.MaxLagEntries, Token = session?.Token };
+
+    private static async Task<OperationReply> RequireAsync(IActorRef actor, GroupOperation operation, object? message, CausalSession? session)
+    {
+        OperationReply reply = await AskAsync(actor, operation, message ?? operation, Grace, CancellationToken.None).ConfigureAwait(false);
+
+        // The actor of an older system drops the token.
+        session?.Merge(reply.Token ?? (reply.IsDone ? CausalToken.Saturated : CausalToken.Empty));
+        return reply.IsDone ? reply : throw new OperationException(reply);
     }
 }

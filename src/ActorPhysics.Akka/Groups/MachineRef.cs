@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Client;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
@@ -21,16 +22,39 @@ public sealed class MachineRef<TCommand, TResult, TQuery, TAnswer>(IActorRef act
 
     public IActorRef Actor { get; } = actor;
 
+    private CausalSession? Session { get; init; }
+
     /// <summary>Applies a command exactly once. Returns its result, and the reply with its certificate.</summary>
     /// <exception cref="OperationException">There is no result; the exception says whether the command may have taken effect.</exception>
     public Task<(TResult Result, OperationReply Reply)> ApplyAsync(TCommand command, TimeSpan? patience = null) =>
-        MachineCalls.AskAsync(Actor, Write(command, patience), _codecs.Result);
+        MachineCalls.AskAsync(Actor, Write(command, patience), _codecs.Result, session: Session);
 
     /// <summary>Answers a query.</summary>
     /// <exception cref="OperationException">There is no answer.</exception>
     public Task<(TAnswer Result, OperationReply Reply)> QueryAsync(TQuery query, ConsistencyLevel level = ConsistencyLevel.StrongRead, TimeSpan? patience = null) =>
-        MachineCalls.AskAsync(Actor, new GroupRead(MachineCalls.Encode(_codecs.Query, query), patience ?? MachineCalls.Patience, level), _codecs.Answer);
+        QueryAtAsync(query, new ReadLevel(level), patience);
+
+    /// <summary>Answers a query at a level with parameters, such as <see cref="ReadLevel.Within(TimeSpan)"/>.</summary>
+    /// <exception cref="OperationException">There is no answer.</exception>
+    public Task<(TAnswer Result, OperationReply Reply)> QueryAtAsync(TQuery query, ReadLevel level, TimeSpan? patience = null) =>
+        MachineCalls.AskAsync(Actor, MachineCalls.Read(MachineCalls.Encode(_codecs.Query, query), level, patience, Session), _codecs.Answer, session: Session);
+
+    /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
+    public Task<(WeakWriteStatus Result, OperationReply Reply)> ApplyWeakAsync(TCommand command, TimeSpan? patience = null)
+    {
+        var write = new WeakWrite(MachineCalls.Encode(_codecs.Command, command), patience ?? MachineCalls.Patience) { Token = Session?.Token };
+        return MachineCalls.AskStatusAsync(Actor, write);
+    }
+
+    /// <inheritdoc cref="ActorPhysicsClient.FateAsync"/>
+    public Task<(WeakWriteStatus Result, OperationReply Reply)> FateAsync(WeakWriteTicket ticket, TimeSpan? patience = null) =>
+        MachineCalls.AskStatusAsync(Actor, new AskFate(ticket, patience ?? MachineCalls.Patience));
+
+    /// <summary>Returns a reference whose commands and queries advance a causal session.</summary>
+    public MachineRef<TCommand, TResult, TQuery, TAnswer> WithSession(CausalSession session) =>
+        new(Actor, _codecs) { Session = session ?? throw new ArgumentNullException(nameof(session)) };
 
     /// <summary>A command as a message, for <c>Tell</c>; the answer is an <see cref="OperationReply"/>.</summary>
-    public StrongWrite Write(TCommand command, TimeSpan? patience = null) => new(MachineCalls.Encode(_codecs.Command, command), patience ?? MachineCalls.Patience);
+    public StrongWrite Write(TCommand command, TimeSpan? patience = null) =>
+        new(MachineCalls.Encode(_codecs.Command, command), patience ?? MachineCalls.Patience) { Token = Session?.Token };
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Commands;
@@ -11,7 +12,10 @@ namespace ActorPhysics.Akka.Messages;
 /// <param name="Patience">The timeout, which may be <see cref="Timeout.InfiniteTimeSpan"/>. A reply is sent when it expires, too.</param>
 public abstract record GroupOperation(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : IPhysicsMessage
 {
-    internal bool IsWrite => this is StrongWrite or GroupOrder;
+    /// <summary>Puts the operation into a causal session: <see cref="CausalToken.Empty"/> at first, then the last <see cref="OperationReply.Token"/>.</summary>
+    public CausalToken? Token { get; init; }
+
+    internal bool IsWrite => this is StrongWrite or WeakWrite or GroupOrder;
 
     /// <summary>The span in which the operation was created. Akka.NET does not carry <see cref="Activity.Current"/> from actor to actor.</summary>
     internal string? TraceParent { get; init; } = Telemetry.Source.HasListeners() ? Activity.Current?.Id : null;
@@ -19,6 +23,12 @@ public abstract record GroupOperation(ReadOnlyMemory<byte> Payload, TimeSpan Pat
 
 /// <summary>A command: applied once, however often it has to be sent, and acknowledged under a commit certificate.</summary>
 public sealed record StrongWrite(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : GroupOperation(Payload, Patience);
+
+/// <summary>A command that any replica accepts and forwards later. It applies at most once and may be lost. See <see cref="OperationReply.WeakWrite"/>.</summary>
+public sealed record WeakWrite(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : GroupOperation(Payload, Patience);
+
+/// <summary>Asks the actor of any group or space what became of a weak write. See <see cref="OperationReply.WeakWrite"/>.</summary>
+public sealed record AskFate(WeakWriteTicket Ticket, TimeSpan Patience) : GroupOperation(ReadOnlyMemory<byte>.Empty, Patience);
 
 /// <summary>
 /// A command about a transaction or the outbox: a repetition changes nothing, so it needs no session. Only this library's own actors send it.
@@ -29,8 +39,21 @@ internal sealed record GroupOrder(CommandKind Kind, ReadOnlyMemory<byte> Payload
 internal sealed record OutboxRead(ReadOnlyMemory<byte> Payload, TimeSpan Patience) : GroupOperation(Payload, Patience);
 
 /// <summary>A query.</summary>
-/// <param name="Level"><see cref="ConsistencyLevel.StrongRead"/>, <see cref="ConsistencyLevel.LeaseRead"/> or <see cref="ConsistencyLevel.FollowerRead"/>.</param>
-public sealed record GroupRead(ReadOnlyMemory<byte> Payload, TimeSpan Patience, ConsistencyLevel Level = ConsistencyLevel.StrongRead) : GroupOperation(Payload, Patience);
+/// <param name="Level">Any level of reads except <see cref="ConsistencyLevel.SnapshotRead"/>. Bounded staleness needs at least one of the two bounds.</param>
+public sealed record GroupRead(ReadOnlyMemory<byte> Payload, TimeSpan Patience, ConsistencyLevel Level = ConsistencyLevel.StrongRead) : GroupOperation(Payload, Patience)
+{
+    /// <summary>For bounded staleness: how old the replica's proof may be. Zero is no bound.</summary>
+    public TimeSpan Within
+    {
+        get;
+        init => field = value >= TimeSpan.Zero ? value : throw new ArgumentOutOfRangeException(nameof(value), value, "The bound must not be negative.");
+    }
+
+    /// <summary>For bounded staleness: by how many entries the replica may lag. 0 is no bound.</summary>
+    public ulong WithinEntries { get; init; }
+
+    internal ReadLevel ReadLevel => new(Level, WithinEntries, Within == TimeSpan.Zero ? 0 : ReadLevel.Within(Within).MaxLagMs);
+}
 
 /// <summary>An operation that is routed to the group that owns a key of a space.</summary>
 public sealed record SpaceOperation(string Space, SpaceKey Key, GroupOperation Operation) : IPhysicsMessage;
@@ -51,13 +74,25 @@ public sealed record OperationReply(ResponseOutcome Outcome, bool MayHaveTakenEf
     /// <summary>The command's place within that entry.</summary>
     public EntryOrdinal Ordinal { get; init; }
 
-    /// <summary>The frontier consulted: C for writes and linearizable reads, A for follower reads.</summary>
+    /// <summary>The frontier consulted: C for writes and for strong and lease reads, E for weak writes, A otherwise.</summary>
     public Coordinate Frontier { get; init; }
 
     public ConsistencyLevel Level { get; init; }
 
     /// <summary>The encoded certificate; <see cref="Wire.Certificates.ProofCodec"/> proves it again. Empty when the level has none.</summary>
     public ReadOnlyMemory<byte> Proof { get; init; }
+
+    /// <summary>How far the frontier is known to lie behind the commit frontier.</summary>
+    public ulong KnownLagEntries { get; init; }
+
+    /// <summary>For a bounded read, also one that is too stale: the age of the replica's proof. Otherwise null.</summary>
+    public TimeSpan? ProofAge { get; init; }
+
+    /// <summary>In a causal session: the operation's token, advanced to cover this reply. Null outside one.</summary>
+    public CausalToken? Token { get; init; }
+
+    /// <summary>The ticket and fate of a weak write; null for other operations.</summary>
+    public WeakWriteStatus? WeakWrite => IsDone && Level == ConsistencyLevel.WeakWrite ? WeakWriteStatus.Decode(Result.Span) : null;
 
     /// <summary>The reason for a failure; empty on success.</summary>
     public string Detail { get; init; } = "";
@@ -71,6 +106,9 @@ public sealed record OperationReply(ResponseOutcome Outcome, bool MayHaveTakenEf
         Frontier = response.Frontier,
         Level = response.Level,
         Proof = proof,
+        KnownLagEntries = response.KnownLagEntries,
+        ProofAge = response.ProofAgeMs == 0 ? null : TimeSpan.FromMilliseconds(response.ProofAgeMs),
+        Token = PhysicsSerializer.TokenOf(response.Token),
         Detail = System.Text.Encoding.UTF8.GetString(response.Detail),
     };
 }

@@ -36,6 +36,8 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         RequestBatch => "requests.1",
         ResponseBatch => "responses.1",
         StrongWrite => "write.1",
+        WeakWrite => "weak-write.1",
+        AskFate => "ask-fate.1",
         GroupRead => "read.1",
         GroupOrder => "order.1",
         OutboxRead => "read-outbox.1",
@@ -95,6 +97,8 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
             new RequestBatch(new GroupId(batch.Group), [.. batch.Requests.Select(request => request.Memory)], batch.Cluster)),
         "responses.1" => Read(Protos.ResponseBatch.Parser, bytes, ResponsesOf),
         "write.1" => Read(Protos.GroupOperation.Parser, bytes, WriteOf),
+        "weak-write.1" => Read(Protos.GroupOperation.Parser, bytes, WeakWriteOf),
+        "ask-fate.1" => Read(Protos.GroupOperation.Parser, bytes, AskFateOf),
         "read.1" => Read(Protos.GroupOperation.Parser, bytes, ReadOf),
         "order.1" => Read(Protos.GroupOperation.Parser, bytes, OrderOf),
         "read-outbox.1" => Read(Protos.GroupOperation.Parser, bytes, static read => new OutboxRead(read.Payload.Memory, PatienceOf(read))),
@@ -184,6 +188,10 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         Level = operation is GroupRead read ? (uint)read.Level : 0,
         Kind = operation is GroupOrder order ? (uint)order.Kind : 0,
         TraceParent = operation.TraceParent ?? "",
+        Token = operation.Token is { } token ? ByteString.CopyFrom(token.Bytes) : ByteString.Empty,
+        MaxLagMs = (operation as GroupRead)?.ReadLevel.MaxLagMs ?? 0,
+        MaxLagEntries = (operation as GroupRead)?.WithinEntries ?? 0,
+        Ticket = (operation as AskFate)?.Ticket.ToString() ?? "",
     };
 
     private static Protos.SpaceOperation Encode(SpaceOperation space)
@@ -193,6 +201,12 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         {
             case StrongWrite write:
                 message.Write = Encode(write);
+                break;
+            case WeakWrite write:
+                message.WeakWrite = Encode(write);
+                break;
+            case AskFate ask:
+                message.AskFate = Encode(ask);
                 break;
             case GroupRead read:
                 message.Read = Encode(read);
@@ -212,16 +226,31 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         Protos.SpaceOperation.OperationOneofCase.Write => WriteOf(space.Write),
         Protos.SpaceOperation.OperationOneofCase.Read => ReadOf(space.Read),
         Protos.SpaceOperation.OperationOneofCase.Order => OrderOf(space.Order),
+        Protos.SpaceOperation.OperationOneofCase.WeakWrite => WeakWriteOf(space.WeakWrite),
+        Protos.SpaceOperation.OperationOneofCase.AskFate => AskFateOf(space.AskFate),
         _ => throw new System.Runtime.Serialization.SerializationException("the operation on a key is unknown to this version"),
     });
 
     private static GroupOrder OrderOf(Protos.GroupOperation order) => new((CommandKind)order.Kind, order.Payload.Memory, PatienceOf(order)) { TraceParent = TraceOf(order) };
 
-    private static StrongWrite WriteOf(Protos.GroupOperation write) => new(write.Payload.Memory, PatienceOf(write)) { TraceParent = TraceOf(write) };
+    private static StrongWrite WriteOf(Protos.GroupOperation write) => new(write.Payload.Memory, PatienceOf(write)) { TraceParent = TraceOf(write), Token = TokenOf(write.Token.Span) };
+
+    private static WeakWrite WeakWriteOf(Protos.GroupOperation write) => new(write.Payload.Memory, PatienceOf(write)) { Token = TokenOf(write.Token.Span) };
+
+    private static AskFate AskFateOf(Protos.GroupOperation ask) => new(WeakWriteTicket.Parse(ask.Ticket), PatienceOf(ask)) { Token = TokenOf(ask.Token.Span) };
+
+    internal static CausalToken? TokenOf(ReadOnlySpan<byte> bytes) => bytes.IsEmpty ? null
+        : CausalToken.TryDecode(bytes, default, out CausalToken? token, out string? reason) ? token
+        : throw new System.Runtime.Serialization.SerializationException(reason);
 
     private static string? TraceOf(Protos.GroupOperation operation) => operation.TraceParent.Length > 0 ? operation.TraceParent : null;
 
-    private static GroupRead ReadOf(Protos.GroupOperation read) => new(read.Payload.Memory, PatienceOf(read), (ConsistencyLevel)read.Level);
+    private static GroupRead ReadOf(Protos.GroupOperation read) => new(read.Payload.Memory, PatienceOf(read), (ConsistencyLevel)read.Level)
+    {
+        Token = TokenOf(read.Token.Span),
+        Within = TimeSpan.FromMilliseconds(read.MaxLagMs),
+        WithinEntries = read.MaxLagEntries,
+    };
 
     private static TimeSpan PatienceOf(Protos.GroupOperation operation) => TimeSpan.FromMilliseconds(Math.Min(operation.PatienceMs, Client.TimeLimit.Forever.TotalMilliseconds));
 
@@ -290,6 +319,9 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
             Ordinal = reply.Ordinal,
             Frontier = reply.Frontier,
             Level = reply.Level,
+            KnownLagEntries = reply.KnownLagEntries,
+            ProofAgeMs = (ulong)reply.ProofAge.GetValueOrDefault().TotalMilliseconds,
+            Token = reply.Token is { } token ? token.Bytes : default,
             Detail = System.Text.Encoding.UTF8.GetBytes(reply.Detail),
         };
         return new Protos.OperationReply

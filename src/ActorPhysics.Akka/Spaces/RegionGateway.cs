@@ -34,6 +34,9 @@ internal sealed class RegionGateway(SystemClient client, string space, IActorRef
             case SpaceOperation keyed:
                 _ = client.ServeAsync(new PartAnchor(space, default, keyed.Key), keyed.Operation, Sender, Self);
                 break;
+            case AskFate ask:
+                _ = client.ServeAsync(new PartAnchor("", ask.Ticket.Group, default), ask, Sender, Self);
+                break;
             case Terminated:
                 Context.Stop(Self);
                 break;
@@ -43,8 +46,13 @@ internal sealed class RegionGateway(SystemClient client, string space, IActorRef
         }
     }
 
-    /// <summary>What does not fit into a frame, or has no deadline that would end the wait for a dead entity, is served by this system's own client.</summary>
+    /// <summary>
+    /// What does not fit into a frame, or has no deadline that would end the wait for a dead entity, is served by this system's own client. So are
+    /// sessions and the levels that must work while the entity's node is unreachable.
+    /// </summary>
     private bool MayTravel(SpaceOperation keyed) => keyed.Operation.Payload.Length + keyed.Key.Bytes.Length <= client.Frame.MaxBytes
+        && keyed.Operation is { Token: null }
+            and not (WeakWrite or AskFate or GroupRead { Level: ConsistencyLevel.Causal or ConsistencyLevel.BoundedStaleness or ConsistencyLevel.QuorumRead })
         && Client.TimeLimit.ForTimer(keyed.Operation.Patience) != Timeout.InfiniteTimeSpan;
 
     private async Task AskEntityAsync(GroupId owner, SpaceOperation keyed, IActorRef asker, IActorRef self)

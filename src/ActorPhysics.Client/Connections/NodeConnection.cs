@@ -76,6 +76,7 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
             PatienceMs = (uint)Math.Clamp((request.Deadline - now).TotalMilliseconds, 1, uint.MaxValue),
             Kind = request.Kind,
             TraceParent = request.TraceParent,
+            Token = request.CausalSession is { } session ? session.Token.Bytes : default,
         });
         request.TransmittedAt = now;
         request.Attempts++;

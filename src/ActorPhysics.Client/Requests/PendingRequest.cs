@@ -64,6 +64,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>See <see cref="ClientRequest.TraceParent"/>.</summary>
     public byte[]? TraceParent;
 
+    /// <summary>Supplies the request's causal token and takes the reply's; null outside a causal session.</summary>
+    public CausalSession? CausalSession;
+
     // How long.
     public MonotonicTime Deadline;
     public CancellationToken Cancellation;
@@ -88,7 +91,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public PendingRequest? Next;
 
     /// <summary>What must serve it, unless it belongs to one connection.</summary>
-    public RouteKind RouteKind => ReadLevel.NeedsLeader ? RouteKind.Leader : RouteKind.AnyReplica;
+    public RouteKind RouteKind => ReadLevel.NeedsLeader && Kind is not (RequestKind.WeakWrite or RequestKind.WeakWriteQuery) ? RouteKind.Leader : RouteKind.AnyReplica;
 
     /// <summary>Who finds the node to ask; null for a request that belongs to one connection.</summary>
     public GroupRoute? Route;
@@ -117,6 +120,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>It was not sent and is to fail for overload.</summary>
     public bool IsHeldBack;
     public int Postponements;
+
+    /// <summary>A replica's refusal of a bounded or causal read. The caller gets it in place of a timeout.</summary>
+    public RequestRefusedException? StaleRefusal;
 
     /// <summary>The group that does not own the key, or is gone, while a newer map is waited for.</summary>
     public GroupId RefusedBy;
@@ -191,7 +197,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public void Succeed(in Reply<ReadOnlyMemory<byte>> reply) => _reply = reply;
 
     /// <summary>As <see cref="Succeed"/>.</summary>
-    public void Fail(Exception failure) => _failure = failure;
+    public void Fail(Exception failure) => _failure = failure is RequestTimedOutException ? StaleRefusal ?? failure : failure;
 
     /// <summary>Hands the noted outcome to the caller, whose code may run before this returns: never under the gate.</summary>
     public void Complete()
@@ -243,6 +249,8 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         _failure = null;
         _span = null;
         TraceParent = null;
+        CausalSession = null;
+        StaleRefusal = null;
         Kind = default;
         CommandKind = default;
         ReadLevel = default;

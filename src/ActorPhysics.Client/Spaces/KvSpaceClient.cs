@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Spaces;
 
@@ -21,6 +22,10 @@ public sealed class KvSpaceClient
     /// <inheritdoc cref="KvClient.PutAsync"/>
     public ValueTask<Reply<KvResult>> PutAsync(string key, ReadOnlyMemory<byte> value, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         WriteAsync(key, KvCommands.Put(key, value.Span), timeout, cancellation);
+
+    /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
+    public Task<Reply<WeakWriteStatus>> PutWeakAsync(string key, ReadOnlyMemory<byte> value, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        Space.WriteWeakAsync(Encoding.UTF8.GetBytes(key), KvCommands.Put(key, value.Span), timeout, cancellation);
 
     /// <inheritdoc cref="KvClient.PutIfAbsentAsync"/>
     public ValueTask<Reply<KvResult>> PutIfAbsentAsync(

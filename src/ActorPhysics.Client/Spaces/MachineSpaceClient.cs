@@ -1,6 +1,7 @@
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Spaces;
 
@@ -25,6 +26,10 @@ public sealed class MachineSpaceClient<TCommand, TResult, TQuery, TAnswer>(
     public ValueTask<Reply<TResult>> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         MachineReplies.DecodeAsync(
             Space.WriteAsync(KeyOf(keyOfCommand(command)), MachineReplies.Encode(_codecs.Command, command), timeout, cancellation), _codecs.Result);
+
+    /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
+    public Task<Reply<WeakWriteStatus>> ApplyWeakAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        Space.WriteWeakAsync(KeyOf(keyOfCommand(command)), MachineReplies.Encode(_codecs.Command, command), timeout, cancellation);
 
     /// <summary>Runs a query in the group that owns its key; see <see cref="SpaceClient.ReadAsync"/>.</summary>
     public ValueTask<Reply<TAnswer>> QueryAsync(TQuery query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default) =>

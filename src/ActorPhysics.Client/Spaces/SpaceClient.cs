@@ -1,4 +1,6 @@
+using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Spaces;
 
@@ -37,6 +39,14 @@ public sealed class SpaceClient
     public ValueTask<Reply<ReadOnlyMemory<byte>>> WriteAsync(
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         _client.WriteKeyAsync(Route, key, command, timeout, cancellation);
+
+    /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
+    public Task<Reply<WeakWriteStatus>> WriteWeakAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> command, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    {
+        PendingRequest request = _client.Prepare(RequestKind.WeakWrite, default, command, timeout);
+        (request.Space, request.Key) = (Route, key);
+        return WeakWriteCalls.WriteAsync(_client, request, cancellation);
+    }
 
     /// <summary>Answers a query about one key at a level of consistency, from the group that owns it.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> ReadAsync(

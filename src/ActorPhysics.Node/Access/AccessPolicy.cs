@@ -33,6 +33,8 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         RequestKind.Status => RequireAnywhere(AccessRole.Read),
         RequestKind.Read when request.Group == configGroup => RequireAnywhere(AccessRole.Read),
         RequestKind.Read => RequireInGroup(AccessRole.Read, group),
+        RequestKind.WeakWrite => RequireInGroup(AccessRole.Write, group),
+        RequestKind.WeakWriteQuery => RequireAnywhere(AccessRole.Write),
         RequestKind.Command when CommandView.TryRead(request.Operation, out CommandView command, out _) =>
             request.Group == configGroup ? CheckConfigCommand(command) : RequireInGroup(RoleFor(command.Kind), group),
         RequestKind.History => RequireInGroup(AccessRole.Read, group),

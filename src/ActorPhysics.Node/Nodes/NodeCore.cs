@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
@@ -55,6 +56,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Audit = new StateAudit(this);
         Router = new RequestRouter(this);
         Requests = new NodeRequests(this);
+        Levels = new LevelRequests(new LevelHost(local.Cluster, Id, Loop, Requests, Random, Replicas.ActorOf, Router.Respond, options.Limits.MaxCommandBytes));
         Inbox = new PeerInbox(Replicas, Metrics);
         _links = new LinkNotifier(Loop, Replicas);
         _recovery = new ForcedRecovery(this);
@@ -136,6 +138,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public BackupImporter Importer { get; }
 
     public NodeRequests Requests { get; }
+    public LevelRequests Levels { get; }
 
     public PeerInbox Inbox { get; }
 

@@ -48,6 +48,11 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
         group.Commands += commands;
         node.Metrics.Applied(group.Name, entries, commands);
         node.Control?.Applied(Actor);
+        if (commands > 0)
+        {
+            node.Levels.OnCommandsApplied(Actor);
+        }
+
         UpdateLeaderTasks();
     }
 

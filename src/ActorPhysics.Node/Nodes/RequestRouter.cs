@@ -43,6 +43,10 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         {
             node.Admin.Accept(requester, request, token);
         }
+        else if (request.Kind == RequestKind.WeakWriteQuery)
+        {
+            node.Levels.QueryWeakWrite(request.Operation, token);
+        }
         else if (Offer(requester, request, token) is { } refusal)
         {
             Refuse(token, refusal);
@@ -56,6 +60,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     /// <summary>Ends a request. Returns who waits for the response, or null if it has left.</summary>
     public Requester? Complete(RequestToken request)
     {
+        node.Levels.Forget(request);
         if (_requesters.TryGetValue(request.Source, out Requester? requester))
         {
             requester.Pending--;
@@ -67,12 +72,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
     {
         node.Writes.Applied(request, outcome.Place);
-        Complete(request)?.Respond(ResponseOutcomes.Answer(new RequestId(request.Request), outcome, frontier), proof);
+        Answer(request, ResponseOutcomes.Answer(new RequestId(request.Request), outcome, frontier), proof);
     }
 
     public void Served(
         RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof) =>
-        Complete(request)?.Respond(ResponseOutcomes.Answer(new RequestId(request.Request), outcome, answer, level, frontier, knownLagEntries), proof);
+        Answer(request, ResponseOutcomes.Answer(new RequestId(request.Request), outcome, answer, level, frontier, knownLagEntries), proof);
 
     public void Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail)
     {
@@ -114,6 +119,22 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         });
     }
 
+    /// <summary>Ends a request with a response whose request id is not set yet.</summary>
+    public void Respond(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof) =>
+        Complete(request)?.Respond(response with { RequestId = new RequestId(request.Request) }, proof);
+
+    private void Answer(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof)
+    {
+        if (node.Levels.TokenFor(request) is { IsEmpty: false } token)
+        {
+            Respond(request, response with { Token = token }, proof);
+        }
+        else
+        {
+            Complete(request)?.Respond(response, proof);
+        }
+    }
+
     /// <returns>Null if the replica took the request.</returns>
     private RequestRefusal? Offer(Requester requester, in ClientRequest request, RequestToken token)
     {
@@ -132,6 +153,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         {
             Respond(token, ResponseOutcome.Ok, "", result: replica.EncodeHistory(entry));
             return null;
+        }
+
+        if (node.Levels.TryTake(replica, request, token, out RequestRefusal? refusal))
+        {
+            return refusal;
         }
 
         if (request.Kind != RequestKind.ReadOutbox || !OutboxCodec.TryDecodeQuery(request.Operation, out int limit))

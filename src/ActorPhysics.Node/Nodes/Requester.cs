@@ -42,6 +42,7 @@ internal abstract class Requester
         Coordinate = response.Coordinate,
         Frontier = response.Frontier,
         Level = response.Level,
+        Token = response.Token,
     };
 }
 

@@ -93,7 +93,16 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Whether the replica has forgotten what it promised, so that only a new member can take its place.</summary>
     internal bool IsLost => _state.Damage is { PromiseLost: true };
 
+    /// <summary>Whether the journal has lost records that are not repaired yet.</summary>
+    internal bool IsDamaged => _state.Damage is not null;
+
+    /// <summary>0 until the group has confirmed it.</summary>
+    internal ulong LineageId => _state.Metadata?.Lineage is { IsConfirmed: true } lineage ? lineage.Id : 0;
+
+    /// <summary>The newest commit that this replica has heard of. Its log may end before it.</summary>
     internal CommitCertificate? LatestCommit => _state.LatestCommit;
+
+    internal ClockDriftBound ClockDrift => _state.Options.ClockDrift;
 
     internal bool IsFounder(ReplicaId replica) =>
         _state.Metadata?.Founding is { } founding && founding.Epoch == ConfigEpoch.Founding && founding.Find(replica) is not null;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Checksums;
@@ -86,7 +87,7 @@ public sealed class CausalToken : IEquatable<CausalToken>
     public static bool TryParse(string? text, [NotNullWhen(true)] out CausalToken? token, [NotNullWhen(false)] out string? reason)
     {
         byte[] bytes = new byte[Base64Url.GetMaxDecodedLength(text?.Length ?? 0)];
-        if (Base64Url.DecodeFromChars(text, bytes, out _, out int length) == System.Buffers.OperationStatus.Done)
+        if (Ascii.IsValid(text) && Base64Url.DecodeFromChars(text, bytes, out _, out int length) == System.Buffers.OperationStatus.Done)
         {
             return TryDecode(bytes.AsSpan(0, length), default, out token, out reason);
         }

@@ -50,7 +50,7 @@ public ref struct ClientResponse
     /// <summary>An encoded <see cref="CausalToken"/> that covers this answer; empty unless the request had one.</summary>
     public ReadOnlySpan<byte> Token { readonly get; init; }
 
-    /// <summary>For bounded staleness: how old the proof was when the read arrived, in milliseconds.</summary>
+    /// <summary>For bounded staleness: how old the proof was when the read arrived, at least 1; 0 if there is none.</summary>
     public ulong ProofAgeMs { readonly get; init; }
 
     /// <summary>The leader could not decode the command and did not log it. An earlier attempt that got no answer may still take effect.</summary>

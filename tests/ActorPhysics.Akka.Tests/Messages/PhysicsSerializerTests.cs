@@ -40,6 +40,12 @@ public sealed class PhysicsSerializerTests : IDisposable
             new GroupOrder(Wire.Commands.CommandKind.Outbox, Bytes, TimeSpan.FromSeconds(3)),
             new OutboxRead(Bytes, TimeSpan.FromSeconds(3)),
             new OperationReply(ResponseOutcome.Unknown, MayHaveTakenEffect: true) { Result = Bytes, Proof = Bytes, Detail = "why", Level = ConsistencyLevel.StrongWrite },
+            new StrongWrite(Bytes, TimeSpan.FromSeconds(3)) { Token = CausalToken.Empty },
+            new GroupRead(Bytes, TimeSpan.FromSeconds(3), ConsistencyLevel.BoundedStaleness) { Within = TimeSpan.FromSeconds(2), WithinEntries = 4, Token = CausalToken.Empty },
+            new WeakWrite(Bytes, TimeSpan.FromSeconds(3)),
+            new AskFate(new WeakWriteTicket(new GroupId(2), new NodeId(1), 9), TimeSpan.FromSeconds(3)),
+            new SpaceOperation("orders", SpaceKey.OfText("key"), new WeakWrite(Bytes, TimeSpan.FromSeconds(3))),
+            new OperationReply(ResponseOutcome.Ok, MayHaveTakenEffect: false) { KnownLagEntries = 3, ProofAge = TimeSpan.FromSeconds(1), Token = CausalToken.Empty },
             new AskReplica(new GroupId(2)),
             new ReplicaPicture(
                 new NodeId(1), new GroupId(2), new ReplicaId(3), 4, Protocol.Line.LineRole.Leader, new LeaderEpoch(5), new NodeId(1),
