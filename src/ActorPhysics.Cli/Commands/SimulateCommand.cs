@@ -28,6 +28,7 @@ internal static class SimulateCommand
         var spaces = new Option<bool>("--spaces") { Description = "Simulate sharded spaces of many groups: shards are split, merged and moved, clients route by key." };
         var streams = new Option<bool>("--streams") { Description = "Simulate a sharded space of streams with competing writers, consumers and feed readers." };
         var entities = new Option<int>("--entities") { Description = "With --streams: the number of streams that two writers compete for.", DefaultValueFactory = _ => 4 };
+        var levels = new Option<bool>("--levels") { Description = "Add causal sessions, bounded and quorum reads and weak writes to runs of groups or spaces." };
         var trace = new Option<string?>("--trace") { Description = "With --seed or --scenario: write a readable trace to this file." };
         var shiviz = new Option<bool>("--shiviz") { Description = "Write the trace in the log format of ShiViz, with vector clocks." };
         var shrink = new Option<string?>("--shrink") { Description = "With --seed: minimize the failing run and write it to this .scenario file." };
@@ -36,7 +37,7 @@ internal static class SimulateCommand
         var mutants = new MutantOptions();
         var command = new Command("simulate", "Simulate whole groups under faults. Example: actorphysics simulate --minutes 5")
         {
-            seed, seeds, minutes, scenario, threads, measured, spaces, streams, entities, trace, shiviz, shrink, json,
+            seed, seeds, minutes, scenario, threads, measured, spaces, levels, streams, entities, trace, shiviz, shrink, json,
         };
         command.Options.Add(diagnose);
         mutants.AddTo(command);
@@ -60,14 +61,18 @@ internal static class SimulateCommand
                 return code;
             }
 
-            Func<ulong, SimulationPlan> draw = parsed.GetValue(measured) ? Swarm.Measured : Swarm.Draw;
+            bool withLevels = parsed.GetValue(levels);
+            Func<ulong, SimulationPlan> swarm = parsed.GetValue(measured) ? Swarm.Measured : Swarm.Draw;
+            Func<ulong, SimulationPlan> draw = withLevels ? seed => Swarm.WithLevels(swarm(seed)) : swarm;
             if (parsed.GetValue(scenario) is { } file)
             {
                 return SingleRun.OfScenario(file, parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(json));
             }
 
             int entityCount = parsed.GetValue(entities) is >= 1 and <= 10_000 and var count ? count : throw new ArgumentException("--entities must be between 1 and 10000");
-            Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount) : parsed.GetValue(spaces) ? SpaceSwarm.Draw : null;
+            Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
+                : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels)
+                : null;
             if (drawSpace is not null && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
             {
                 return SingleRun.OfSpace(drawSpace(SeedRange.Parse(one).Single), story, parsed.GetValue(json));
@@ -90,9 +95,16 @@ internal static class SimulateCommand
                 : diagnoses ? seed => SimulatedDiagnosis.Run(draw(seed))
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
             string kind = parsed.GetValue(streams) ? $" --streams --entities {entityCount}" : parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
+            kind += withLevels ? " --levels" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
         return command;
+    }
+
+    private static SpacePlan DrawSpace(ulong seed, bool withLevels)
+    {
+        SpacePlan plan = SpaceSwarm.Draw(seed);
+        return withLevels ? plan with { World = Swarm.WithLevels(plan.World) } : plan;
     }
 
     private static SeedRange RangeOf(string? seed, string? seeds, double? minutes) => (seed, seeds, minutes) switch

@@ -56,6 +56,10 @@ internal sealed class ClientNetwork(EventQueue events, SimulatedNetwork network,
         }
     });
 
+    /// <summary>Sends a whole encoded request to a node's <see cref="SimulatedNode.Levels"/>.</summary>
+    public void AskLevels(int node, byte[] request, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
+        nodes[node].Levels!.Accept(request, (response, proof) => Carry(nodes[node].Stall, () => reply(new ClientReply.Encoded(response, proof)))));
+
     /// <summary>Asks a node for as much of a group's status as a leader search reads.</summary>
     public void AskStatus(int node, GroupId group, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
     {

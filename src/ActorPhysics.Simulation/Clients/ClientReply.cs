@@ -37,6 +37,13 @@ internal abstract class ClientReply
         public LeaderHint Leader { get; } = leader;
     }
 
+    /// <summary>A response as it is on the wire.</summary>
+    public sealed class Encoded(byte[] response, ReadOnlyMemory<byte> proof) : ClientReply
+    {
+        public byte[] Response { get; } = response;
+        public ReadOnlyMemory<byte> Proof { get; } = proof;
+    }
+
     /// <summary>The request certainly reached no replica.</summary>
     public sealed class Undelivered(ResponseOutcome outcome) : ClientReply
     {

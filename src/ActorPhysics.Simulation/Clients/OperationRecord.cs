@@ -69,6 +69,9 @@ public sealed class OperationRecord
 
     /// <summary>Where the trunk ended, as far as any replica knew, when the answer was there.</summary>
     internal LogIndex TrunkAtCompletion { get; set; }
+    /// <summary>For a bounded read: how stale the answer says that it may be.</summary>
+    internal TimeSpan ProofAge { get; set; }
+
     public int Attempts { get; internal set; }
 
     public override string ToString() => $"client {Client} {Drawn.Operation} ({Level}, asked at {Invoked}, {Attempts} tries): {Outcome}";

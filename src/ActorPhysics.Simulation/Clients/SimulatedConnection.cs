@@ -2,10 +2,13 @@ using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
+using ActorPhysics.Client.Routing;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Simulation.Levels;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
 
@@ -32,6 +35,14 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
         if (request.Kind == RequestKind.Status)
         {
             network.AskStatus(node, request.Group, reply => Deliver(id, reply));
+            return;
+        }
+
+        if (request is { CausalSession: not null } or { Kind: RequestKind.WeakWriteQuery } or { ReadLevel.Level: ConsistencyLevel.BoundedStaleness })
+        {
+            node = request.RouteKind == RouteKind.AnyReplica && random.OneIn(2) ? random.Below(network.Nodes.Count) : node;
+            network.Trace?.Note($"{Core.Options.Name} asks {network.Nodes[node].Node}: {request.Kind} in {request.Group}");
+            network.AskLevels(node, ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(envelope with { Operation = request.EncodeOperation() }), reply => Deliver(id, reply));
             return;
         }
 
@@ -75,6 +86,9 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
             case ClientReply.Refused { Refusal: var refusal, Leader: var leader }:
                 byte[] address = leader.Node == default ? [] : Encoding.UTF8.GetBytes(ProcessDesk.AddressOf(leader.Node));
                 Receive(new ClientResponse { RequestId = id, Outcome = ResponseOutcomes.Of(refusal), LeaderAddress = address, LeaderEpoch = leader.Epoch }, default);
+                break;
+            case ClientReply.Encoded encoded:
+                Receive(LevelNode.Decode(encoded.Response), encoded.Proof);
                 break;
             case ClientReply.Undelivered undelivered:
                 Receive(new ClientResponse { RequestId = id, Outcome = undelivered.Outcome }, default);

@@ -78,4 +78,8 @@ public sealed record ClientPlan(
     int FollowerReadsPercent,
     int MisdirectedPercent,
     int MostOperations = int.MaxValue,
-    int Watchers = 0);
+    int Watchers = 0)
+{
+    /// <summary>How many causal sessions use every read and write level, beside the other clients. They need the key-value workload.</summary>
+    public int Sessions { get; init; }
+}

@@ -37,6 +37,13 @@ public static class Swarm
         })))));
     }
 
+    /// <summary>The same plan with causal sessions that use every read and write level.</summary>
+    public static SimulationPlan WithLevels(SimulationPlan plan)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        return plan with { Clients = plan.Clients with { Count = Math.Min(plan.Clients.Count, 2), Watchers = 0, Sessions = 2 } };
+    }
+
     /// <summary>
     /// A run of fixed size, to measure the simulator itself by: five nodes, sixty seconds, every kind of fault a few times. Only the moments and
     /// the targets differ from seed to seed.

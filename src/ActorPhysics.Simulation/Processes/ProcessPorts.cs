@@ -136,6 +136,10 @@ internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica
     {
         replica.Subject.AppliedEntries(entries);
         replica.Node.Desk?.Applied(replica, commands);
+        if (commands > 0)
+        {
+            replica.Node.Levels?.Handler.OnCommandsApplied(replica.Actor!);
+        }
     }
 
     public void SnapshotFailed(Exception fault)

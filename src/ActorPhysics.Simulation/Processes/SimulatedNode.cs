@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Simulation.Levels;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
@@ -39,6 +40,12 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
 
     /// <summary>What its process does besides running replicas; null where it does nothing else, or is down.</summary>
     public virtual IProcessDesk? Desk => null;
+
+    /// <summary>Null in a run without causal sessions.</summary>
+    public LevelWorld? LevelWorld { get; set; }
+
+    /// <summary>The router that the current process has for them.</summary>
+    public LevelNode? Levels { get; private set; }
 
     /// <summary>Whether its process runs.</summary>
     public bool IsRunning => _loop is not null;
@@ -93,6 +100,7 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
         _loop = new SimulatedLoop(Clock, this);
         _loop.BeginTurn();
         _journal = new SimulatedJournal(Condition, world.Events, world.Disk, random.Fork(), RequestTurn);
+        Levels = LevelWorld is null ? null : new LevelNode(LevelWorld, this, _loop);
         ProcessBegins(_loop);
         bool begun = true;
         foreach (SimulatedReplica replica in _replicas)
@@ -204,6 +212,10 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
         }
 
         Desk?.LinkChanged(peer, up);
+        if (!up)
+        {
+            Levels?.LinkLost(peer);
+        }
     }
 
     public virtual void LoopFault(object source, Exception fault)

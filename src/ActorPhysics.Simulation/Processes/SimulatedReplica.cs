@@ -60,7 +60,7 @@ internal sealed class SimulatedReplica : ISupervisionListener
 
         RecoveredState recovered = Recover(face);
         _ranBefore |= Group.IsCrashStop;
-        var host = new ReplicaHost(face, Disk.Snapshots, _node, _ports, _ports, _ports, _node.Clock);
+        var host = new ReplicaHost(face, Disk.Snapshots, _node, _ports, _node.Levels?.Before(_ports) ?? _ports, _ports, _node.Clock);
         ActorSettings actor = ActorSettings.WithDefaults(new ActorName($"{_node.Node}/{Group.Founding.Group}"), loop, new Supervisor(this));
         Actor = new ReplicaActor(actor, _settings, recovered, host, randomSeed);
         Subject.Started(Actor, recovered.Replica);

@@ -11,6 +11,7 @@ using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
+using ActorPhysics.Simulation.Levels;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
@@ -44,6 +45,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
     private readonly SeededRandom _random;
     private readonly FaultDriver _faults;
     private readonly IWorkload _workload;
+    private readonly LevelWorld? _levels;
 
     /// <summary>Who carries the effects of commands out; null where they have none.</summary>
     private readonly OutsideWorld? _outside;
@@ -79,6 +81,8 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         ];
         _clientNetwork = new ClientNetwork(Events, _network, plan.Network, _processes, _random) { Trace = trace };
         _clients = [.. Enumerable.Range(0, plan.Clients.Count).Select(index => new SimulatedClient(index, plan.Clients, workload, this, _random.Fork()))];
+        _levels = plan.Clients.Sessions == 0 ? null
+            : new LevelWorld(this, plan, _network, workload as KeyValueWorkload ?? throw new ArgumentException("Causal sessions need the key-value workload.", nameof(workload)));
         _faults = new FaultDriver(this, _processes, _network);
         Observatory.RoleTaken = (subject, role) =>
         {
@@ -205,7 +209,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
 
         // What is owed from here on can only become less.
         _ = life.HasProgressed();
-        while (!(life.IsSettled && AreEffectsDone) && !Observatory.HasEvidence && Events.Now < deadline)
+        while (!(life.IsSettled && AreEffectsDone && _levels is not { IsIdle: false }) && !Observatory.HasEvidence && Events.Now < deadline)
         {
             Advance(Events.Now + TimeSpan.FromMilliseconds(50));
             if (Events.Now >= deadline && Events.Now < _healedAt + (Plan.LivenessLimit * MostPatience) && life.HasProgressed())
@@ -241,7 +245,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
     private SimulationResult Conclude()
     {
         Judgement judged = Judge();
-        Evidence[] evidence = [.. Observatory.Evidence, .. judged.Evidence];
+        Evidence[] evidence = [.. Observatory.Evidence, .. judged.Evidence, .. _levels is null ? [] : new LevelJudge(_levels).Judge(isSharded: false)];
         int elections = Observatory.Elections;
         return new SimulationResult
         {
@@ -262,7 +266,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
-                _faults.Counts),
+                _faults.Counts.AddRange(_levels?.Counts ?? [])),
         };
     }
 

@@ -17,6 +17,7 @@ using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
+using ActorPhysics.Simulation.Levels;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
@@ -48,6 +49,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
     private readonly SeededRandom _random;
     private readonly SpaceFaults _faults;
     private readonly SpaceGroups _groups;
+    private readonly LevelWorld? _levels;
     private ulong _operations;
     private ulong _operatorRequests;
     private bool _draining;
@@ -94,6 +96,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SimulatedClient(index, world.Clients, KeyValueWorkload.Sharded, this, _random.Fork()))];
         Transactions = plan.Transactions is { } transactions ? new SpaceTransactions(this, transactions, SeededRandom.For(world.Seed, 13)) : null;
         Streams = plan.StreamEntities > 0 ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null;
+        _levels = world.Clients.Sessions == 0 ? null : new LevelWorld(this, world, _network, KeyValueWorkload.Sharded);
         _faults = new SpaceFaults(this, _nodes, _network);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
     }
@@ -326,7 +329,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         }
 
         _draining = true;
-        while (!life.IsSettled && !HasEvidence && Events.Now < deadline)
+        while (!(life.IsSettled && _levels is not { IsIdle: false }) && !HasEvidence && Events.Now < deadline)
         {
             Advance(Events.Now + TimeSpan.FromMilliseconds(50));
         }
@@ -353,6 +356,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         try
         {
             evidence.AddRange(Streams is null ? new SpaceJudge(this).Judge() : []);
+            evidence.AddRange(_levels is null ? [] : new LevelJudge(_levels).Judge(isSharded: true));
             Judgement order = OrderJudge.Judge(KeyValueWorkload.Sharded, History, SearchOptions.Default);
             evidence.AddRange(order.Evidence);
             undecided = order.Undecided;

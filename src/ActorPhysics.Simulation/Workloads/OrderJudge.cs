@@ -53,7 +53,7 @@ internal static class OrderJudge
         var what = (TOperation)operation.Drawn.Operation;
         bool readOnly = workload.Specification.IsReadOnly(what);
         return operation.Outcome != OperationOutcome.Fail
-            && operation.Level != ConsistencyLevel.FollowerRead
+            && operation.Level is not (ConsistencyLevel.FollowerRead or ConsistencyLevel.Causal or ConsistencyLevel.BoundedStaleness)
             && (!readOnly || (operation.Outcome == OperationOutcome.Ok && workload.Specification.PartOf(what) is not null));
     }
 

@@ -1,0 +1,101 @@
+using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Monitors;
+using ActorPhysics.Simulation.Network;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Processes;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Simulation.Levels;
+
+/// <summary>The part of a run in which causal sessions use every level, beside the run's other clients and on the same keys.</summary>
+internal sealed class LevelWorld
+{
+    private const ulong Purpose = 22;
+
+    private readonly SimulatedNetwork _network;
+    private readonly SessionClient[] _sessions;
+
+    public LevelWorld(IClientWorld run, SimulationPlan plan, SimulatedNetwork network, KeyValueWorkload workload)
+    {
+        (Run, Plan, _network, Workload, Random) = (run, plan, network, workload, SeededRandom.For(plan.Seed, Purpose));
+        _sessions = [.. Enumerable.Range(plan.Clients.Count, plan.Clients.Sessions).Select(index => new SessionClient(index, this, Random.Fork()))];
+        foreach (SimulatedNode node in Clients.Nodes)
+        {
+            node.LevelWorld = this;
+        }
+
+        foreach (SessionClient session in _sessions)
+        {
+            session.PlanNext();
+        }
+    }
+
+    public IClientWorld Run { get; }
+    public SimulationPlan Plan { get; }
+    public KeyValueWorkload Workload { get; }
+    public SeededRandom Random { get; }
+    public ClientNetwork Clients => Run.Clients;
+    public List<OperationRecord> WeakWrites { get; } = [];
+
+    /// <summary>Whether no session waits for an answer.</summary>
+    public bool IsIdle => _sessions.All(session => session.IsIdle);
+
+    /// <summary>How the sessions' operations ended, by level.</summary>
+    public IEnumerable<KeyValuePair<string, int>> Counts => Run.History.Operations.Where(operation => operation.Client >= Plan.Clients.Count)
+        .CountBy(operation => $"{operation.Level}{operation.Outcome}");
+
+    public Observatory ObservatoryOf(GroupId group) => Run.Observatories.First(each => each.Key == group).Value;
+
+    /// <summary>Carries a message to the process that runs on a node now.</summary>
+    public void Post(SimulatedNode from, SimulatedNode to, Action arrive)
+    {
+        if (from == to)
+        {
+            arrive();
+            return;
+        }
+
+        int run = to.Run;
+        _network.Post(from.Index, to.Index, from.Stall, () =>
+        {
+            if (to.Run == run)
+            {
+                to.Act(arrive);
+            }
+        });
+    }
+
+    /// <summary>Enters a forwarded weak write into the history. Returns what checks the leader's response, even if that is then lost.</summary>
+    public Action<byte[]>? WatchForwarded(ReadOnlySpan<byte> encoded)
+    {
+        if (!CommandView.TryRead(encoded, out CommandView command, out _) || command.Kind != CommandKind.User)
+        {
+            return null;
+        }
+
+        byte[] payload = command.Payload.ToArray();
+        OperationRecord write = Run.History.Commands[(command.Session, command.Sequence)] = WeakWrites.FindLast(each => each.Drawn.Payload.AsSpan().SequenceEqual(payload))!;
+        return bytes =>
+        {
+            if (LevelNode.Decode(bytes) is not { Outcome: ResponseOutcome.Ok } response)
+            {
+                return;
+            }
+
+            var place = new CommandPlace(response.Coordinate, response.Ordinal);
+            if (write.Place != default && write.Place != place)
+            {
+                ObservatoryOf(response.Frontier.Group).Report(Symptom.ExecutedTwice, InvariantNames.ExactlyOnce, $"{write} took effect at {write.Place} and at {place}");
+            }
+
+            (write.Place, write.Result) = (place, response.Result.ToArray());
+        };
+    }
+}
