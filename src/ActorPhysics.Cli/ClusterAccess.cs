@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli;
 
@@ -51,6 +52,12 @@ internal sealed class ClusterAccess
         parsed.GetValue(Space) is { } space
             ? new SpaceClient(client, space).WriteAsync(Encoding.UTF8.GetBytes(key), command, cancellation: cancellation)
             : client.WriteAsync(GroupOf(parsed), command, cancellation: cancellation);
+
+    /// <summary>The same as a weak write.</summary>
+    public Task<Reply<WeakWriteStatus>> WriteWeakAsync(ActorPhysicsClient client, ParseResult parsed, string key, ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
+        parsed.GetValue(Space) is { } space
+            ? new SpaceClient(client, space).WriteWeakAsync(Encoding.UTF8.GetBytes(key), command, cancellation: cancellation)
+            : client.WriteWeakAsync(GroupOf(parsed), command, cancellation: cancellation);
 
     /// <summary>Answers a kv query about a key likewise.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> ReadAsync(

@@ -41,6 +41,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     ListCommand.Create(),
     KeyCommands.Delete(),
     KeyCommands.CompareAndSet(),
+    FateCommand.Create(),
     AppendCommand.Create(),
     ConsumeCommand.Create(),
     StreamsCommand.Create(),

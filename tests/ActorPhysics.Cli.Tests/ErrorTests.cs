@@ -17,6 +17,9 @@ public sealed class ErrorTests
     [InlineData("members", "1", "--wait", "NaN", "remove", "n2")]
     [InlineData("bench", "write", "--clients", "many")]
     [InlineData("get", "k", "--level", "psychic")]
+    [InlineData("get", "k", "--level", "bounded", "--within", "2")]
+    [InlineData("get", "k", "--level", "causal", "--token", "nonsense")]
+    [InlineData("fate", "nonsense")]
     [InlineData("get", "k", "--nodes", "nowhere")]
     [InlineData("cluster", "--nodes", "0")]
     public async Task A_wrong_command_line_ends_with_2(params string[] arguments)

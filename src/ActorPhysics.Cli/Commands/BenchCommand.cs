@@ -40,12 +40,12 @@ internal static class BenchCommand
     {
         var valueBytes = new Option<int>("--value-bytes") { Description = "The size of each value.", DefaultValueFactory = _ => 256 };
         var keys = new Option<int>("--keys") { Description = "How many different keys.", DefaultValueFactory = _ => 10_000 };
-        var level = new ReadLevelOption();
+        var level = new ReadLevelOption(withCausal: false);
         command.Options.Add(valueBytes);
         command.Options.Add(keys);
         if (reads)
         {
-            command.Options.Add(level);
+            level.AddTo(command);
         }
 
         var load = new LoadCommandLine();

@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -13,12 +14,15 @@ internal sealed class KeyCommands
 {
     private readonly DataArgument _key = new("key") { Description = "The key: 1 to 1024 bytes of UTF-8." };
     private readonly Option<bool> _json = JsonText.Option();
+    private readonly Option<bool> _verbose = new("--verbose", "-v") { Description = "Print the reply's level, frontier, lag and certificate size to standard error." };
+    private readonly SessionOptions _session = new();
     private readonly ClusterAccess _access = new();
     private readonly Command _command;
 
     private KeyCommands(string name, string description)
     {
-        _command = new Command(name, description) { _key, _json };
+        _command = new Command(name, description) { _key, _json, _verbose };
+        _session.AddTo(_command);
         _access.AddTo(_command);
     }
 
@@ -48,22 +52,18 @@ internal sealed class KeyCommands
     {
         var level = new ReadLevelOption();
         var raw = new Option<bool>("--raw") { Description = "Do not print a newline after the value.", Arity = ArgumentArity.Zero };
-        var verbose = new Option<bool>("--verbose", "-v") { Description = "Print the read's level, frontier, lag and certificate size to standard error." };
-        _command.Add(level);
+        level.AddTo(_command);
         _command.Add(raw);
-        _command.Add(verbose);
         _command.SetAction(async (parsed, cancellation) =>
         {
             string key = parsed.GetValue(_key)!;
             byte[] query = KvQueries.Get(key);
-            await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-            Reply<ReadOnlyMemory<byte>> reply = await _access.ReadAsync(client, parsed, key, query, level.Of(parsed), cancellation).ConfigureAwait(false);
-            if (parsed.GetValue(verbose))
-            {
-                Console.Error.WriteLine(
-                    $"level {reply.Level}, frontier {reply.Frontier}, known lag {reply.KnownLagEntries} entries, certificate {reply.EncodedProof.Length} bytes");
-            }
-
+            ReadLevel asked = level.Of(parsed);
+            CausalSession? session = _session.Open(parsed, parsed.GetValue(level));
+            await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
+            Reply<ReadOnlyMemory<byte>> reply = await _access.ReadAsync(client, parsed, key, query, asked, cancellation).ConfigureAwait(false);
+            _session.Close(parsed, session, parsed.GetValue(_json) ? null : Console.Error);
             return Report(parsed, reply, [KvOutcome.Found], result =>
             {
                 using Stream output = Console.OpenStandardOutput();
@@ -76,29 +76,65 @@ internal sealed class KeyCommands
 
     private Command Writing(Func<ParseResult, string, byte[]> encode)
     {
+        var level = new Option<string>("--level")
+        {
+            Description = "A causal write is a strong one that also prints a session token. A weak write needs no quorum and may be lost.",
+            DefaultValueFactory = _ => "strong",
+        };
+        _command.Add(level.AcceptOnlyFromAmong("strong", "causal", "weak"));
         _command.SetAction(async (parsed, cancellation) =>
         {
             string key = parsed.GetValue(_key)!;
 
             // On another thread, so that Ctrl-C ends a wait for standard input.
             byte[] request = await Task.Run(() => encode(parsed, key), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
-            await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            CausalSession? session = _session.Open(parsed, parsed.GetValue(level));
+            await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
+            if (parsed.GetValue(level) == "weak")
+            {
+                return Report(parsed, await _access.WriteWeakAsync(client, parsed, key, request, cancellation).ConfigureAwait(false));
+            }
+
             Reply<ReadOnlyMemory<byte>> reply = await _access.WriteAsync(client, parsed, key, request, cancellation).ConfigureAwait(false);
-            return Report(parsed, reply, [KvOutcome.Stored, KvOutcome.Deleted], result =>
+            int code = Report(parsed, reply, [KvOutcome.Stored, KvOutcome.Deleted], result =>
                 Console.WriteLine($"{result.Outcome.ToString().ToLowerInvariant()} at {reply.Coordinate}, committed through {reply.Frontier.Index}"));
+            _session.Close(parsed, session, parsed.GetValue(_json) ? null : Console.Out);
+            return code;
         });
         return _command;
     }
 
+    private void Describe<T>(ParseResult parsed, in Reply<T> reply)
+    {
+        if (parsed.GetValue(_verbose))
+        {
+            Console.Error.WriteLine(ReplyText.Of(reply));
+        }
+    }
+
+    private int Report(ParseResult parsed, Reply<WeakWriteStatus> reply)
+    {
+        Describe(parsed, reply);
+        FateCommand.Print(reply, parsed.GetValue(_json));
+        return reply.Result.Fate switch
+        {
+            WeakWriteFate.Dropped => ExitCodes.Failed,
+            WeakWriteFate.Unknown => ExitCodes.Unavailable,
+            _ => ExitCodes.Done,
+        };
+    }
+
     private int Report(ParseResult parsed, Reply<ReadOnlyMemory<byte>> reply, KvOutcome[] successes, Action<KvResult> printSuccess)
     {
+        Describe(parsed, reply);
         KvResult? result = KvResult.Read(reply.Result.Span);
         bool succeeded = result is not null && successes.Contains(result.Outcome);
         if (result is not null && parsed.GetValue(_json))
         {
             JsonObject json = KvJson.Of(parsed.GetValue(_key)!, result.Value, result.Version);
             json["outcome"] = result.Outcome.ToString();
-            JsonText.Print(json);
+            JsonText.Print(ReplyText.AddTo(json, reply));
         }
         else if (succeeded)
         {

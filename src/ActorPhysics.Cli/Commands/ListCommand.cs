@@ -16,6 +16,7 @@ internal sealed class ListCommand
     private readonly Option<long?> _limit = new("--limit") { Description = "The maximum number of keys. Default: all." };
     private readonly Option<bool> _json = JsonText.Option("Print a JSON array of keys with their values.");
     private readonly ReadLevelOption _level = new();
+    private readonly SessionOptions _session = new();
     private readonly ClusterAccess _access = new();
 
     public static Command Create()
@@ -23,8 +24,10 @@ internal sealed class ListCommand
         var list = new ListCommand();
         var command = new Command("list", "List keys in order, one per line. Example: actorphysics list invoice- --space orders")
         {
-            list._prefix, list._limit, list._level, list._json,
+            list._prefix, list._limit, list._json,
         };
+        list._level.AddTo(command);
+        list._session.AddTo(command);
         list._access.AddTo(command);
         command.SetAction(list.RunAsync);
         return command;
@@ -38,14 +41,17 @@ internal sealed class ListCommand
             throw new ArgumentException("--limit must be at least 1");
         }
 
-        await using ActorPhysicsClient client = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+        ReadLevel level = _level.Of(parsed);
+        CausalSession? session = _session.Open(parsed, parsed.GetValue(_level));
+        await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+        ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
         using var output = new BufferedStream(Console.OpenStandardOutput());
         using Utf8JsonWriter? json = parsed.GetValue(_json) ? new Utf8JsonWriter(output, new JsonWriterOptions { Indented = true }) : null;
         json?.WriteStartArray();
         for (string? from = ""; from is not null && remaining > 0;)
         {
             int limit = (int)Math.Min(remaining, KvLimits.DefaultRangeItems);
-            (ImmutableArray<KvItem> items, from) = await ReadPageAsync(client, parsed, from, limit, cancellation).ConfigureAwait(false);
+            (ImmutableArray<KvItem> items, from) = await ReadPageAsync(client, parsed, from, limit, level, cancellation).ConfigureAwait(false);
             remaining -= items.Length;
             foreach (KvItem item in items)
             {
@@ -69,21 +75,22 @@ internal sealed class ListCommand
             output.WriteByte((byte)'\n');
         }
 
+        _session.Close(parsed, session, Console.Error);
         return ExitCodes.Done;
     }
 
     private async Task<(ImmutableArray<KvItem> Items, string? Next)> ReadPageAsync(
-        ActorPhysicsClient client, ParseResult parsed, string from, int limit, CancellationToken cancellation)
+        ActorPhysicsClient client, ParseResult parsed, string from, int limit, ReadLevel level, CancellationToken cancellation)
     {
         string prefix = parsed.GetValue(_prefix) ?? "";
         if (parsed.GetValue(_access.Space) is { } space)
         {
-            KvSpacePage page = await new KvSpaceClient(client, space).RangeAsync(from, "", prefix, limit, _level.Of(parsed), cancellation: cancellation).ConfigureAwait(false);
+            KvSpacePage page = await new KvSpaceClient(client, space).RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false);
             return (page.Items, page.Continuation);
         }
 
         var group = new KvClient(client, _access.GroupOf(parsed));
-        KvResult range = (await group.RangeAsync(from, "", prefix, limit, _level.Of(parsed), cancellation: cancellation).ConfigureAwait(false)).Result;
+        KvResult range = (await group.RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false)).Result;
         return (range.Items, range.More ? range.Items[^1].Key + "\0" : null);
     }
 }
