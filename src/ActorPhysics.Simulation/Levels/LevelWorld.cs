@@ -47,10 +47,6 @@ internal sealed class LevelWorld
     /// <summary>Whether no session waits for an answer.</summary>
     public bool IsIdle => _sessions.All(session => session.IsIdle);
 
-    /// <summary>How the sessions' operations ended, by level.</summary>
-    public IEnumerable<KeyValuePair<string, int>> Counts => Run.History.Operations.Where(operation => operation.Client >= Plan.Clients.Count)
-        .CountBy(operation => $"{operation.Level}{operation.Outcome}");
-
     public Observatory ObservatoryOf(GroupId group) => Run.Observatories.First(each => each.Key == group).Value;
 
     /// <summary>Carries a message to the process that runs on a node now.</summary>

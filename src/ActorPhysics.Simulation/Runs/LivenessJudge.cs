@@ -29,7 +29,7 @@ internal sealed class LivenessJudge(
         {
             for (int index = history.Operations.Count - 1; !HasMoved && index >= 0 && history.Operations[index].Invoked >= healedAt; index--)
             {
-                if (!history.Operations[index].Drawn.IsQuery)
+                if (!history.Operations[index].Drawn.IsQuery && history.Operations[index].Client < clients.Count)
                 {
                     return true;
                 }
@@ -143,7 +143,10 @@ internal sealed class LivenessJudge(
         for (int index = history.Operations.Count - 1; index >= 0 && history.Operations[index].Invoked >= healedAt; index--)
         {
             OperationRecord operation = history.Operations[index];
-            served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+            if (operation.Client < served.Length)
+            {
+                served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+            }
         }
 
         return served;

@@ -266,7 +266,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
-                _faults.Counts.AddRange(_levels?.Counts ?? [])),
+                _faults.Counts),
         };
     }
 

@@ -21,7 +21,10 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
             for (int at = run.History.Operations.Count - 1; at >= 0 && run.History.Operations[at].Invoked >= healedAt; at--)
             {
                 OperationRecord operation = run.History.Operations[at];
-                served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+                if (operation.Client < served.Length)
+                {
+                    served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+                }
             }
 
             return served.All(each => each) && run.Transactions?.IsServedSince(healedAt) != false && (run.Streams is null || run.Streams.ServedAt >= healedAt);
