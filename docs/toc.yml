@@ -8,6 +8,7 @@
 - { name: Write a machine, href: writing-a-machine.md }
 - { name: Evolve a machine, href: evolving-a-machine.md }
 - { name: Test a machine, href: testing-your-state-machine.md }
+- { name: Read and write levels, href: levels.md }
 - { name: Transactions, href: transactions.md }
 - { name: Effects, href: operations/effects.md }
 - name: Run
@@ -53,6 +54,7 @@
     - href: design/exploration.md
     - href: design/identity.md
     - href: design/journal.md
+    - href: design/levels.md
     - href: design/line-protocol.md
     - href: design/loops-and-transport.md
     - href: design/membership.md
