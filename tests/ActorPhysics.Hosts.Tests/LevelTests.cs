@@ -51,6 +51,29 @@ public sealed class LevelTests
         await Assert.ThrowsAsync<RequestRefusedException>(() => client.WriteWeakAsync(new GroupId(2), default));
     }
 
+    [Fact]
+    public async Task The_queue_of_weak_writes_is_bounded_and_lost_with_its_node()
+    {
+        await using var cluster = new HostCluster(Host.Standalone);
+        await cluster.StartAsync(1);
+        var kv = new KvClient(await cluster.ConnectAsync(1), Main);
+        List<WeakWriteTicket> tickets = [];
+
+        await Assert.ThrowsAsync<OverloadedException>(async () =>
+        {
+            while (tickets.Count <= 2048)
+            {
+                tickets.Add((await kv.PutWeakAsync("k", default)).Result.Ticket);
+            }
+        });
+        await cluster.KillAsync(1);
+        await cluster.StartAsync(1);
+
+        // A request that the client repeats takes a place for a while.
+        Assert.InRange(tickets.Count, 1000, 1024);
+        Assert.Equal(WeakWriteFate.Unknown, (await (await cluster.ConnectAsync(1)).FateAsync(tickets[0])).Result.Fate);
+    }
+
     private static async Task ReadsEveryLevelAtEveryNodeAsync(HostCluster cluster)
     {
         ActorPhysicsClient writer = await cluster.ConnectAsync();

@@ -68,12 +68,19 @@ internal sealed class LevelWorld
         });
     }
 
-    /// <summary>Enters a forwarded weak write into the history. Returns what checks the leader's response, even if that is then lost.</summary>
-    public Action<byte[]>? WatchForwarded(ReadOnlySpan<byte> encoded)
+    /// <summary>Enters a forwarder's session or weak write into the history. Returns what checks the leader's response, even if that is then lost.</summary>
+    public Action<byte[]> WatchForwarded(ReadOnlySpan<byte> encoded)
     {
-        if (!CommandView.TryRead(encoded, out CommandView command, out _) || command.Kind != CommandKind.User)
+        if (CommandView.TryRead(encoded, out CommandView command, out _) && command.Kind == CommandKind.OpenSession)
         {
-            return null;
+            ulong nonce = command.Session.Value;
+            return bytes =>
+            {
+                if (LevelNode.Decode(bytes) is { Outcome: ResponseOutcome.Ok } response && SessionOpened.TryRead(response.Result, out SessionOpened opened))
+                {
+                    Clients.Sessions[nonce] = opened.Session;
+                }
+            };
         }
 
         byte[] payload = command.Payload.ToArray();
