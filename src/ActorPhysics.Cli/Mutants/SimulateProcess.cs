@@ -27,7 +27,7 @@ internal static class SimulateProcess
     {
         string seeds = string.Create(CultureInfo.InvariantCulture, $"{firstSeed}..{firstSeed + (ulong)budgetSeeds - 1}");
         TimeSpan patience = PatiencePerSeed * budgetSeeds > LeastPatience ? PatiencePerSeed * budgetSeeds : LeastPatience;
-        ChildOutcome outcome = await ChildProcess.RunAsync(build.PathOf(Command), ["simulate", .. build.Mutant.Swarm is { } swarm ? (string[])[$"--{swarm}"] : [], "--seeds", seeds, "--threads", "1", "--json", .. options], patience, cancellation);
+        ChildOutcome outcome = await ChildProcess.RunAsync(build.PathOf(Command), ["simulate", .. build.Mutant.Swarm?.Split(' ').Select(swarm => $"--{swarm}") ?? [], "--seeds", seeds, "--threads", "1", "--json", .. options], patience, cancellation);
         if (outcome.ExitCode is not (ExitCodes.Done or ExitCodes.Failed))
         {
             return outcome.ExitCode == ExitCodes.Usage
