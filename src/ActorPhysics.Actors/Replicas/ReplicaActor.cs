@@ -97,7 +97,6 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     public LineRole Role => IsStopped || IsHalted ? LineRole.Retired : _engine.Role;
     public LeaderEpoch Epoch => _engine.Epoch;
     public BoundariesView Boundaries => _engine.Boundaries;
-    internal ReplicaEngine Engine => _engine;
 
     /// <summary>The role in elections and replication. Unlike <see cref="Role"/>, a halt does not change it.</summary>
     internal LineRole ConsensusRole => IsStopped ? LineRole.Retired : _engine.Role;
