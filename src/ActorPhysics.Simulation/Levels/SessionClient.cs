@@ -74,7 +74,7 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
                 Record(operation, level, await client.GetCore().Submit(request, CancellationToken.None).ConfigureAwait(false));
             }
         }
-        catch (RequestException failure) when (failure is not RequestRefusedException { Outcome: ResponseOutcome.BadRequest })
+        catch (RequestException failure) when (!failure.Message.Contains("causal token", StringComparison.Ordinal))
         {
             (operation.Outcome, operation.Completed) = (failure.MayHaveTakenEffect ? OperationOutcome.Unknown : OperationOutcome.Fail, Events.Now);
             world.Clients.Trace?.Note($"{operation}: {failure.Message}");
