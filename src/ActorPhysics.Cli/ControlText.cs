@@ -82,7 +82,7 @@ internal static class ControlText
         foreach (SpaceSummary space in spaces)
         {
             AddRow(
-                table, space.Settings.Name, space.Settings.Specification, Lower(space.Settings.Sharding),
+                table, space.Settings.Name, space.Settings.Specification + (space.Settings.Storage == StateStorage.Disk ? " on disk" : ""), Lower(space.Settings.Sharding),
                 space.Settings.Witnesses > 0 ? $"{space.Settings.Replicas} and {space.Settings.Witnesses} witnesses" : $"{space.Settings.Replicas}",
                 $"{space.Shards}", space.Version.ToString(), Lower(space.Stage));
         }
@@ -168,6 +168,7 @@ internal static class ControlText
     {
         ["name"] = space.Settings.Name,
         ["machine"] = space.Settings.Specification,
+        ["storage"] = Lower(space.Settings.Storage),
         ["sharding"] = space.Settings.Sharding.ToString(),
         ["replicas"] = space.Settings.Replicas,
         ["witnesses"] = space.Settings.Witnesses,

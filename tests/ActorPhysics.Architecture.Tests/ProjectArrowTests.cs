@@ -16,13 +16,14 @@ public sealed class ProjectArrowTests
         ["Effects"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects"],
+        ["RocksDb"] = ["Actors"],
         ["Http"] = ["Node"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client"],
         ["Client"] = ["Core", "Wire"],
-        ["Cli"] = ["Akka", "Hosting", "Http", "Client", "Simulation", "Checking"],
+        ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "Client", "Simulation", "Checking"],
     };
 
     private static readonly string[] Pure = ["Core", "Protocol", "Checking"];

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Log;
@@ -20,7 +21,7 @@ internal static class FoundingCheck
     /// <exception cref="UnrecoverableReplicaException">The settings contradict the journal.</exception>
     public static void Apply(RecoveredReplica replica, ReplicaSettings settings, GroupConfiguration founding)
     {
-        var wanted = new ReplicaMetadata(founding, settings.Machine.Name, settings.Sessions, settings.Options.LeaseDuration, Lineage: default);
+        var wanted = new ReplicaMetadata(founding, settings.Machine.NameWithStorage, settings.Sessions, settings.Options.LeaseDuration, Lineage: default);
         ReplicaMetadata? stored = replica.StoredMetadata;
         bool isEmpty = replica.Log.End == LogIndex.Zero && replica.Damage is null;
         string? conflict = isEmpty ? null : stored is null ? ConflictWithLog(replica, founding) : Conflict(stored, wanted);
@@ -39,7 +40,7 @@ internal static class FoundingCheck
     }
 
     private static string? Conflict(ReplicaMetadata stored, ReplicaMetadata wanted) => stored.Machine != wanted.Machine
-        ? $"it was founded with machine = {stored.Machine}, and the settings say machine = {wanted.Machine}"
+        ? $"it was founded with {MachineName.Parse(stored.Machine).ToSettings()}, and the settings say {MachineName.Parse(wanted.Machine).ToSettings()}"
         : Conflict(stored.Founding, wanted.Founding);
 
     private static string? Conflict(GroupConfiguration stored, GroupConfiguration wanted)

@@ -42,7 +42,19 @@ internal sealed class EffectInterpreter(
     // States that stand ready until the end of the batch, when the effects that adopt them are interpreted; what is not adopted then never will be.
     private readonly List<(SnapshotDescription Snapshot, ReplicatedState State)> _prepared = [];
 
-    public ReplicatedState State { get; private set; } = Begun(state, configurations.Newest);
+    public ReplicatedState State
+    {
+        get;
+        private set
+        {
+            if (field != value)
+            {
+                field.Close();
+            }
+
+            field = value;
+        }
+    } = Begun(state, configurations.Newest);
 
     /// <summary>The certificate under which entries were applied last; null before the first one.</summary>
     public CommitCertificate? LastCommit { get; private set; }
@@ -80,6 +92,7 @@ internal sealed class EffectInterpreter(
         }
 
         AppendCollected();
+        _prepared.ForEach(static unwanted => unwanted.State.Close());
         _prepared.Clear();
         ReleaseMemory();
     }
@@ -414,7 +427,7 @@ internal sealed class EffectInterpreter(
     {
         Invariant.Require(State.Applied.Index == capture.Position.Index, "StateMachineSafety", (capture, State),
             static x => $"a capture at {x.capture.Position} meets a state at {x.State.Applied}");
-        ports.Snapshots.Save(State.Capture(SnapshotHeaderCodec.EncodeConfiguration(capture.Configuration)), capture);
+        ports.Snapshots.Save(State.CaptureSnapshot(SnapshotHeaderCodec.EncodeConfiguration(capture.Configuration)), capture);
     }
 
     private void Adopt(AdoptSnapshot adopt)
@@ -422,6 +435,7 @@ internal sealed class EffectInterpreter(
         int ready = _prepared.FindIndex(prepared => prepared.Snapshot.IsSameAs(adopt.Snapshot));
         Invariant.Require(ready >= 0, "StateMachineSafety", adopt, static x => $"no state stands ready for the snapshot at {x.Snapshot.Position}");
         State = Begun(_prepared[ready].State, _configuration);
+        _prepared.RemoveAt(ready);
         (_restored, Halt) = (State.Applied.Index, null);
     }
 

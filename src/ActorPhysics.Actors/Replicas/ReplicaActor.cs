@@ -72,6 +72,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         ArgumentNullException.ThrowIfNull(replica);
         ArgumentNullException.ThrowIfNull(recovered);
         ArgumentNullException.ThrowIfNull(host);
+        host = host with { Snapshots = replica.Machine.SnapshotsIn(host.Snapshots) };
         _clock = host.Clock;
         _transport = host.Transport;
         Replica = replica.Self;
@@ -88,7 +89,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _quarantines = new QuarantineRequests(Replica, _engine, host);
         _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
-        _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica.KeptSnapshots, new WakeTimer(this, settings.Loop)) : null;
+        _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica, new WakeTimer(this, settings.Loop)) : null;
     }
 
     public GroupId Group { get; }
@@ -169,14 +170,17 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     public bool KeepsState => !_engine.State.IsLogOnly;
 
     /// <summary>Where the group's range may be divided; see <see cref="ReplicatedState.Middle"/>. In an ordered space this walks half of the keys.</summary>
-    public KeyPoint? MiddleOfKeys => _engine.State.Middle;
+    public KeyPoint? MiddleOfKeys => ReadState(static state => state.Middle);
 
     /// <summary>
     /// A piece of the parcel that the group keeps for the taker of a handoff; see <see cref="ReplicatedState.TryReadParcel"/>. Any replica that has applied
     /// the giver's entry has the same. On the replica's loop.
     /// </summary>
-    public bool TryReadParcel(HandoffId handoff, long offsetBytes, int maxBytes, out ReadOnlyMemory<byte> piece) =>
-        _engine.State.TryReadParcel(handoff, offsetBytes, maxBytes, out piece);
+    public bool TryReadParcel(HandoffId handoff, long offsetBytes, int maxBytes, out ReadOnlyMemory<byte> piece)
+    {
+        (bool isKept, piece) = ReadState(state => (state.TryReadParcel(handoff, offsetBytes, maxBytes, out ReadOnlyMemory<byte> read), read));
+        return isKept;
+    }
 
     /// <summary>A picture of the applied state, to be hashed or compared elsewhere.</summary>
     public ReplicatedStateCapture CaptureState() => _engine.State.Capture(default);
@@ -362,6 +366,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             // After a fault nobody knows what the stepper's own books are worth; who waits then finds out by himself.
             _engine.Abandon();
         }
+
+        _engine.State.Close();
     }
 
     /// <summary>What was heard of a node before one of its replicas became a member holds for that member too.</summary>
@@ -403,6 +409,20 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     // While a lost member is replaced, its node is listed twice.
     private IEnumerable<ReplicaId> ReplicasOn(NodeId node) =>
         _engine.Configurations.Newest.Members.Where(member => member.Node == node).Select(member => member.Replica);
+
+    /// <summary>Reads for a caller outside this actor. A failing disk stops the replica, and not the caller.</summary>
+    private T? ReadState<T>(Func<ReplicatedState, T> read)
+    {
+        try
+        {
+            return read(_engine.State);
+        }
+        catch (Exception fault) when (fault is Core.InvariantViolationException or ObjectDisposedException)
+        {
+            Signal(new BrokenMail(fault));
+            return default;
+        }
+    }
 
     private bool OpenDoor()
     {

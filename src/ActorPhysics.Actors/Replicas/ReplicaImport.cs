@@ -30,6 +30,18 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
     public void Write(Stream backup, GroupIncarnation former, JournalReplay replay, IJournal journal, ISnapshotStore snapshots)
     {
         ReplicatedState state = ReplicatedState.Restore(settings.Machine, backup, out _);
+        try
+        {
+            Write(state, former, replay, journal, snapshots);
+        }
+        finally
+        {
+            state.Close();
+        }
+    }
+
+    private void Write(ReplicatedState state, GroupIncarnation former, JournalReplay replay, IJournal journal, ISnapshotStore snapshots)
+    {
         if (state.Applied.Group != founding.Group)
         {
             throw new InvalidDataException($"The state is that of {state.Applied.Group}.");
@@ -51,7 +63,7 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         LogPosition at = state.Applied.Position;
         SnapshotDescription snapshot = ReplicaRebirth.Save(state, at, RestoredConfig.InGeneration(founding, generation), settings.Self, snapshots);
         var lineage = new Lineage(GroupFounding.NumberOf(inputs), LineageStage.Confirmed);
-        var metadata = new ReplicaMetadata(founding, settings.Machine.Name, settings.Sessions, settings.Options.LeaseDuration, lineage);
+        var metadata = new ReplicaMetadata(founding, settings.Machine.NameWithStorage, settings.Sessions, settings.Options.LeaseDuration, lineage);
         ReplicaRebirth.Append(
             journal,
             replay.Stream,

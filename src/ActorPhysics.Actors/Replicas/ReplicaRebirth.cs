@@ -91,15 +91,11 @@ public static class ReplicaRebirth
 
     internal static SnapshotDescription Save(ReplicatedState state, LogPosition at, GroupConfiguration configuration, ReplicaId newcomer, ISnapshotStore snapshots)
     {
-        using ReplicatedStateCapture capture = state.Capture(SnapshotHeaderCodec.EncodeConfiguration(configuration));
+        using ReplicatedStateCapture capture = state.CaptureSnapshot(SnapshotHeaderCodec.EncodeConfiguration(configuration));
         capture.PrepareVerification().Invoke();
-        using ISnapshotWriter writer = snapshots.Create(
+        using ISnapshotWriter writer = state.Definition.SnapshotsIn(snapshots).Create(
             new SnapshotName(configuration.Group, newcomer, at), SnapshotHeaderCodec.Encode(at, configuration));
-        using (var output = new SnapshotOutput(writer))
-        {
-            capture.WriteTo(output);
-        }
-
+        capture.SaveTo(writer);
         long length = writer.LengthBytes;
         return SnapshotDesk.Describe(at, configuration, length, writer.Complete());
     }

@@ -74,7 +74,7 @@ public static class ReplicaRecovery
             notices.Add($"{stream}: the session settings have changed. They apply to new groups; this one keeps those that it was founded with");
         }
 
-        ReplicatedState state = RestoreState(settings, founding, replica, snapshots, notices);
+        ReplicatedState state = RestoreState(settings, founding, replica, settings.Machine.SnapshotsIn(snapshots), notices);
         if (replica.Damage is { } found && IsAlone(settings.Self, replica.Configuration))
         {
             // What survives cannot prove that nobody else belongs to the group by now, so the replica waits for a leader that may never come.
@@ -218,10 +218,9 @@ public static class ReplicaRecovery
             return null;
         }
 
-        using var input = new SnapshotInput(reader);
         ReplicatedState state = !hasBody || IsWitness(settings, configuration)
             ? ReplicatedState.LogOnly(settings.Machine, snapshot.Coordinate)
-            : ReplicatedState.Restore(settings.Machine, input, out _);
+            : ReplicatedState.RestoreSnapshot(settings.Machine, reader);
         if (replica.RestoreFrom(proof, snapshot))
         {
             if (state.RestoreWarning is { } warning)
@@ -232,6 +231,7 @@ public static class ReplicaRecovery
             return state;
         }
 
+        state.Close();
         notices.Add($"snapshot {reader.Name}: the journal does not continue from it");
         return null;
     }

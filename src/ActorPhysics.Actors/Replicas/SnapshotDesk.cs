@@ -101,7 +101,7 @@ internal sealed class SnapshotDesk(
 
     private sealed class SaveJob(SnapshotDesk desk, ReplicatedStateCapture capture, Action verify, CaptureSnapshot order) : Job(desk)
     {
-        public override bool CanWait => !Desk._isHasty;
+        public override bool CanWait => !Desk._isHasty && capture.Checkpoint is null;
 
         public override void Run()
         {
@@ -109,11 +109,7 @@ internal sealed class SnapshotDesk(
             {
                 verify();
                 using ISnapshotWriter writer = Desk.NewWriter(order.Position, order.Configuration);
-                using (var output = new SnapshotOutput(writer, Desk.Rest))
-                {
-                    capture.WriteTo(output);
-                }
-
+                capture.SaveTo(writer, Desk.Rest);
                 long length = writer.LengthBytes;
                 SnapshotDescription snapshot = Describe(order.Position, order.Configuration, length, writer.Complete());
                 Desk.OnWritten(order.Position);
@@ -213,8 +209,7 @@ internal sealed class SnapshotDesk(
             }
 
             ISnapshotReader reader = Desk.OpenForReading(order.Snapshot) ?? throw new InvalidDataException("the snapshot just received cannot be opened");
-            using var input = new SnapshotInput(reader);
-            ReplicatedState state = ReplicatedState.Restore(Desk.Machine, input, out _);
+            ReplicatedState state = ReplicatedState.RestoreSnapshot(Desk.Machine, reader);
             Desk._isReadThrough = true;
             return new PreparedMail(proof, order.Snapshot, state);
         }

@@ -49,7 +49,7 @@ public sealed partial class ReplicatedState
     /// <param name="keys">The keys that it owns, as its charter says; null for a group outside of any space.</param>
     /// <exception cref="ArgumentException">The keys make no sense, or are not for this machine; see <see cref="StateMachineDefinition.ComplaintAbout"/>.</exception>
     public ReplicatedState(StateMachineDefinition definition, GroupId group, SessionLimits limits, KeysAtBirth? keys = null)
-        : this(definition, definition.Verifier.Create(), new SessionTable(limits), new Coordinate(group, default, default, LogIndex.Zero), default, keys: null, StateParts.OfNewGroup())
+        : this(definition, definition.CreateOnDisk(group) ?? definition.Verifier.Create(), new SessionTable(limits), new Coordinate(group, default, default, LogIndex.Zero), default, keys: null, StateParts.OfNewGroup())
     {
         if (keys is null)
         {
@@ -61,7 +61,7 @@ public sealed partial class ReplicatedState
             throw new ArgumentException(complaint, nameof(keys));
         }
 
-        _keys = new KeyDesk(definition, _machine, _parts, KeyOwnership.Born(keys), outgoing: null, incoming: null);
+        _keys = new KeyDesk(definition, _machine, _parts, KeyOwnership.Born(keys));
         Digest = Digest.Take(KeyOwnershipCodec.Encode(_keys.Ownership));
     }
 

@@ -1,7 +1,10 @@
 using System.ComponentModel;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Sessions;
 
@@ -51,6 +54,9 @@ public sealed class ReplicatedStateCapture : IDisposable
     internal KeyDeskCapture? Keys { get; }
     internal CapturedParts Parts { get; }
 
+    /// <summary>Set when a state on disk is captured for a snapshot.</summary>
+    internal StateDatabase.PendingCheckpoint? Checkpoint { get; set; }
+
     /// <summary>Writes everything that <see cref="ReplicatedState.Restore"/> needs: nothing for a witness. Memory is bounded by one session and one chunk.</summary>
     public StateHash WriteTo(Stream output) => IsLogOnly ? default : ReplicatedStateFormat.Write(this, output);
 
@@ -61,6 +67,24 @@ public sealed class ReplicatedStateCapture : IDisposable
     {
         Parts.Dispose();
         _machine.Dispose();
+        Keys?.Outgoing.Dispose();
+        Keys?.Incoming.Dispose();
+        Checkpoint?.Dispose();
+    }
+
+    /// <summary>Makes this the content of a snapshot.</summary>
+    /// <param name="rest">See <see cref="SnapshotOutput"/>.</param>
+    internal void SaveTo(ISnapshotWriter writer, Action? rest = null)
+    {
+        if (Checkpoint is null)
+        {
+            using var output = new SnapshotOutput(writer, rest);
+            WriteTo(output);
+        }
+        else
+        {
+            ((CheckpointWriter)writer).Adopt(Checkpoint.Complete(file => ReplicatedStateFormat.Write(this, file, isCheckpoint: true)));
+        }
     }
 
     /// <summary>Makes this capture write only verified bytes.</summary>

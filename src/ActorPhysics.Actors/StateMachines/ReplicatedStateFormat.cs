@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
@@ -23,7 +24,8 @@ namespace ActorPhysics.Actors.StateMachines;
 /// </code>
 /// Version 1 has neither keys nor parts; it is written for groups outside of any space. Version 2 has keys. Version 3 has parts (see <see cref="StateParts"/>)
 /// and says before them, in an u32, whether there are keys; it is written only when a part is not empty. The machine's bytes are framed in chunks, so that
-/// neither a machine that reads too far nor one that stops too early goes unnoticed.
+/// neither a machine that reads too far nor one that stops too early goes unnoticed. In a checkpoint the machine and the parcels have no
+/// chunks: they are in its other files.
 /// </summary>
 internal static class ReplicatedStateFormat
 {
@@ -41,7 +43,7 @@ internal static class ReplicatedStateFormat
 
     private static ReadOnlySpan<byte> Magic => "APSTATE\0"u8;
 
-    public static StateHash Write(ReplicatedStateCapture capture, Stream output)
+    public static StateHash Write(ReplicatedStateCapture capture, Stream output, bool isCheckpoint = false)
     {
         var hashed = new HashingWriter(output);
         hashed.Write(Magic);
@@ -51,7 +53,7 @@ internal static class ReplicatedStateFormat
         WriteHeader(capture, part);
         hashed.Section(part.WrittenSpan);
         WriteSessions(capture.Sessions, hashed, part);
-        WriteChunks(hashed, capture.WriteMachineTo);
+        WriteStored(capture.WriteMachineTo);
         if (!capture.Parts.IsEmpty)
         {
             hashed.UInt32(capture.Keys is null ? 0U : 1U);
@@ -60,8 +62,8 @@ internal static class ReplicatedStateFormat
         if (capture.Keys is { } keys)
         {
             hashed.Section(KeyOwnershipCodec.Encode(keys.Ownership));
-            WriteChunks(hashed, keys.Outgoing.WriteTo);
-            WriteChunks(hashed, keys.Incoming.WriteTo);
+            WriteStored(keys.Outgoing.WriteTo);
+            WriteStored(keys.Incoming.WriteTo);
         }
 
         if (!capture.Parts.IsEmpty)
@@ -74,9 +76,11 @@ internal static class ReplicatedStateFormat
         hashed.Section(capture.Configuration.Span);
         hashed.WriteHash();
         return new StateHash(stateHash);
+
+        void WriteStored(Action<Stream> write) => WriteChunks(hashed, isCheckpoint ? static _ => { } : write);
     }
 
-    public static ReplicatedState Read(StateMachineDefinition definition, Stream snapshot, out ReadOnlyMemory<byte> configuration)
+    public static ReplicatedState Read(StateMachineDefinition definition, Stream snapshot, out ReadOnlyMemory<byte> configuration, Checkpoint? checkpoint = null)
     {
         var hashed = new HashingReader(snapshot);
         Span<byte> magic = stackalloc byte[Magic.Length];
@@ -88,20 +92,29 @@ internal static class ReplicatedStateFormat
         ReadHeader(definition, hashed.Section(MaxHeaderBytes).Span, out Coordinate applied, out StateDigest digest);
         SessionTable sessions = ReadSessions(hashed);
         using CaptureScope scope = definition.Verifier.Enter();
-        IReplicatedStateMachine machine = ReadMachine(definition, hashed);
-        var parts = StateParts.OfNewGroup();
-        bool hasKeys = version == VersionWithParts ? hashed.UInt32() != 0 : version == VersionWithKeys;
-        KeyDesk? keys = hasKeys ? ReadKeys(definition, machine, parts, hashed) : null;
-        if (version == VersionWithParts)
+        IReplicatedStateMachine machine = definition.CreateOnDisk(applied.Group, checkpoint) ?? definition.Create();
+        try
         {
-            parts.Restore(hashed);
-        }
+            ReadMachine(definition, checkpoint is null ? machine : null, hashed);
+            var parts = StateParts.OfNewGroup();
+            bool hasKeys = version == VersionWithParts ? hashed.UInt32() != 0 : version == VersionWithKeys;
+            KeyDesk? keys = hasKeys ? ReadKeys(definition, machine, parts, hashed) : null;
+            if (version == VersionWithParts)
+            {
+                parts.Restore(hashed);
+            }
 
-        ulong stateHash = hashed.CheckHash("state");
-        hashed.Restart(stateHash);
-        configuration = hashed.Section(MaxConfigurationBytes).ToArray();
-        hashed.CheckHash("configuration");
-        return new ReplicatedState(definition, machine, sessions, applied, digest, keys, parts) { RestoreWarning = scope.Warning };
+            ulong stateHash = hashed.CheckHash("state");
+            hashed.Restart(stateHash);
+            configuration = hashed.Section(MaxConfigurationBytes).ToArray();
+            hashed.CheckHash("configuration");
+            return new ReplicatedState(definition, machine, sessions, applied, digest, keys, parts) { RestoreWarning = scope.Warning };
+        }
+        catch
+        {
+            definition.DatabaseOf(machine)?.Dispose();
+            throw;
+        }
     }
 
     /// <summary>Writes a table in sections, as <see cref="ReadSessions"/> reads it.</summary>
@@ -180,13 +193,13 @@ internal static class ReplicatedStateFormat
         return sessions;
     }
 
-    private static IReplicatedStateMachine ReadMachine(StateMachineDefinition definition, HashingReader hashed)
+    /// <param name="machine">Null if it has its state from a checkpoint.</param>
+    private static void ReadMachine(StateMachineDefinition definition, IReplicatedStateMachine? machine, HashingReader hashed)
     {
-        IReplicatedStateMachine machine = definition.Create();
         using var chunks = new ChunkReadStream(hashed);
         try
         {
-            machine.Restore(chunks);
+            machine?.Restore(chunks);
         }
         catch (Exception fault) when (fault is not (IOException or InvalidDataException or OutOfMemoryException))
         {
@@ -194,7 +207,6 @@ internal static class ReplicatedStateFormat
         }
 
         Refuse(!chunks.AtEnd(), $"State machine '{definition.Name}' left a part of the snapshot unread.");
-        return machine;
     }
 
     private static KeyDesk ReadKeys(StateMachineDefinition definition, IReplicatedStateMachine machine, StateParts parts, HashingReader hashed)
@@ -204,21 +216,19 @@ internal static class ReplicatedStateFormat
             throw new InvalidDataException(refusal);
         }
 
-        ParcelBytes outgoing = ReadParcel(hashed);
-        ParcelBytes incoming = ReadParcel(hashed);
-        Refuse(ownership.Outgoing is { } handoff ? outgoing.Seal != handoff.Seal : outgoing.LengthBytes > 0, "The snapshot's outgoing parcel is not what was sealed.");
-        Refuse(incoming.LengthBytes != (ownership.Incoming?.ReceivedBytes ?? 0), "The snapshot's incoming parcel has another length.");
-        return new KeyDesk(
-            definition, machine, parts, ownership, ownership.Outgoing is null ? null : outgoing, incoming.LengthBytes == 0 ? null : incoming);
+        var keys = new KeyDesk(definition, machine, parts, ownership);
+        ReadParcel(hashed, keys.Outgoing);
+        ReadParcel(hashed, keys.Incoming);
+        Refuse(ownership.Outgoing is { } handoff ? keys.Outgoing.Seal != handoff.Seal : keys.Outgoing.LengthBytes > 0, "The snapshot's outgoing parcel is not what was sealed.");
+        Refuse(keys.Incoming.LengthBytes != (ownership.Incoming?.ReceivedBytes ?? 0), "The snapshot's incoming parcel has another length.");
+        return keys;
     }
 
-    private static ParcelBytes ReadParcel(HashingReader hashed)
+    private static void ReadParcel(HashingReader hashed, IParcel parcel)
     {
-        var parcel = new ParcelBytes();
         using var chunks = new ChunkReadStream(hashed);
         using var output = new ParcelOutput(parcel);
         chunks.CopyTo(output, ChunkWriteStream.ChunkBytes);
-        return parcel;
     }
 
     private static void Refuse(bool condition, string reason)

@@ -1,4 +1,7 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
 
@@ -59,6 +62,12 @@ public sealed class StateMachineDefinition
 
     /// <summary>Makes an instance on a store; null for a machine that cannot run on disk.</summary>
     internal Func<StateStore, IReplicatedStateMachine>? CreateOnStore { get; init; }
+
+    /// <summary>Where the states of this machine are; null if in memory.</summary>
+    internal NodeStore? Disk { get; private init; }
+
+    /// <summary>What a replica records of its machine.</summary>
+    internal string NameWithStorage => new MachineName(Name, Disk is null ? StateStorage.Memory : StateStorage.Disk).ToString();
 
     /// <summary>Defines a machine that keeps all its state in a <see cref="StateStore"/>, so that its groups may have <c>storage = disk</c>.</summary>
     /// <param name="create">
@@ -123,7 +132,32 @@ public sealed class StateMachineDefinition
     }
 
     internal StateMachineDefinition WithVerification(bool isOn) =>
-        new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = isOn, FactoryToInspect = null };
+        new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = isOn, FactoryToInspect = null, CreateOnStore = CreateOnStore };
+
+    /// <summary>Why the machine cannot keep its state on disk; null if it can.</summary>
+    internal string? ObstacleToDisk()
+    {
+        if (CreateOnStore is null)
+        {
+            return $"state machine '{Name}' does not keep its state in a {nameof(StateStore)}";
+        }
+
+        using IStateCapture capture = CreateOnStore(new StateStore()).Capture();
+        return capture is IStoreCapture ? null : $"Capture of state machine '{Name}' does not return its store's capture, and state outside the store would be lost";
+    }
+
+    internal StateMachineDefinition OnDisk(NodeStore disk) =>
+        new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = false, CreateOnStore = CreateOnStore, Disk = disk };
+
+    internal IReplicatedStateMachine? CreateOnDisk(GroupId group, Checkpoint? source = null) => Disk?.CreateMachine(this, group, source);
+
+    internal StateDatabase? DatabaseOf(IReplicatedStateMachine machine) => Disk?.DatabaseOf(machine);
+
+    /// <summary>A cheap copy of an instance on disk; null for one in memory.</summary>
+    internal IReplicatedStateMachine? ForkOnDisk(IReplicatedStateMachine machine) => DatabaseOf(machine) is { } database ? CreateOnStore!(database.Machine.Fork()) : null;
+
+    /// <summary>The host's snapshot store as a replica of this machine uses it.</summary>
+    internal ISnapshotStore SnapshotsIn(ISnapshotStore store) => Disk is null ? store : new CheckpointStore(Disk, store);
 
     private string? TypeProblem(SnapshotVerifier verifier) =>
         (PayloadProblem ?? verifier.Problem) is { } problem ? $"State machine '{Name}' would lose data: {problem}" : null;

@@ -50,7 +50,25 @@ public sealed class StateMachineRegistry
         string name,
         Func<StateMachine<TCommand, TResult, TQuery, TAnswer>> create,
         StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null,
+        int version = 1) => AddTyped(name, create, onStore: null, codecs, version);
+
+    /// <summary>Registers a typed machine that keeps all its state in a store. See <see cref="StateMachineDefinition.OnStore"/>.</summary>
+    public StateMachineRegistry AddOnStore<TCommand, TResult, TQuery, TAnswer>(
+        string name,
+        Func<StateStore, StateMachine<TCommand, TResult, TQuery, TAnswer>> create,
+        StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null,
         int version = 1)
+    {
+        ArgumentNullException.ThrowIfNull(create);
+        return AddTyped(name, () => create(new StateStore()), create, codecs, version);
+    }
+
+    private StateMachineRegistry AddTyped<TCommand, TResult, TQuery, TAnswer>(
+        string name,
+        Func<StateMachine<TCommand, TResult, TQuery, TAnswer>> create,
+        Func<StateStore, StateMachine<TCommand, TResult, TQuery, TAnswer>>? onStore,
+        StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs,
+        int version)
     {
         codecs ??= StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
         codecs = codecs with { Result = ForReplies(codecs.Result), Answer = ForReplies(codecs.Answer) };
@@ -61,9 +79,10 @@ public sealed class StateMachineRegistry
         return Add(new StateMachineDefinition(name, version, () => Wrap(create(), codecs))
         {
             PayloadProblem = ProblemOf(codecs.Command) ?? ProblemOf(codecs.Result) ?? ProblemOf(codecs.Query) ?? ProblemOf(codecs.Answer)
-                ?? (untyped is null || ExpectsJsonElement(create, typeof(TCommand)) ? null : untyped),
+                ?? (untyped is null || ExpectsJsonElement((Delegate?)onStore ?? create, typeof(TCommand)) ? null : untyped),
             PayloadWarning = untyped ?? UntypedIn(codecs.Query),
             FactoryToInspect = create,
+            CreateOnStore = onStore is null ? null : store => Wrap(onStore(store), codecs),
         });
     }
 

@@ -3,8 +3,11 @@ using ActorPhysics.Actors.StateMachines;
 
 namespace ActorPhysics.Actors.Stores;
 
+/// <summary>A capture of a store and of nothing else, so that a checkpoint may take its place.</summary>
+internal interface IStoreCapture : IStateCapture;
+
 /// <summary>Entries in ascending order, little-endian: <c>(i32 key length, i32 value length, key, value)* i32 -1, i32 0</c>.</summary>
-internal sealed class StoreCapture(StateStore frozen, byte[] from, byte[] to, Func<ReadOnlySpan<byte>, bool>? includes) : IStateCapture
+internal sealed class StoreCapture(StateStore frozen, byte[] from, byte[] to, Func<ReadOnlySpan<byte>, bool>? includes) : IStoreCapture
 {
     private const int HeadBytes = 2 * sizeof(int);
     private const int End = -1;

@@ -429,10 +429,12 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         NodeOptions options = _settings.Options;
         var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners };
+        string? file = _settings.Journal == PluginDatabase.Journal ? PluginDatabase.Of(Context.System.Settings.Config, PluginDatabase.Journal).FilePath : null;
         var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log))
         {
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
-            DataFolder = _settings.Journal == PluginDatabase.Journal ? Path.GetDirectoryName(PluginDatabase.Of(Context.System.Settings.Config, PluginDatabase.Journal).FilePath) : null,
+            DataFolder = Path.GetDirectoryName(file),
+            StoreFolder = file is null ? null : $"{file}-store",
         };
         _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
 

@@ -57,6 +57,7 @@ internal sealed class ReplicaActor : FencedStreamActor
         {
             if (actor.IsOver)
             {
+                _recovered?.State.Close();
                 return;
             }
 

@@ -74,6 +74,7 @@ internal static class SpacesCommand
     {
         var space = new Argument<string>("space") { Description = "Its name: lower-case letters, digits, '-', '_' and '.'." };
         var machine = new Option<string>("--machine") { Description = "The state machine that its groups run.", DefaultValueFactory = _ => "kv" };
+        var storage = new Option<StateStorage>("--storage") { Description = "Where replicas keep the state: in memory (the default), or on disk, where it may be larger." };
         var shards = new Option<int>("--shards") { Description = "The initial number of shards.", DefaultValueFactory = _ => 1 };
         var replicas = new Option<int>("--replicas") { Description = "The number of voters per group that hold the state.", DefaultValueFactory = _ => 3 };
         var witnesses = new Option<int>("--witnesses") { Description = "The number of additional voters per group that hold only the log." };
@@ -86,7 +87,7 @@ internal static class SpacesCommand
         var line = new ControlCommandLine();
         Command command = line.ThatChanges(new Command("create", "Create a space and wait until it is ready. Example: actorphysics spaces create orders --shards 8")
         {
-            space, machine, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
+            space, machine, storage, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
         });
         command.Validators.Add(result =>
         {
@@ -103,6 +104,7 @@ internal static class SpacesCommand
             {
                 Name = parsed.GetValue(space)!,
                 Specification = parsed.GetValue(machine)!,
+                Storage = parsed.GetValue(storage),
                 Sharding = isOrdered ? ShardingKind.Ordered : ShardingKind.Hash,
                 InitialShards = isOrdered ? starts.Length + 1 : parsed.GetValue(shards),
                 InitialSplits = [.. starts.Select(SpaceKey.OfText).Order()],

@@ -27,6 +27,8 @@ public sealed record SpaceSettings
     /// <summary>The name under which nodes know the state machine that the space runs.</summary>
     public required string Specification { get; init; }
 
+    public StateStorage Storage { get; init; }
+
     public ShardingKind Sharding { get; init; } = ShardingKind.Hash;
 
     /// <summary>With how many shards, each in a group of its own, the space begins.</summary>
@@ -52,7 +54,7 @@ public sealed record SpaceSettings
     public static SpaceSettings Causal(string name, int replicas = 3) => new() { Name = name, Specification = "kv", Mode = SpaceMode.Causal, Replicas = replicas };
 
     public bool Equals(SpaceSettings? other) =>
-        other is not null && Name == other.Name && Specification == other.Specification && Sharding == other.Sharding && Mode == other.Mode
+        other is not null && Name == other.Name && Specification == other.Specification && Sharding == other.Sharding && Mode == other.Mode && Storage == other.Storage
         && InitialShards == other.InitialShards && Sequences.Equal(InitialSplits, other.InitialSplits)
         && Replicas == other.Replicas && Witnesses == other.Witnesses && FailureModel == other.FailureModel && Quorums == other.Quorums;
 
@@ -128,12 +130,12 @@ public sealed class SpaceDescription
 
     public override string ToString() =>
         Settings.Mode == SpaceMode.Causal ? $"{Name}: causal, {Settings.Replicas} replicas"
-        : $"{Name}: {Settings.Specification}, by {Settings.Sharding.ToString().ToLowerInvariant()}, {Settings.Replicas} replicas"
+        : $"{Name}: {Settings.Specification}{(Settings.Storage == StateStorage.Disk ? " on disk" : "")}, by {Settings.Sharding.ToString().ToLowerInvariant()}, {Settings.Replicas} replicas"
         + $"{(Settings.Witnesses > 0 ? $" and {Settings.Witnesses} witnesses" : "")}, {Settings.Quorums}, {Settings.FailureModel}";
 
     private static SpaceRefusal? ComplaintAboutMode(SpaceSettings settings) =>
         settings.Mode == SpaceMode.Line || settings == SpaceSettings.Causal(settings.Name, settings.Replicas) ? null
-        : settings.Mode == SpaceMode.Causal ? new SpaceRefusal(nameof(settings.Mode), "a causal space takes no machine, shards, witnesses, quorums or failure model")
+        : settings.Mode == SpaceMode.Causal ? new SpaceRefusal(nameof(settings.Mode), "a causal space takes no machine, storage, shards, witnesses, quorums or failure model")
         : new SpaceRefusal(nameof(settings.Mode), "it is neither line nor causal");
 
     private static SpaceRefusal? ComplaintAboutNames(SpaceSettings settings)
@@ -141,6 +143,8 @@ public sealed class SpaceDescription
         string? name = ComplaintAboutName(settings.Name);
         return name is not null ? new SpaceRefusal(nameof(settings.Name), name)
             : ComplaintAboutName(settings.Specification) is { } specification ? new SpaceRefusal(nameof(settings.Specification), specification)
+            : !Enum.IsDefined(settings.Storage) ? new SpaceRefusal(nameof(settings.Storage), "it is neither memory nor disk")
+            : ComplaintAboutName(new MachineName(settings.Specification, settings.Storage).ToString()) is not null ? new SpaceRefusal(nameof(settings.Specification), "it is too long for a machine on disk")
             : null;
     }
 

@@ -160,7 +160,11 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _worker = new BackgroundWorker($"{_options.OwnNode.Name}/snapshots");
         var network = new TcpNetwork(endpoint.Peers);
         var replicas = new DiskReplicas(_storage, network, OnJournalFailed);
-        var ports = new NodePorts(_loop, _loop, _worker, network, replicas, _storage.Hosting, _time, _logger) { DataFolder = _options.Node.DataDir };
+        var ports = new NodePorts(_loop, _loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
+        {
+            DataFolder = _options.Node.DataDir,
+            StoreFolder = Path.Combine(_options.Node.DataDir, "store"),
+        };
         _core = new NodeCore(_options, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);
 

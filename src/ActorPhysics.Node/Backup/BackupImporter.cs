@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
@@ -99,10 +100,10 @@ internal sealed class BackupImporter(NodeOptions options)
     private BackupManifest Checked(BackupManifest manifest)
     {
         var configured = options.Groups.Select(group => (group.Id, group.Machine)).ToHashSet();
-        BackupGroup? missing = manifest.Groups.FirstOrDefault(group => group.Name.Length > 0 && !configured.Contains((group.Id, group.Machine)));
+        BackupGroup? missing = manifest.Groups.FirstOrDefault(group => group.Name.Length > 0 && !configured.Contains((group.Id, MachineName.Parse(group.Machine).Name)));
         string? needed = manifest.Cluster != options.Cluster.Id ? $"cluster.id = {manifest.Cluster}"
             : manifest.ConfigGroup != default && manifest.ConfigGroup != options.Config.Group ? $"config.group = {manifest.ConfigGroup.Value}"
-            : missing is not null ? $"the group {{ id = {missing.Id.Value}, name = {missing.Name}, machine = {missing.Machine} }}"
+            : missing is not null ? $"the group {{ id = {missing.Id.Value}, name = {missing.Name}, {MachineName.Parse(missing.Machine).ToSettings()} }}"
             : null;
         return needed is null ? manifest : throw new InvalidDataException($"The settings must have {needed}, as restore.conf does.");
     }

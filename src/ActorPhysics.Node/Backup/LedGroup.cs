@@ -34,5 +34,5 @@ internal sealed class LedGroup(ReplicaActor replica)
 
     /// <param name="settings">Null for a group of a space, whose name and machine the config group has.</param>
     private BackupGroup Describe(GroupSettings? settings) =>
-        new(Replica.Group, settings?.Name ?? "", settings?.Machine ?? "", _configuration.Incarnation, _configuration.Epoch);
+        new(Replica.Group, settings?.Name ?? "", settings?.MachineWithStorage() ?? "", _configuration.Incarnation, _configuration.Epoch);
 }

@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;
@@ -96,7 +97,8 @@ internal sealed class RestoreFolder(string path)
     {
         IEnumerable<string> groups = manifest.Groups
             .Where(group => group.Name.Length > 0)
-            .Select(group => $"    {{ id = {group.Id.Value}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)} }}");
+            .Select(group => (group.Id, group.Name, Machine: MachineName.Parse(group.Machine)))
+            .Select(group => $"    {{ id = {group.Id.Value}, name = {Quote(group.Name)}, {(group.Machine with { Name = Quote(group.Machine.Name) }).ToSettings()} }}");
         return $$"""
             # Every node of the restored cluster includes this file, and names the founders: group-defaults.members = [1, 2, 3].
             actorphysics {

@@ -15,7 +15,7 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     private const long MinPauseMs = 20;
     private const long MaxPauseMs = 1000;
 
-    private readonly string? _folder;
+    private readonly string?[] _folders;
     private readonly long _maxMemoryBytes;
     private readonly long _minFreeDiskBytes;
     private readonly HeapMeter _heap;
@@ -31,7 +31,7 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
         MaxStateBytes = quota.MaxStateBytes ?? long.MaxValue;
         _maxMemoryBytes = quota.MaxMemoryBytes ?? (long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * DefaultHeapShare);
         _minFreeDiskBytes = quota.MinFreeDiskBytes ?? Math.Max(options.Journal.SegmentBytes, options.Journal.DiskReserveBytes);
-        _folder = _minFreeDiskBytes == 0 ? null : folder;
+        _folders = _minFreeDiskBytes == 0 ? [null] : [folder, options.Store.Dir];
         _heap = new HeapMeter(_maxMemoryBytes);
         _logger = logger;
         _timer = TimeProvider.System.CreateTimer(_ => Measure(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -54,7 +54,7 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
         long pauseMs = MinPauseMs;
         try
         {
-            long live = _heap.MeasureLiveBytes(), free = FreeDiskBytes(), reserved = Interlocked.Read(ref _reservedBytes);
+            long live = _heap.MeasureLiveBytes(), free = _folders.Min(FreeDiskBytes), reserved = Interlocked.Read(ref _reservedBytes);
             long diskRoom = free - reserved - _minFreeDiskBytes;
             Publish(new CapacityReading(
                 live < _maxMemoryBytes ? null : $"the node uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {_maxMemoryBytes / Mebibyte} MiB",
@@ -86,11 +86,11 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     }
 
     /// <summary>A disk that cannot be measured sets no limit.</summary>
-    private long FreeDiskBytes()
+    private static long FreeDiskBytes(string? folder)
     {
         try
         {
-            return _folder is not null && new DriveInfo(Path.GetFullPath(_folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : long.MaxValue;
+            return folder is not null && new DriveInfo(Path.GetFullPath(folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : long.MaxValue;
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {

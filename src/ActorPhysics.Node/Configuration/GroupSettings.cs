@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration.Binding;
 
 namespace ActorPhysics.Hosting.Configuration;
@@ -44,6 +45,9 @@ public sealed record GroupSettings
     [Identifier]
     public required string Machine { get; init; }
 
+    /// <summary>The config group is in memory whatever this says.</summary>
+    public StateStorage Storage { get; init; }
+
     public required GroupFailureModel FailureModel { get; init; }
 
     public required QuorumSettings Quorum { get; init; }
@@ -52,6 +56,8 @@ public sealed record GroupSettings
     public required ImmutableArray<NodeId> Members { get; init; }
 
     public FailureModel ToFailureModel() => FailureModel == GroupFailureModel.CrashStop ? CrashStop.Instance : CrashRecovery.Instance;
+
+    internal string MachineWithStorage() => new MachineName(Machine, Machine == ConfigSettings.MachineName ? StateStorage.Memory : Storage).ToString();
 }
 
 /// <summary>Which sets of members may elect and commit.</summary>

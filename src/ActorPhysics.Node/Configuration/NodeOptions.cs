@@ -36,6 +36,8 @@ public sealed record NodeOptions
 
     public required SnapshotSettings Snapshots { get; init; }
 
+    public StoreSettings Store { get; init; } = new();
+
     /// <summary>The spaces that the config group creates when they are missing.</summary>
     [ElementDefaults("space-defaults")]
     public required ImmutableArray<SpaceSetting> Spaces { get; init; }

@@ -62,6 +62,8 @@ public sealed record SpaceSetting
     /// <summary>A causal space takes only a name and the number of replicas; the other settings do not apply to it.</summary>
     public SpaceMode Mode { get; init; }
 
+    public StateStorage Storage { get; init; }
+
     public required SpaceSharding Sharding { get; init; }
 
     /// <summary>With how many shards it begins.</summary>
@@ -86,6 +88,7 @@ public sealed record SpaceSetting
     {
         Name = Name,
         Specification = Machine,
+        Storage = Storage,
         Sharding = Sharding == SpaceSharding.Ordered ? ShardingKind.Ordered : ShardingKind.Hash,
         InitialShards = Shards,
         InitialSplits = [.. SplitKeys.Select(SpaceKey.OfText)],

@@ -1,4 +1,4 @@
-using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Hosting.Nodes;
 using Microsoft.Extensions.Logging;
@@ -9,7 +9,7 @@ namespace ActorPhysics.Hosting.Configuration;
 internal static partial class StartupChecks
 {
     /// <exception cref="NodeStartException">This node would create a space that it cannot host.</exception>
-    public static void Run(NodeOptions options, StateMachineRegistry machines, ILogger logger)
+    public static void Run(NodeOptions options, MachineCatalog machines, ILogger logger)
     {
         foreach (ConfigurationError warning in options.Warnings)
         {
@@ -18,14 +18,19 @@ internal static partial class StartupChecks
 
         // A space keeps the machine that it was created with, so a misspelt name cannot be corrected afterwards.
         bool createsSpaces = options.Groups.Any(group => group.Id == options.Config.Group && group.Members.Contains(options.Node.Id));
-        foreach (SpaceSetting space in options.Spaces.Where(space => options.Node.TakesReplicas && !machines.TryGet(space.Machine, out _)))
+        foreach (SpaceSetting space in options.Spaces.Where(space => options.Node.TakesReplicas))
         {
-            machines.Find(space.Machine, keys: null, out string? complaint);
-            string problem = $"space '{space.Name}' cannot be hosted: {complaint}{Spelling.Hint(space.Machine, machines.Names)}";
+            if (machines.Find(new MachineName(space.Machine, space.Storage).ToString(), keys: null, out string? complaint) is not null)
+            {
+                continue;
+            }
+
+            string hint = machines.Names.Contains(space.Machine, StringComparer.Ordinal) ? "" : Spelling.Hint(space.Machine, machines.Names);
+            string problem = $"space '{space.Name}' cannot be hosted: {complaint}{hint}";
             Doubtful(logger, createsSpaces ? throw new NodeStartException(problem) : problem);
         }
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Problem}")]
-    private static partial void Doubtful(ILogger logger, string problem);
+    public static partial void Doubtful(ILogger logger, string problem);
 }

@@ -36,6 +36,17 @@ public sealed record JournalSettings
     public required int? SpinIterations { get; init; }
 }
 
+/// <summary>What the groups with <c>storage = disk</c> share on a node. See docs/disk-storage.md.</summary>
+public sealed record StoreSettings
+{
+    /// <summary>The folder of their state. Null: beside the journal.</summary>
+    public string? Dir { get; init; }
+
+    /// <summary>For their caches, write buffers and recent log entries.</summary>
+    [Within("8 MiB", "1 TiB")]
+    public long MemoryBytes { get; init; } = 256 * 1024 * 1024;
+}
+
 /// <summary>When state snapshots are taken, how many are kept, and how they travel.</summary>
 public sealed record SnapshotSettings
 {

@@ -186,6 +186,19 @@ internal sealed class ForcedRecovery(NodeCore node)
     {
         using ReplicaStorage source = node.Ports.Replicas.Open(survivor.Stream);
         RecoveredState state = ReplicaRecovery.Recover(survivor.Settings, survivor.Origin.Founding, source.Journal, source.Snapshots, source.HasRun);
+        try
+        {
+            return Rebuild(survivor, state, successor, incarnation, order);
+        }
+        finally
+        {
+            state.State.Close();
+        }
+    }
+
+    private (HostingAnswer, RecoveryPlan?, HostedGroup?) Rebuild(
+        HostedGroup survivor, RecoveredState state, ReplicaId successor, GroupIncarnation incarnation, RecoverGroupOperation order)
+    {
         RecoveredReplica replica = state.Replica;
         var plan = new RecoveryPlan(replica.Log.Tail, replica.CommittedThrough, ReplicaRebirth.EntriesAtRisk(replica), Done: null);
         if (order.IsDryRun)

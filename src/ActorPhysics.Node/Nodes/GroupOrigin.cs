@@ -33,7 +33,7 @@ internal sealed class GroupOrigin
 
     /// <exception cref="NodeStartException">The settings contradict themselves.</exception>
     public static GroupOrigin Of(NodeOptions options, GroupSettings group) =>
-        new(group.Name, group.Machine, GroupPlan.FoundingOf(options, group), charter: null, recovery: null);
+        new(group.Name, group.MachineWithStorage(), GroupPlan.FoundingOf(options, group), charter: null, recovery: null);
 
     public static GroupOrigin Of(GroupCharter charter) => new(charter.Name, charter.Machine, charter.Founding, charter, recovery: null);
 

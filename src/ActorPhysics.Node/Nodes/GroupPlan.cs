@@ -42,7 +42,7 @@ public static class GroupPlan
             ?? throw new NodeStartException(DesignPoint.Membership.Refusal($"group '{group.Name}' cannot be founded: {complaint}"));
     }
 
-    internal static ReplicaSettings SettingsOf(NodeOptions options, string group, string machine, KeysAtBirth? keys, StateMachineRegistry machines, ReplicaId self)
+    internal static ReplicaSettings SettingsOf(NodeOptions options, string group, string machine, KeysAtBirth? keys, MachineCatalog machines, ReplicaId self)
     {
         StateMachineDefinition definition = machines.Find(machine, keys, out string? complaint)
             ?? throw new NodeStartException($"group '{group}' cannot be hosted: {complaint}");

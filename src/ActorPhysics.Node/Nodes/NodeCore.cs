@@ -42,7 +42,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public NodeCore(NodeOptions options, LocalNode local, StateMachineRegistry machines, EffectDeliverers registered, EffectDeliverers configured, NodePorts ports)
     {
         (Options, Local, Machines, Ports) = (options, local, machines, ports);
-        StartupChecks.Run(options, machines, ports.Logger);
+        Catalog = new MachineCatalog(options, machines, ports.StoreFolder);
+        StartupChecks.Run(options, Catalog, ports.Logger);
         Clock = new NodeClock(ports.Time);
         Origins = new GroupOrigins(options, ports.Registry);
         Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Logger);
@@ -85,6 +86,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
                 Reporter,
                 new ConfigHost(Id, Requests, Directory, Clock));
         }
+
+        Catalog.ClaimStore();
     }
 
     public NodeOptions Options { get; }
@@ -92,6 +95,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public LocalNode Local { get; }
 
     public StateMachineRegistry Machines { get; }
+
+    public MachineCatalog Catalog { get; }
 
     public NodePorts Ports { get; }
 
@@ -206,6 +211,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Capacity.Dispose();
         Audit.Dispose();
         Metrics.Dispose();
+        Catalog.Dispose();
     }
 
     bool IReportRoad.TrySend(NodeId node, string address, byte[] report, TimeSpan patience, Action<PeerAnswer> answer)

@@ -28,6 +28,9 @@ internal sealed record NodePorts(
 
     /// <summary>The Akka.Persistence plugin that stores the log; null in the standalone host.</summary>
     public string? JournalPlugin { get; init; }
+
+    /// <summary>The default of <c>store.dir</c>; null if the node has no local files.</summary>
+    public string? StoreFolder { get; init; }
 }
 
 /// <summary>The links to other nodes. Used on the loop.</summary>

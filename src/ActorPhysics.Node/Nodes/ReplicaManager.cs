@@ -2,6 +2,7 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
@@ -52,7 +53,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     /// <summary>Callable from any thread.</summary>
     /// <exception cref="NodeStartException">The group cannot run with this node's settings and machines.</exception>
     public HostedGroup Create(GroupOrigin group, ReplicaId replica) =>
-        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Machines, replica) with { Capacity = node.Capacity });
+        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Catalog, replica) with { Capacity = node.Capacity });
 
     /// <summary>Adds a loaded replica, without starting it.</summary>
     public void Add(HostedGroup group)
@@ -201,9 +202,20 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
         bool isOrdered = Registry.Find(new JournalStreamId(group.Id, replica)) is { State: HostingState.Hosted };
         return _pending.ContainsKey(group.Id) ? Busy(group.Id)
             : group.Charter is not null && !node.Options.Node.TakesReplicas ? HostingAnswer.Refused($"node.takes-replicas is off on {node.Id}")
-            : node.Machines.Find(group.Machine, group.Charter?.Keys, out string? complaint) is null ? HostingAnswer.Refused($"group '{group.Name}' cannot be hosted: {complaint}")
+            : node.Catalog.Find(group.Machine, group.Charter?.Keys, out string? complaint) is null ? RefuseMachine(group, complaint)
             : present is { Actor: null or { IsStopped: true }, StoppedBecause: null } ? HostingAnswer.Conflict($"{present.Stream} is being recovered on {node.Id}; a node holds one replica of a group")
             : HostingRules.ObjectionTo(replica, node.Id, known, HighestOf(group.Id), isOrdered, present?.Actor);
+    }
+
+    private HostingAnswer RefuseMachine(GroupOrigin group, string? complaint)
+    {
+        string reason = $"group '{group.Name}' cannot be hosted: {complaint}";
+        if (_refused.Add(group.Id))
+        {
+            StartupChecks.Doubtful(node.Logger, reason);
+        }
+
+        return HostingAnswer.Refused(reason);
     }
 
     private void BeginHosting(HostedGroup group, Action<HostingAnswer> answer)
@@ -285,6 +297,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
 
         SnapshotName[] snapshots = [.. storage.Snapshots.List(replica.Group, replica.Replica), .. storage.Snapshots.ListUnfinished(replica.Group, replica.Replica)];
         Array.ForEach(snapshots, storage.Snapshots.Delete);
+        node.Catalog.Store?.Delete(replica);
     }
 
     private sealed record PendingHost(ReplicaId Replica, List<Action<HostingAnswer>> Waiting);

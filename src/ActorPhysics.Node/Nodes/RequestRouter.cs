@@ -143,6 +143,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return new RequestRefusal(ResponseOutcome.NoSuchGroup, "no replica of that group lives here");
         }
 
+        if (request.Group == node.Options.Config.Group && request.Kind == RequestKind.Command && node.Catalog.ObjectionTo(request.Operation) is { } objection)
+        {
+            return new RequestRefusal(ResponseOutcome.BadRequest, objection) { Result = Encoding.UTF8.GetBytes(objection) };
+        }
+
         if (group.Actor is not { IsStopped: false } replica)
         {
             return new RequestRefusal(ResponseOutcome.Unavailable, group.StoppedBecause ?? "the replica is being recovered");

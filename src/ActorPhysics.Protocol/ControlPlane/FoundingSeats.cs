@@ -76,7 +76,7 @@ internal sealed class FoundingSeats
                 new Member(new ReplicaId((ulong)i + 1), node.Node, i < space.Settings.Replicas ? MemberRole.Voter : MemberRole.Witness), DomainOf(node))),
         ];
         GroupConfiguration? founding = space.TryConfigure(group, IncarnationOf(group, place), ConfigEpoch.Founding, members, out refusal);
-        return founding is null ? null : new GroupCharter($"{space.Name}/{shard}", space.Settings.Specification, founding, keys);
+        return founding is null ? null : new GroupCharter($"{space.Name}/{shard}", new MachineName(space.Settings.Specification, space.Settings.Storage).ToString(), founding, keys);
     }
 
     /// <summary>

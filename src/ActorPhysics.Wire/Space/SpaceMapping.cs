@@ -128,7 +128,7 @@ internal static class SpaceMapping
         var message = new Protos.SpaceSettings
         {
             Name = settings.Name,
-            Specification = settings.Specification,
+            Specification = new MachineName(settings.Specification, settings.Storage).ToString(),
             Sharding = ToMessage(settings.Sharding),
             InitialShards = (uint)settings.InitialShards,
             Replicas = (uint)settings.Replicas,
@@ -164,10 +164,12 @@ internal static class SpaceMapping
             return false;
         }
 
+        var machine = MachineName.Parse(message.Specification);
         var settings = new SpaceSettings
         {
             Name = message.Name,
-            Specification = message.Specification,
+            Specification = machine.Name,
+            Storage = machine.Storage,
             Sharding = sharding,
             InitialShards = Small(message.InitialShards),
             InitialSplits = [.. message.InitialSplits.Select(ToKey)],

@@ -55,7 +55,7 @@ public sealed class LostSettingsTests
         NodeOptions options = NodeOptions.FromText(
             "actorphysics { config.group = 1, groups = [ { id = 1, name = c, machine = config, members = [1] } ], spaces = [ { name = a, machine = vk } ] }");
 
-        var refusal = Assert.Throws<NodeStartException>(() => StartupChecks.Run(options, StateMachineRegistry.WithBuiltIns(), NullLogger.Instance));
+        var refusal = Assert.Throws<NodeStartException>(() => StartupChecks.Run(options, new MachineCatalog(options, StateMachineRegistry.WithBuiltIns(), defaultFolder: null), NullLogger.Instance));
 
         Assert.EndsWith("did you mean `kv`?", refusal.Message, StringComparison.Ordinal);
     }

@@ -10,10 +10,14 @@ namespace ActorPhysics.Actors.Replicas.Capacity;
 /// Takes snapshots ahead of schedule when the state has shrunk or room is short. Deleted data lives on in every kept snapshot and in the log between them,
 /// so a compaction replaces them all. See docs/operations/capacity.md.
 /// </summary>
-internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, int keptSnapshots, WakeTimer timer)
+internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, ReplicaSettings settings, WakeTimer timer)
 {
     private const long MinGainBytes = 256 * 1024;
     private const long MinLogBytes = 1024 * 1024;
+    private const long CompactionBytes = 256 * 1024 * 1024;
+
+    // About what the objects of a log entry take.
+    private const int EntryOverheadBytes = 128;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PauseWhenTight = TimeSpan.FromMilliseconds(250);
@@ -27,11 +31,15 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
     private long _reservedBytes;
     private long _logFloorBytes;
     private long _gainBytes;
+    private LogIndex _countedThrough = engine.Boundaries.SnapshotThrough;
+    private long _countedBytes;
     private int _owedSnapshots;
     private int _owedEntries;
     private MonotonicTime _steppedAt;
     private MonotonicTime _measuredAt;
     private TimeSpan _measurePause = MinMeasurePause;
+
+    private bool IsOnDisk => settings.Machine.Disk is not null;
 
     private bool HasNewEntries => engine.Boundaries.Applied > engine.Boundaries.SnapshotThrough;
 
@@ -47,6 +55,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
         bool isTight = capacity.Reading.IsTight;
         ReserveDisk(size, now);
         Plan(size, isTight, now);
+        BoundLog(now);
         if (_owedEntries > 0 || (_owedSnapshots > 0 && HasNewEntries))
         {
             TimeSpan pause = isTight ? PauseWhenTight : Pause;
@@ -65,6 +74,27 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
 
     public void Stop() => Reserve(0);
 
+    /// <summary>The log is kept in memory. A checkpoint is cheap whatever the state's size, so one is due when the log has used its share of the store's memory.</summary>
+    private void BoundLog(MonotonicTime now)
+    {
+        if (settings.Machine.Disk is not { } disk)
+        {
+            return;
+        }
+
+        for (_countedThrough = LogIndex.Max(_countedThrough, engine.Boundaries.SnapshotThrough); _countedThrough < engine.Boundaries.Applied;)
+        {
+            _countedThrough = _countedThrough.Next;
+            _countedBytes += engine.Log[_countedThrough].SizeBytes + EntryOverheadBytes;
+        }
+
+        if (_countedBytes >= Math.Min(disk.LogBytesPerSnapshot, settings.Options.SnapshotEveryBytes) && HasNewEntries && !engine.Stepper.IsCapturing)
+        {
+            _countedBytes = 0;
+            engine.Step(new SnapshotRequested(now, isUrgent: true));
+        }
+    }
+
     private void Plan(long size, bool isTight, MonotonicTime now)
     {
         long log = engine.Log.RetainedBytes;
@@ -77,8 +107,11 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
             _gainBytes += _peakBytes - size;
             (_peakBytes, _logFloorBytes, _measurePause) = (size, log, MinMeasurePause);
 
+            // On disk, the first checkpoints still have the files that the deletions are about to replace.
+            int snapshots = settings.KeptSnapshots + (IsOnDisk ? 2 : 0);
+
             // Followers compact at their own pace, so the leader writes some more entries than it needs itself.
-            (_owedSnapshots, _owedEntries) = (keptSnapshots, keptSnapshots + 2);
+            (_owedSnapshots, _owedEntries) = (snapshots, snapshots + 2);
         }
     }
 
@@ -119,7 +152,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
     /// <summary>A snapshot that cannot fit would only take the journal's room.</summary>
     private bool TrySnapshot(long size, MonotonicTime now)
     {
-        bool mayFit = size < capacity.Reading.FreeDiskBytes || engine.State.SizeBytes is null;
+        bool mayFit = IsOnDisk || size < capacity.Reading.FreeDiskBytes || engine.State.SizeBytes is null;
         if (mayFit)
         {
             engine.Step(new SnapshotRequested(now, isUrgent: capacity.Reading.IsTight));
@@ -137,7 +170,9 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, in
             (_olderSnapshotBytes, _snapshotBytes) = (_snapshotBytes, engine.Stepper.SnapshotBytes);
         }
 
-        Reserve(size + Math.Max(0, size - _snapshotBytes) + ((keptSnapshots - 1) * Math.Max(0, size - _olderSnapshotBytes)));
+        // Checkpoints share their files, except those that compactions have rewritten since.
+        Reserve(IsOnDisk ? Math.Min(size, CompactionBytes + (_snapshotBytes / 4))
+            : size + Math.Max(0, size - _snapshotBytes) + ((settings.KeptSnapshots - 1) * Math.Max(0, size - _olderSnapshotBytes)));
     }
 
     private void Reserve(long bytes)

@@ -74,6 +74,10 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
         {
             engine.Resume(rebuilt.State);
         }
+        else
+        {
+            rebuilt.State.Close();
+        }
     }
 
     private void Rebuild(Halt halt, QuarantineIndex quarantines)

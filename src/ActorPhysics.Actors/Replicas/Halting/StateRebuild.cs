@@ -33,7 +33,6 @@ internal sealed class StateRebuild(ReplicaActor replica, ReplicaSettings setting
     {
         using ISnapshotReader reader = store.Open(new SnapshotName(replica.Group, replica.Replica, snapshot)).Reader
             ?? throw new InvalidDataException($"the snapshot at {snapshot} is damaged or gone");
-        using var input = new SnapshotInput(reader);
-        return ReplicatedState.Restore(settings.Machine, input, out _);
+        return ReplicatedState.RestoreSnapshot(settings.Machine, reader);
     }
 }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Text;
-using System.Runtime.CompilerServices;
 using System.Text;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Machines;
@@ -8,25 +7,17 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 
 /// <summary>
-/// The built-in ordered key-value map: put, get, delete, compare-and-set, add, range; each key with the version of its last write. Captures
-/// share the tree, so they cost nothing until keys change.
+/// The built-in ordered key-value map: put, get, delete, compare-and-set, add, range; each key with the version of its last write.
 /// <para>A key that came from another group keeps the version that it had there: versions of one key rise within a group, not across groups.</para>
 /// </summary>
-internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, ICanonicalState, IQuotaAware<ReadOnlySpan<byte>>
+internal sealed class KvMachine(KvMap map) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, ICanonicalState, IQuotaAware<ReadOnlySpan<byte>>
 {
     private const int LongestNumberBytes = 20;
-    private const int MaxDetachedBytes = 4 * 1024 * 1024;
 
-    private KvPageReader _pages = new();
-    private CowTree<KvValue> _tree = new();
-    private long _bytes;
+    public static StateMachineDefinition Definition { get; } =
+        new("kv", 1, () => new KvMachine(new KvMemoryMap())) { VerifiesSnapshots = false, CreateOnStore = store => new KvMachine(new KvStoreMap(store)) };
 
-    // The size of the snapshot in which values may still lie.
-    private long _restoredBytes;
-
-    public static StateMachineDefinition Definition { get; } = new("kv", 1, () => new KvMachine()) { VerifiesSnapshots = false };
-
-    public long? SizeBytes => _bytes;
+    public long? SizeBytes => map.SizeBytes;
 
     public bool MayGrow(ReadOnlySpan<byte> command) =>
         KvRequest.TryRead(command, out KvRequest request, out _) && !request.IsReadOnly && request.Operation != KvOperation.Delete;
@@ -51,7 +42,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
                 Add(request, version, result);
                 break;
             case KvOperation.Delete:
-                bool deleted = Remove(request.Key);
+                bool deleted = map.Remove(request.Key);
                 KvResults.Write(result, deleted ? KvOutcome.Deleted : KvOutcome.NotFound, default);
                 break;
             default:
@@ -82,32 +73,27 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
 
     public string? ValidateQuery(ReadOnlySpan<byte> query) => ValidateCommand(query);
 
-    public IStateCapture Capture() => new KvCapture(_tree.Capture());
+    public IStateCapture Capture() => map.Capture();
 
-    public void Restore(Stream snapshot)
-    {
-        var reader = new KvReader(snapshot);
-        _tree = reader.Read();
-        _bytes = _restoredBytes = reader.EntryBytes;
-    }
+    public void Restore(Stream snapshot) => map.Restore(snapshot);
 
-    public IReplicatedStateMachine Fork() => new KvMachine { _tree = _tree.Fork(), _bytes = _bytes };
+    public IReplicatedStateMachine Fork() => new KvMachine(map.Fork());
 
     public bool TryRemember(ReadOnlySpan<byte> key, out object? held)
     {
-        held = _tree.TryGet(key, out KvValue value) ? value : null;
+        held = map.Remember(key);
         return true;
     }
 
     public void PutBack(ReadOnlySpan<byte> key, object? held)
     {
-        if (held is KvValue value)
+        if (held is not null)
         {
-            Set(key, value);
+            map.PutBack(key, held);
         }
         else
         {
-            Remove(key);
+            map.Remove(key);
         }
     }
 
@@ -136,59 +122,9 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
 
     public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => TryGetKey(query, out key);
 
-    public IStateCapture Partition(KeyRange range, ShardingKind kind)
-    {
-        var part = new CowTree<KvValue>();
-        if (range == KeyRange.All)
-        {
-            (part, _tree, _bytes) = (_tree, part, 0);
-            return new KvCapture(part.Capture());
-        }
+    public IStateCapture Partition(KeyRange range, ShardingKind kind) => map.Partition(range, kind);
 
-        // An ordered range is one stretch of the tree; hashes lie anywhere.
-        ReadOnlySpan<byte> start = kind == ShardingKind.Ordered && range.From is { } from ? from.Key.Bytes : default;
-        CowTreeCursor<KvValue> cursor = _tree.Scan(start);
-        while (cursor.MoveNext())
-        {
-            if (range.Contains(kind, cursor.Key))
-            {
-                part.Set(cursor.Key, cursor.Value);
-            }
-            else if (kind == ShardingKind.Ordered)
-            {
-                break;
-            }
-        }
-
-        CowTreeCursor<KvValue> taken = part.Scan(default);
-        while (taken.MoveNext())
-        {
-            Remove(taken.Key);
-        }
-
-        return new KvCapture(part.Capture());
-    }
-
-    public void Absorb(Stream part)
-    {
-        if (_tree.Count == 0)
-        {
-            Restore(part);
-            return;
-        }
-
-        CowTree<KvValue> added = new KvReader(part).Read();
-        int together = _tree.Count + added.Count;
-        for (CowTreeCursor<KvValue> cursor = added.Scan(default); cursor.MoveNext();)
-        {
-            Set(cursor.Key, cursor.Value);
-        }
-
-        if (_tree.Count != together)
-        {
-            throw new InvalidDataException($"{together - _tree.Count} keys of the part are in the map already.");
-        }
-    }
+    public void Absorb(Stream part) => map.Absorb(part);
 
     public SpaceKey? MiddleKey(KeyRange range)
     {
@@ -201,7 +137,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
     {
         next = null;
         int met = 0;
-        CowTreeCursor<KvValue> cursor = _tree.Scan(range.From is { } from ? from.Key.Bytes : default);
+        KvCursor cursor = map.Scan(range.From is { } from ? from.Key.Bytes : default, hint: default);
         while (cursor.MoveNext() && range.Contains(ShardingKind.Ordered, cursor.Key))
         {
             if (met == most)
@@ -216,64 +152,30 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         return met;
     }
 
-    private void Set(ReadOnlySpan<byte> key, KvValue value) =>
-        _bytes += value.EntryBytes(key.Length) - (_tree.Exchange(key, value, out KvValue former) ? former.EntryBytes(key.Length) : 0);
-
-    private bool Remove(ReadOnlySpan<byte> key)
-    {
-        if (!_tree.TryGet(key, out KvValue former))
-        {
-            return false;
-        }
-
-        _tree.Remove(key);
-        _bytes -= former.EntryBytes(key.Length);
-        if (_bytes < Math.Min(_restoredBytes / 2, MaxDetachedBytes))
-        {
-            DetachFromSnapshot();
-        }
-
-        return true;
-    }
-
-    /// <summary>Copies the few values that are left. One of them would keep the whole snapshot open, and its disk space taken.</summary>
-    private void DetachFromSnapshot()
-    {
-        var copy = new CowTree<KvValue>();
-        for (CowTreeCursor<KvValue> cursor = _tree.Scan(default); cursor.MoveNext();)
-        {
-            KvValue value = cursor.Value;
-            value.Load(_pages);
-            copy.Set(cursor.Key, value);
-        }
-
-        (_tree, _pages, _restoredBytes) = (copy, new KvPageReader(), 0);
-    }
-
     private void Put(in KvRequest request, ValueVersion version, IBufferWriter<byte> result)
     {
-        if (request.IfAbsent && _tree.TryGet(request.Key, out KvValue present))
+        if (request.IfAbsent && map.TryGet(request.Key, out ValueVersion former, out ReadOnlySpan<byte> present))
         {
-            KvResults.Write(result, KvOutcome.AlreadyPresent, present.Version, _pages.BytesOf(present));
+            KvResults.Write(result, KvOutcome.AlreadyPresent, former, present);
             return;
         }
 
-        Set(request.Key, new KvValue(request.Value.ToArray(), version));
+        map.Set(request.Key, version, request.Value);
         KvResults.Write(result, KvOutcome.Stored, version);
     }
 
     private void CompareAndSet(in KvRequest request, ValueVersion version, IBufferWriter<byte> result)
     {
-        bool found = _tree.TryGet(request.Key, out KvValue present);
-        bool matches = request.ExpectsValue ? found && request.Expected.SequenceEqual(_pages.BytesOf(present)) : !found;
+        bool found = map.TryGet(request.Key, out ValueVersion former, out ReadOnlySpan<byte> present);
+        bool matches = request.ExpectsValue ? found && request.Expected.SequenceEqual(present) : !found;
         if (matches)
         {
-            Set(request.Key, new KvValue(request.Value.ToArray(), version));
+            map.Set(request.Key, version, request.Value);
             KvResults.Write(result, KvOutcome.Stored, version);
         }
         else if (found)
         {
-            KvResults.Write(result, KvOutcome.Mismatch, present.Version, _pages.BytesOf(present));
+            KvResults.Write(result, KvOutcome.Mismatch, former, present);
         }
         else
         {
@@ -285,21 +187,21 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
     {
         KvRequest.TryReadNumber(request.Value, out long amount);
         long least = request.ExpectsValue && KvRequest.TryReadNumber(request.Expected, out long told) ? told : long.MinValue;
-        bool found = _tree.TryGet(request.Key, out KvValue present);
+        bool found = map.TryGet(request.Key, out ValueVersion former, out ReadOnlySpan<byte> present);
         long number = 0;
-        bool isNumber = !found || KvRequest.TryReadNumber(_pages.BytesOf(present), out number);
+        bool isNumber = !found || KvRequest.TryReadNumber(present, out number);
         Int128 sum = (Int128)number + amount;
         if (isNumber && sum >= least && sum <= long.MaxValue)
         {
-            byte[] text = new byte[LongestNumberBytes];
+            Span<byte> text = stackalloc byte[LongestNumberBytes];
             Utf8Formatter.TryFormat((long)sum, text, out int bytes);
-            byte[] written = text[..bytes];
-            Set(request.Key, new KvValue(written, version));
+            ReadOnlySpan<byte> written = text[..bytes];
+            map.Set(request.Key, version, written);
             KvResults.Write(result, KvOutcome.Stored, version, written);
         }
         else if (found)
         {
-            KvResults.Write(result, KvOutcome.Declined, present.Version, _pages.BytesOf(present));
+            KvResults.Write(result, KvOutcome.Declined, former, present);
         }
         else
         {
@@ -315,15 +217,13 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
             return;
         }
 
-        ref KvValue found = ref _tree.Find(request.Key);
-        if (Unsafe.IsNullRef(ref found))
+        if (!map.TryGet(request.Key, out ValueVersion version, out ReadOnlySpan<byte> value))
         {
             KvResults.Write(answer, KvOutcome.NotFound, default);
             return;
         }
 
-        found.Load(_pages);
-        KvResults.Write(answer, KvOutcome.Found, found.Version, _pages.BytesOf(found));
+        KvResults.Write(answer, KvOutcome.Found, version, value);
     }
 
     private void Range(in KvRequest request, IBufferWriter<byte> answer)
@@ -334,7 +234,7 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
         uint items = 0;
         int bytes = 0;
         bool more = false;
-        CowTreeCursor<KvValue> cursor = _tree.Scan(from);
+        KvCursor cursor = map.Scan(from, hint: request.To);
         while (cursor.MoveNext() && IsWithin(request, cursor.Key))
         {
             if (items == limit || bytes >= KvLimits.MaxRangeBytes)
@@ -343,9 +243,8 @@ internal sealed class KvMachine : IPartitionedStateMachine, ITransactionalStateM
                 break;
             }
 
-            ref readonly KvValue value = ref cursor.Value;
-            ReadOnlySpan<byte> found = _pages.BytesOf(value);
-            KvResults.WriteItem(answer, cursor.Key, value.Version, found);
+            ReadOnlySpan<byte> found = cursor.Value;
+            KvResults.WriteItem(answer, cursor.Key, cursor.Version, found);
             items++;
             bytes += cursor.Key.Length + found.Length;
         }

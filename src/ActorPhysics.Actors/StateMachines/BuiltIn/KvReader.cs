@@ -90,7 +90,7 @@ internal sealed class KvReader(Stream input)
     private ReadOnlySpan<byte> NextKey(int number)
     {
         var head = KvEntryHead.Read(Next(KvEntryHead.SizeBytes));
-        if (head.KeyBytes is < 1 or > KvLimits.MaxKeyBytes || head.ValueBytes is < 0 or > KvLimits.MaxValueBytes)
+        if (!head.IsPossible)
         {
             throw new InvalidDataException($"Key {number} of the kv snapshot or its value has an impossible length.");
         }
@@ -146,6 +146,8 @@ internal readonly record struct KvEntryHead(int KeyBytes, int ValueBytes, ValueV
 
     /// <summary>With key and value.</summary>
     public int EntryBytes => SizeBytes + KeyBytes + ValueBytes;
+
+    public bool IsPossible => KeyBytes is >= 1 and <= KvLimits.MaxKeyBytes && ValueBytes is >= 0 and <= KvLimits.MaxValueBytes;
 
     public static KvEntryHead Read(ReadOnlySpan<byte> bytes) => new(
         BinaryPrimitives.ReadInt32LittleEndian(bytes),

@@ -1,6 +1,7 @@
 using System.Buffers;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -25,34 +26,29 @@ internal sealed class KeyDesk
     private readonly IPartitionedStateMachine? _machine;
     private readonly StateParts _parts;
 
-    /// <summary>Null unless something is outgoing.</summary>
-    private ParcelBytes? _outgoing;
-
-    /// <summary>Null unless something is coming in; as long as the ownership says.</summary>
-    private ParcelBytes? _incoming;
-
     // Not replicated: the last answer of LossOnHandOut, which is expensive and is asked again with every retry.
     private (HandoffId Id, LogTime At, string? Loss)? _checked;
 
-    public KeyDesk(
-        StateMachineDefinition definition,
-        IReplicatedStateMachine machine,
-        StateParts parts,
-        KeyOwnership ownership,
-        ParcelBytes? outgoing,
-        ParcelBytes? incoming)
+    public KeyDesk(StateMachineDefinition definition, IReplicatedStateMachine machine, StateParts parts, KeyOwnership ownership)
     {
         _definition = definition;
         _machine = machine as IPartitionedStateMachine;
         _parts = parts;
         Ownership = ownership;
-        _outgoing = outgoing;
-        _incoming = incoming;
+        StateDatabase? database = definition.DatabaseOf(machine);
+        Outgoing = database is null ? new ParcelBytes() : new StoredParcel(database.Outgoing);
+        Incoming = database is null ? new ParcelBytes() : new StoredParcel(database.Incoming);
     }
+
+    /// <summary>Empty unless something is outgoing.</summary>
+    public IParcel Outgoing { get; }
+
+    /// <summary>As long as the ownership says.</summary>
+    public IParcel Incoming { get; }
 
     public KeyOwnership Ownership { get; private set; }
 
-    public long TransitBytes => (_outgoing?.LengthBytes ?? 0) + (_incoming?.LengthBytes ?? 0);
+    public long TransitBytes => Outgoing.LengthBytes + Incoming.LengthBytes;
 
     /// <summary>Where the owned range may be divided; null when there is no such point.</summary>
     public KeyPoint? Middle => Ownership.Owned is not { } owned ? null
@@ -157,9 +153,10 @@ internal sealed class KeyDesk
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         using IStateCapture part = _machine.Partition(order.Range, Ownership.Kind);
         using CapturedParts parts = _parts.Partition(order.Range, Ownership.Kind);
-        _outgoing = ParcelFormat.Write(header, sessions.Capture(), part, parts);
-        Ownership = Ownership.After(order, _outgoing.Seal);
-        return Done(_outgoing.Seal);
+        Outgoing.Clear();
+        ParcelFormat.Write(Outgoing, header, sessions.Capture(), part, parts);
+        Ownership = Ownership.After(order, Outgoing.Seal);
+        return Done(Outgoing.Seal);
     }
 
     /// <exception cref="InvalidDataException">The parcel is what the giver sealed, and this build cannot make sense of it.</exception>
@@ -184,8 +181,12 @@ internal sealed class KeyDesk
         }
 
         KeyOwnership next = Ownership.After(order, piece.Length);
-        _incoming = next.Incoming!.ReceivedBytes == piece.Length ? new ParcelBytes() : _incoming!;
-        _incoming.Append(piece);
+        if (next.Incoming!.ReceivedBytes == piece.Length)
+        {
+            Incoming.Clear();
+        }
+
+        Incoming.Append(piece);
         Ownership = next;
         return next.Incoming.IsWhole ? Absorb(next.Incoming, self, sessions) : Received(next.Incoming);
     }
@@ -201,7 +202,7 @@ internal sealed class KeyDesk
         if (!verdict.IsRepetition)
         {
             Ownership = Ownership.After(order);
-            _outgoing = null;
+            Outgoing.Clear();
         }
 
         return Done(Ownership.FindGiven(order.Id)!.Value.Seal);
@@ -210,37 +211,41 @@ internal sealed class KeyDesk
     /// <summary>A piece of the parcel that the group keeps for a taker; false when it keeps none of that handoff.</summary>
     public bool TryReadParcel(HandoffId handoff, long offsetBytes, int maxBytes, out ReadOnlyMemory<byte> piece)
     {
-        bool isKept = Ownership.Outgoing?.Id == handoff && _outgoing is not null;
-        piece = isKept ? _outgoing!.Slice(offsetBytes, maxBytes) : default;
+        bool isKept = Ownership.Outgoing?.Id == handoff;
+        piece = isKept ? Outgoing.Slice(offsetBytes, maxBytes) : default;
         return isKept;
     }
 
-    public void DropIncoming() => (Ownership, _incoming) = (Ownership.WithoutIncoming(), null);
+    public void DropIncoming()
+    {
+        Ownership = Ownership.WithoutIncoming();
+        Incoming.Clear();
+    }
 
-    public KeyDeskCapture Capture() => new(Ownership, _outgoing?.Picture() ?? ParcelPicture.Empty, _incoming?.Picture() ?? ParcelPicture.Empty);
+    public KeyDeskCapture Capture() => new(Ownership, Outgoing.Capture(), Incoming.Capture());
 
     /// <summary>The last piece has come: all of it takes effect, or none.</summary>
     private HandoffAnswer Absorb(IncomingHandoff incoming, GroupId self, SessionTable sessions)
     {
-        ParcelSeal seal = _incoming!.Seal;
+        ParcelSeal seal = Incoming.Seal;
         string? defect = seal != incoming.Seal ? $"what has come is {seal}, what was sealed {incoming.Seal}" : Misdirection(incoming, self);
         if (defect is not null)
         {
-            _incoming = null;
+            Incoming.Clear();
             Ownership = Ownership.Restarted();
             return new HandoffAnswer(
                 seal != incoming.Seal ? HandoffRefusal.SealBroken : HandoffRefusal.WrongGroup, $"{defect}; the parcel must come again from its beginning",
                 incoming.Seal, ReceivedBytes: 0, IsOwned: false);
         }
 
-        using Stream parcel = _incoming.Picture().OpenRead();
+        using Stream parcel = Incoming.OpenRead();
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         SessionTable brought = ParcelFormat.Absorb(parcel, _machine!, _parts);
 
         // What the giver has forgotten because of its time, a tombstone for one, must count as past here too.
         sessions.AdvanceTo(brought.Time);
         sessions.Absorb(brought);
-        _incoming = null;
+        Incoming.Clear();
         Ownership = Ownership.Absorbed();
         return new HandoffAnswer(HandoffRefusal.None, "", seal, seal.LengthBytes, IsOwned: true);
     }
@@ -248,7 +253,7 @@ internal sealed class KeyDesk
     /// <summary>Why a parcel that is whole is not the one that the orders spoke of, or is meant for somebody else; null when it is right.</summary>
     private string? Misdirection(IncomingHandoff incoming, GroupId self)
     {
-        using Stream parcel = _incoming!.Picture().OpenRead();
+        using Stream parcel = Incoming.OpenRead();
         return !ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? "what has come is no parcel"
             : header.Id != incoming.Id || header.Range != incoming.Range || header.Version != incoming.Version || header.Giver != incoming.Giver.Group
                 || header.Space != Ownership.Space || header.Kind != Ownership.Kind ? $"the parcel is of {header.Id} {header.Range} from {header.Giver}"
@@ -274,4 +279,4 @@ internal sealed class KeyDesk
 }
 
 /// <summary>What a group owned at one moment, with the parcels on their way.</summary>
-internal sealed record KeyDeskCapture(KeyOwnership Ownership, ParcelPicture Outgoing, ParcelPicture Incoming);
+internal sealed record KeyDeskCapture(KeyOwnership Ownership, IStateCapture Outgoing, IStateCapture Incoming);

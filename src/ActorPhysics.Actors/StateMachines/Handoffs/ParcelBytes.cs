@@ -7,7 +7,7 @@ namespace ActorPhysics.Actors.StateMachines.Handoffs;
 /// A parcel, or as much of it as has come: bytes that are only ever added to. What was added never changes, so pictures of it share the memory. Used by
 /// one thread; pictures may be read by any.
 /// </summary>
-internal sealed class ParcelBytes
+internal sealed class ParcelBytes : IParcel
 {
     /// <summary>Small enough that a piece in flight costs little, large enough that a parcel has few of them.</summary>
     private const int SegmentBytes = 256 * 1024;
@@ -15,15 +15,17 @@ internal sealed class ParcelBytes
 
     /// <summary>Invariant: all but the last have <see cref="SegmentBytes"/> and are full.</summary>
     private readonly List<byte[]> _segments = [];
-    private readonly XxHash3 _hash = new();
+
+    // Null while empty: most shards never hand anything off.
+    private XxHash3? _hash;
 
     public long LengthBytes { get; private set; }
 
-    public ParcelSeal Seal => new(LengthBytes, _hash.GetCurrentHashAsUInt64());
+    public ParcelSeal Seal => new(LengthBytes, _hash?.GetCurrentHashAsUInt64() ?? XxHash3.HashToUInt64([]));
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
-        _hash.Append(bytes);
+        (_hash ??= new XxHash3()).Append(bytes);
         while (!bytes.IsEmpty)
         {
             int filled = (int)(LengthBytes % SegmentBytes);
@@ -61,13 +63,21 @@ internal sealed class ParcelBytes
     }
 
     public ParcelPicture Picture() => new([.. _segments], LengthBytes);
+
+    public Stream OpenRead() => Picture().OpenRead();
+
+    public IStateCapture Capture() => Picture();
+
+    public void Clear()
+    {
+        _segments.Clear();
+        (_hash, LengthBytes) = (null, 0);
+    }
 }
 
 /// <summary>A parcel as it was at one moment.</summary>
-internal sealed class ParcelPicture(byte[][] segments, long lengthBytes)
+internal sealed class ParcelPicture(byte[][] segments, long lengthBytes) : IStateCapture
 {
-    public static ParcelPicture Empty { get; } = new([], 0);
-
     public void WriteTo(Stream output)
     {
         long rest = lengthBytes;
@@ -79,54 +89,58 @@ internal sealed class ParcelPicture(byte[][] segments, long lengthBytes)
         }
     }
 
-    public Stream OpenRead() => new Reader(segments, lengthBytes);
+    public Stream OpenRead() => new ParcelInput(segments, lengthBytes);
 
-    private sealed class Reader(byte[][] segments, long lengthBytes) : Stream
+    public void Dispose()
     {
-        private int _segment;
-        private int _place;
-        private long _read;
-
-        public override bool CanRead => true;
-        public override bool CanSeek => false;
-        public override bool CanWrite => false;
-        public override long Length => lengthBytes;
-        public override long Position { get => _read; set => throw new NotSupportedException(); }
-
-        public override int Read(Span<byte> buffer)
-        {
-            if (_read == lengthBytes || buffer.IsEmpty)
-            {
-                return 0;
-            }
-
-            byte[] segment = segments[_segment];
-            int taken = (int)Math.Min(Math.Min(buffer.Length, segment.Length - _place), lengthBytes - _read);
-            segment.AsSpan(_place, taken).CopyTo(buffer);
-            _read += taken;
-            _place += taken;
-            if (_place == segment.Length)
-            {
-                (_segment, _place) = (_segment + 1, 0);
-            }
-
-            return taken;
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-        public override void Flush()
-        {
-        }
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }
 
+/// <summary>Reads the first bytes of a run of segments.</summary>
+internal sealed class ParcelInput(IEnumerable<byte[]> segments, long lengthBytes) : Stream
+{
+    private readonly IEnumerator<byte[]> _segments = segments.GetEnumerator();
+    private ReadOnlyMemory<byte> _unread;
+    private long _read;
+
+    public override bool CanRead => true;
+    public override bool CanSeek => false;
+    public override bool CanWrite => false;
+    public override long Length => lengthBytes;
+    public override long Position { get => _read; set => throw new NotSupportedException(); }
+
+    public override int Read(Span<byte> buffer)
+    {
+        if (_read == lengthBytes || buffer.IsEmpty)
+        {
+            return 0;
+        }
+
+        if (_unread.IsEmpty && _segments.MoveNext())
+        {
+            _unread = _segments.Current;
+        }
+
+        int taken = (int)Math.Min(Math.Min(buffer.Length, _unread.Length), lengthBytes - _read);
+        _unread.Span[..taken].CopyTo(buffer);
+        _unread = _unread[taken..];
+        _read += taken;
+        return taken;
+    }
+
+    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
+
+    public override void Flush()
+    {
+    }
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+    public override void SetLength(long value) => throw new NotSupportedException();
+}
+
 /// <summary>Adds what is written to a parcel.</summary>
-internal sealed class ParcelOutput(ParcelBytes parcel) : Stream
+internal sealed class ParcelOutput(IParcel parcel) : Stream
 {
     public override bool CanRead => false;
     public override bool CanSeek => false;

@@ -21,9 +21,8 @@ internal static class ParcelFormat
 
     private static ReadOnlySpan<byte> Magic => "APPARCEL"u8;
 
-    public static ParcelBytes Write(ParcelHeader header, SessionTableCapture sessions, IStateCapture machine, CapturedParts parts)
+    public static void Write(IParcel parcel, ParcelHeader header, SessionTableCapture sessions, IStateCapture machine, CapturedParts parts)
     {
-        var parcel = new ParcelBytes();
         using var output = new ParcelOutput(parcel);
         using var buffered = new BufferedStream(output, ChunkWriteStream.ChunkBytes);
         var framed = new HashingWriter(buffered);
@@ -43,7 +42,6 @@ internal static class ParcelFormat
         }
 
         buffered.Flush();
-        return parcel;
     }
 
     /// <summary>Reads who the parcel is for, and nothing else; false when it is no parcel that this version knows.</summary>

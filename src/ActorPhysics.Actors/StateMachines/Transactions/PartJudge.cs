@@ -239,7 +239,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
 
     private IReplicatedStateMachine Fork()
     {
-        if (_transactional?.Fork() is { } fork)
+        if ((_transactional?.Fork() ?? definition.ForkOnDisk(machine)) is { } fork)
         {
             return fork;
         }

@@ -1,0 +1,34 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Stores;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <content>Where a state on disk differs from one in memory. See docs/design/disk-storage.md.</content>
+public sealed partial class ReplicatedState
+{
+    /// <summary>Restores one of the replica's snapshots.</summary>
+    internal static ReplicatedState RestoreSnapshot(StateMachineDefinition definition, ISnapshotReader snapshot)
+    {
+        Checkpoint? checkpoint = (snapshot as CheckpointReader)?.Checkpoint;
+        using Stream input = checkpoint is null ? new SnapshotInput(snapshot) : File.OpenRead(checkpoint.PathOf(Checkpoint.StateFile));
+        return ReplicatedStateFormat.Read(definition, input, out _, checkpoint);
+    }
+
+    /// <summary>As <see cref="Capture"/>, for <see cref="ReplicatedStateCapture.SaveTo"/>.</summary>
+    internal ReplicatedStateCapture CaptureSnapshot(ReadOnlyMemory<byte> configuration)
+    {
+        ReplicatedStateCapture capture = Capture(configuration);
+        capture.Checkpoint = Definition.DatabaseOf(_machine)?.BeginCheckpoint();
+        return capture;
+    }
+
+    /// <summary>Deletes the working files of a state that is no longer used. It does not block.</summary>
+    internal void Close()
+    {
+        if (Definition.DatabaseOf(_machine) is { } database)
+        {
+            ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), database, preferLocal: false);
+        }
+    }
+}

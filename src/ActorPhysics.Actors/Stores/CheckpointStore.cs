@@ -1,0 +1,126 @@
+using System.Globalization;
+using ActorPhysics.Actors.Platform;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+
+namespace ActorPhysics.Actors.Stores;
+
+/// <summary>
+/// Snapshots that are checkpoints. The host's store holds each manifest, and thereby decides which snapshots exist. A snapshot's content is its manifest
+/// followed by its files; its checksum is the manifest's, which has the hashes of the files.
+/// </summary>
+internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) : ISnapshotStore
+{
+    private const string RepairFile = "repair";
+    private const string IncomingFolder = "incoming";
+
+    public ISnapshotWriter Create(SnapshotName name, ReadOnlyMemory<byte> header) => new CheckpointWriter(this, name, manifests.Create(name, header));
+
+    /// <summary>Begins with the manifest again. The writer then skips the files that have arrived.</summary>
+    public ISnapshotWriter Resume(SnapshotName name, ReadOnlyMemory<byte> header) => Create(name, header);
+
+    /// <summary>Unless the group is suspect, the large files are verified only as they are read.</summary>
+    public SnapshotOpening Open(SnapshotName name)
+    {
+        SnapshotOpening opening = manifests.Open(name);
+        if (opening.Reader is not { LengthBytes: > 0 })
+        {
+            // A witness's snapshot has no content.
+            return opening;
+        }
+
+        using ISnapshotReader stored = opening.Reader;
+        using var input = new SnapshotInput(stored);
+        byte[] bytes = new byte[stored.LengthBytes];
+        input.ReadExactly(bytes);
+        var manifest = CheckpointManifest.Decode(bytes);
+        var checkpoint = new Checkpoint(FolderOf(name, manifest), manifest);
+        bool isSuspect = node.IsSuspect(name.Group);
+        foreach (CheckpointFile file in manifest.Files)
+        {
+            var found = new FileInfo(checkpoint.PathOf(file.Name));
+            bool isReadNow = isSuspect || !NodeStore.Engine.IsImmutable(file.Name);
+            if (!found.Exists || found.Length != file.LengthBytes || (isReadNow && StoreFiles.Measure(found.FullName) != file))
+            {
+                node.MarkSuspect(name.Group);
+                return new SnapshotOpening(null, [new SnapshotNotice(name, $"'{found.FullName}' is {(found.Exists ? "damaged" : "missing")}.")]);
+            }
+        }
+
+        return new SnapshotOpening(new CheckpointReader(node, stored, bytes, checkpoint), []);
+    }
+
+    /// <exception cref="UnrecoverableReplicaException">The replica's whole folder is missing.</exception>
+    public SnapshotOpening OpenToRestore(SnapshotName name)
+    {
+        SnapshotOpening opening = Open(name);
+        string folder = node.FolderOf(name.Group, name.Replica), consent = Path.Combine(node.Folder, RepairFile);
+        if (opening.Reader is not null || Directory.Exists(folder) || File.Exists(consent))
+        {
+            return opening;
+        }
+
+        // A repair discards the log. With a wrong store.dir on every node, no copy of it would be left.
+        using ISnapshotReader? manifest = manifests.Open(name).Reader;
+        return manifest is null ? opening : throw new UnrecoverableReplicaException(
+            $"Group {name.Group.Value} has storage = disk, and its folder '{folder}' is missing. Check store.dir. "
+            + $"If the folder is lost, create the file '{consent}' to repair the replica from its peers.")
+        { IsCausedBySettings = true };
+    }
+
+    public IReadOnlyList<SnapshotName> List(GroupId group, ReplicaId replica) => manifests.List(group, replica);
+
+    public IReadOnlyList<SnapshotName> ListUnfinished(GroupId group, ReplicaId replica) => manifests.ListUnfinished(group, replica);
+
+    public void Delete(SnapshotName name)
+    {
+        manifests.Delete(name);
+        DeleteUnlisted(name.Group, name.Replica);
+    }
+
+    public IReadOnlyList<SnapshotName> KeepNewest(GroupId group, ReplicaId replica, int count)
+    {
+        IReadOnlyList<SnapshotName> deleted = manifests.KeepNewest(group, replica, count);
+        DeleteUnlisted(group, replica);
+        return deleted;
+    }
+
+    /// <summary>Where the files of a snapshot from the leader are collected.</summary>
+    public string CreateIncomingFolder(SnapshotName name)
+    {
+        node.Claim();
+        return Directory.CreateDirectory(Path.Combine(node.FolderOf(name.Group, name.Replica), IncomingFolder)).FullName;
+    }
+
+    /// <summary>Moves fsynced files to the snapshot's folder, durably.</summary>
+    public void Publish(SnapshotName name, Checkpoint checkpoint)
+    {
+        string target = FolderOf(name, checkpoint.Manifest), parent = Path.GetDirectoryName(target)!;
+        bool mayBeNew = List(name.Group, name.Replica).Count == 0 || !Directory.Exists(parent) || Path.GetDirectoryName(checkpoint.Folder) == parent;
+        Directory.CreateDirectory(parent);
+        StoreFiles.Delete(target);
+        Directory.Move(checkpoint.Folder, target);
+        foreach (string folder in (mayBeNew ? FileSync.ParentsToSync(target) : [parent]).Prepend(target))
+        {
+            FileSync.SyncFolder(folder);
+        }
+    }
+
+    private static string PrefixOf(SnapshotName name) => string.Create(CultureInfo.InvariantCulture, $"{name.Position.Index.Value}-");
+
+    private string FolderOf(SnapshotName name, CheckpointManifest manifest) => Path.Combine(node.FolderOf(name.Group, name.Replica), $"{PrefixOf(name)}{manifest.Id:N}");
+
+    private void DeleteUnlisted(GroupId group, ReplicaId replica)
+    {
+        var folder = new DirectoryInfo(node.FolderOf(group, replica));
+        string[] kept = [.. List(group, replica).Select(PrefixOf), .. ListUnfinished(group, replica).Select(_ => IncomingFolder)];
+        foreach (DirectoryInfo checkpoint in folder.Exists ? folder.GetDirectories() : [])
+        {
+            if (!kept.Any(prefix => checkpoint.Name.StartsWith(prefix, StringComparison.Ordinal)))
+            {
+                checkpoint.Delete(recursive: true);
+            }
+        }
+    }
+}

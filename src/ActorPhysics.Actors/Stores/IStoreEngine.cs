@@ -1,0 +1,38 @@
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+
+namespace ActorPhysics.Actors.Stores;
+
+/// <summary>The embedded database that the package ActorPhysics.RocksDb supplies.</summary>
+internal interface IStoreEngine
+{
+    /// <summary>Why it cannot run in this process; null if it can.</summary>
+    string? Obstacle { get; }
+
+    /// <summary>Whether a file never changes once it is in a checkpoint, so that databases and checkpoints may share it.</summary>
+    bool IsImmutable(string fileName);
+
+    /// <param name="cacheBytes">For the caches and write buffers of all databases in the process. The first call decides.</param>
+    IEmbeddedDatabase Open(string folder, bool isNew, long cacheBytes);
+}
+
+/// <summary>
+/// Ordered tables, of which only checkpoints are durable. Callable from any thread. A failure is an <see cref="IOException"/>, and use after disposal an
+/// <see cref="ObjectDisposedException"/>.
+/// </summary>
+internal interface IEmbeddedDatabase : IDisposable
+{
+    /// <summary>Pins the present contents for reading, until the result is disposed or collected.</summary>
+    IDisposable Pin();
+
+    /// <param name="pin">From <see cref="Pin"/>; null for the present contents.</param>
+    byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key);
+
+    /// <inheritdoc cref="IStoreView.Scan"/>
+    bool Scan(IDisposable? pin, byte table, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page);
+
+    /// <inheritdoc cref="IStoreTable.Write"/>
+    void Write(byte table, CowTree<byte[]?> changes);
+
+    /// <summary>Makes a new folder of fsynced files that opens as a database with the present contents.</summary>
+    void Checkpoint(string folder);
+}

@@ -1,0 +1,206 @@
+using System.Collections.Immutable;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+
+namespace ActorPhysics.Actors.Stores;
+
+/// <summary>
+/// The working copy of one replicated state on disk. It is never opened twice: after a restart a new one is made from the newest checkpoint, and the log is
+/// applied to that. After a failed read or write every call fails, which stops the replica.
+/// </summary>
+internal sealed class StateDatabase : IDisposable
+{
+    public const int TableCount = 3;
+
+    private const string Usable = "StoreUsable";
+    private const long UsualBatchBytes = 128 * 1024;
+
+    private readonly NodeStore _node;
+    private readonly GroupId _group;
+    private readonly string _folder;
+    private readonly IEmbeddedDatabase _database;
+    private readonly StateStore[] _tables;
+    private readonly Lock _closing = new();
+
+    // The immutable files of the last checkpoint, which the next one need not read.
+    private Dictionary<string, CheckpointFile> _measured;
+    private PendingCheckpoint? _pending;
+    private volatile InvariantViolationException? _fault;
+
+    public StateDatabase(NodeStore node, GroupId group, Checkpoint? source)
+    {
+        (_node, _group, _folder) = (node, group, node.NewWorkPath());
+        _measured = ImmutableFilesOf(source?.Manifest.Files ?? []);
+        try
+        {
+            Directory.CreateDirectory(_folder);
+            foreach (CheckpointFile file in source?.Manifest.Files.Where(file => file.Name != Checkpoint.StateFile) ?? [])
+            {
+                Action<string, string> take = _measured.ContainsKey(file.Name) ? StoreFiles.Share : File.Copy;
+                take(source!.PathOf(file.Name), Path.Combine(_folder, file.Name));
+            }
+
+            _database = NodeStore.Engine.Open(_folder, isNew: source is null, node.CacheBytes);
+        }
+        catch (IOException)
+        {
+            node.MarkSuspect(group);
+            StoreFiles.TryDelete(_folder);
+            throw;
+        }
+
+        ImmutableArray<TableSize> sizes = source?.Manifest.Tables ?? [.. new TableSize[TableCount]];
+        _tables = [.. sizes.Select((size, number) => new StateStore(new Table(this, (byte)number, pin: null), size.Count, size.SizeBytes))];
+    }
+
+    public StateStore Machine => _tables[0];
+
+    /// <summary>The range that is on its way to another shard.</summary>
+    public StateStore Outgoing => _tables[1];
+
+    /// <summary>What has arrived of a range from another shard.</summary>
+    public StateStore Incoming => _tables[2];
+
+    private IEmbeddedDatabase Sound => _fault is { } fault ? throw fault : _database;
+
+    /// <summary>Fixes the contents of the next checkpoint. Later changes wait in memory until its files exist.</summary>
+    public PendingCheckpoint BeginCheckpoint()
+    {
+        _pending?.CreateFiles();
+        Array.ForEach(_tables, table => table.WriteBatch());
+        return _pending = new PendingCheckpoint(this, $"{_folder}-{Guid.NewGuid():N}", [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
+    }
+
+    public void Dispose()
+    {
+        lock (_closing)
+        {
+            _database.Dispose();
+            StoreFiles.TryDelete(_folder);
+        }
+
+        _node.OnClosed(this);
+    }
+
+    private static Dictionary<string, CheckpointFile> ImmutableFilesOf(ImmutableArray<CheckpointFile> files) =>
+        files.Where(file => NodeStore.Engine.IsImmutable(file.Name)).ToDictionary(file => file.Name, StringComparer.Ordinal);
+
+    private ImmutableArray<CheckpointFile> Measure(string folder)
+    {
+        bool isSuspect = _node.IsSuspect(_group);
+        ImmutableArray<CheckpointFile> files =
+        [
+            .. Directory.GetFiles(folder).Order(StringComparer.Ordinal).Select(path =>
+                !_measured.TryGetValue(Path.GetFileName(path), out CheckpointFile known) ? StoreFiles.Measure(path)
+                : !isSuspect || StoreFiles.Measure(path) == known ? known
+                : throw Fail($"{known.Name} is damaged")),
+        ];
+        if (isSuspect && _fault is null)
+        {
+            _node.ClearSuspect(_group);
+        }
+
+        _measured = ImmutableFilesOf(files);
+        return files;
+    }
+
+    private InvariantViolationException Fail(string reason)
+    {
+        _node.MarkSuspect(_group);
+        return _fault ??= new InvariantViolationException(
+            Usable, $"the state on disk has failed: {reason}. Restart the node: the replica then checks its files, and repairs itself from its peers if it must");
+    }
+
+    /// <summary>A checkpoint whose contents are fixed.</summary>
+    internal sealed class PendingCheckpoint(StateDatabase owner, string folder, ImmutableArray<TableSize> tables) : IDisposable
+    {
+        private readonly Lock _gate = new();
+        private volatile bool _holdsWrites = true;
+        private string? _failure;
+
+        public bool HoldsWrites => _holdsWrites;
+
+        /// <summary>The worker usually does this. If too many changes wait for it, the replica does.</summary>
+        public void CreateFiles()
+        {
+            lock (_gate)
+            {
+                if (_holdsWrites)
+                {
+                    _failure = StoreFiles.Attempt(() => owner.Sound.Checkpoint(folder));
+                    _holdsWrites = false;
+                }
+            }
+        }
+
+        /// <param name="writeState">Writes what is not in the database.</param>
+        public Checkpoint Complete(Action<Stream> writeState)
+        {
+            CreateFiles();
+            if (_failure is not null)
+            {
+                throw new IOException(_failure);
+            }
+
+            StoreFiles.WriteDurably(Path.Combine(folder, Checkpoint.StateFile), writeState);
+            return new Checkpoint(folder, new CheckpointManifest(Guid.NewGuid(), tables, owner.Measure(folder)));
+        }
+
+        /// <summary>Deletes the files, unless a snapshot has taken them.</summary>
+        public void Dispose()
+        {
+            lock (_gate)
+            {
+                _holdsWrites = false;
+            }
+
+            StoreFiles.TryDelete(folder);
+        }
+    }
+
+    private sealed class Table(StateDatabase owner, byte number, IDisposable? pin) : IStoreTable
+    {
+        public long BatchBytes => owner._pending is { HoldsWrites: true } ? owner._node.LogBytesPerSnapshot / 2 : UsualBatchBytes;
+
+        public byte[]? Get(ReadOnlySpan<byte> key)
+        {
+            try
+            {
+                return owner.Sound.Get(pin, number, key);
+            }
+            catch (IOException fault)
+            {
+                throw owner.Fail(fault.Message);
+            }
+        }
+
+        public bool Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page)
+        {
+            try
+            {
+                return owner.Sound.Scan(pin, number, from, to, maxEntries, page);
+            }
+            catch (IOException fault)
+            {
+                throw owner.Fail(fault.Message);
+            }
+        }
+
+        public IStoreView Freeze(out IDisposable? lease)
+        {
+            lease = pin is null ? owner._database.Pin() : null;
+            return lease is null ? this : new Table(owner, number, lease);
+        }
+
+        public void Write(CowTree<byte[]?> changes)
+        {
+            owner._pending?.CreateFiles();
+            if (StoreFiles.Attempt(() => owner.Sound.Write(number, changes)) is { } failure)
+            {
+                throw owner.Fail(failure);
+            }
+        }
+    }
+}

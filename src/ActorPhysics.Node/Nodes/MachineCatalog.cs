@@ -1,0 +1,66 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.ControlPlane;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>The machines that this node can run, in memory and on disk.</summary>
+/// <param name="defaultFolder">Used without <c>store.dir</c>; null if the host has no local files.</param>
+internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry machines, string? defaultFolder) : IDisposable
+{
+    /// <summary>Null on a node that has no folder for it.</summary>
+    public NodeStore? Store { get; } = (options.Store.Dir ?? defaultFolder) is { } folder
+        ? new NodeStore(Path.Combine(folder, $"{Uri.EscapeDataString(options.Cluster.Id)}-{options.Node.Id.Value}"), options.Store.MemoryBytes)
+        : null;
+
+    public IReadOnlyCollection<string> Names => machines.Names;
+
+    /// <summary>As <see cref="StateMachineRegistry.Find"/>, for the text of a <see cref="MachineName"/>.</summary>
+    public StateMachineDefinition? Find(string machine, KeysAtBirth? keys, out string? complaint)
+    {
+        (string name, StateStorage storage) = MachineName.Parse(machine);
+        StateMachineDefinition? definition = machines.Find(name, keys, out complaint);
+        if (definition is null || storage == StateStorage.Memory)
+        {
+            return definition;
+        }
+
+        string? obstacle = definition.ObstacleToDisk() ?? NodeStore.Obstacle ?? (Store is null ? "the node's journal is not in a local file, and store.dir is not set" : null);
+        complaint = obstacle is null ? null : $"storage = disk is not possible, because {obstacle}";
+        return complaint is null ? definition.OnDisk(Store!) : null;
+    }
+
+    /// <summary>
+    /// Why a command to the config group would create a space on disk that this node cannot host; null for any other command. A machine that this node
+    /// does not know passes, as it does in memory: it may be deployed later.
+    /// </summary>
+    public string? ObjectionTo(ReadOnlySpan<byte> configCommand)
+    {
+        string? complaint = null;
+        if (options.Node.TakesReplicas && CommandView.TryRead(configCommand, out CommandView command, out _) && command.Kind == CommandKind.User
+            && ConfigCodec.TryRead(command.Payload, out ConfigCommand? order, out _)
+            && order is CreateSpace { Settings: { Storage: StateStorage.Disk } space } && machines.TryGet(space.Specification, out _))
+        {
+            Find(new MachineName(space.Specification, space.Storage).ToString(), keys: null, out complaint);
+        }
+
+        return complaint;
+    }
+
+    /// <summary>Locks a store that exists already, before any replica starts.</summary>
+    /// <exception cref="NodeStartException">Another process has it.</exception>
+    public void ClaimStore()
+    {
+        if (Store is not null && Directory.Exists(Store.Folder) && StoreFiles.Attempt(Store.Claim) is { } reason)
+        {
+            throw new NodeStartException($"the store '{Store.Folder}' cannot be used: {reason}");
+        }
+    }
+
+    public void Dispose() => Store?.Dispose();
+}

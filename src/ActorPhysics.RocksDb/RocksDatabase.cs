@@ -1,0 +1,228 @@
+using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.Stores;
+
+namespace ActorPhysics.RocksDb;
+
+/// <summary>One RocksDB database. The first byte of a key is the number of its table.</summary>
+internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint writeOptions) : IEmbeddedDatabase
+{
+    private const int MaxPageBytes = 512 * 1024;
+    private const int ShortKeyBytes = 128;
+
+    // Every native call holds it for reading, so that none runs on a closed database. Finalizers use it too, so it is never disposed.
+    private readonly ReaderWriterLockSlim _gate = new(LockRecursionPolicy.SupportsRecursion);
+    private readonly ConcurrentDictionary<nint, bool> _snapshots = [];
+    private nint _database = database;
+
+    public IDisposable Pin()
+    {
+        using var use = new Use(this, null);
+        nint snapshot = Native.CreateSnapshot(_database);
+        _snapshots[snapshot] = true;
+        return new Snapshot(this, snapshot);
+    }
+
+    public byte[]? Get(IDisposable? pin, byte table, ReadOnlySpan<byte> key)
+    {
+        using var use = new Use(this, pin);
+        ReadOnlySpan<byte> stored = KeyOf(table, key, stackalloc byte[ShortKeyBytes]);
+        nint options = pin is null ? readLatest : use.NewReadOptions(), error = 0;
+        nint found = Native.GetPinned(_database, options, stored, (nuint)stored.Length, ref error);
+        try
+        {
+            Native.Check(error);
+            return found == 0 ? null : new ReadOnlySpan<byte>(Native.PinnablesliceValue(found, out nuint length), (int)length).ToArray();
+        }
+        finally
+        {
+            Native.PinnablesliceDestroy(found);
+            if (pin is not null)
+            {
+                Native.ReadoptionsDestroy(options);
+            }
+        }
+    }
+
+    public bool Scan(IDisposable? pin, byte table, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page)
+    {
+        using var use = new Use(this, pin);
+        ReadOnlySpan<byte> start = KeyOf(table, from, stackalloc byte[ShortKeyBytes]);
+        ReadOnlySpan<byte> end = KeyOf(to.IsEmpty ? (byte)(table + 1) : table, to, stackalloc byte[ShortKeyBytes]);
+        if (start.SequenceCompareTo(end) >= 0)
+        {
+            return false;
+        }
+
+        fixed (byte* bound = end)
+        {
+            nint options = use.NewReadOptions();
+            Native.ReadoptionsSetIterateUpperBound(options, bound, (nuint)end.Length);
+            nint iterator = Native.CreateIterator(_database, options);
+            try
+            {
+                Native.IterSeek(iterator, start, (nuint)start.Length);
+                return ReadPage(iterator, maxEntries, page);
+            }
+            finally
+            {
+                Native.IterDestroy(iterator);
+                Native.ReadoptionsDestroy(options);
+            }
+        }
+    }
+
+    public void Write(byte table, CowTree<byte[]?> changes)
+    {
+        using var use = new Use(this, null);
+        Span<byte> room = stackalloc byte[ShortKeyBytes];
+        nint batch = Native.WritebatchCreate(), error = 0;
+        try
+        {
+            for (CowTreeCursor<byte[]?> change = changes.Scan(default); change.MoveNext();)
+            {
+                ReadOnlySpan<byte> key = KeyOf(table, change.Key, room);
+                if (change.Value is { } value)
+                {
+                    Native.WritebatchPut(batch, key, (nuint)key.Length, value, (nuint)value.Length);
+                }
+                else
+                {
+                    Native.WritebatchDelete(batch, key, (nuint)key.Length);
+                }
+            }
+
+            Native.Write(_database, writeOptions, batch, ref error);
+            Native.Check(error);
+        }
+        finally
+        {
+            Native.WritebatchDestroy(batch);
+        }
+    }
+
+    public void Checkpoint(string folder)
+    {
+        using var use = new Use(this, null);
+        nint error = 0;
+        nint checkpoint = Native.CheckpointObjectCreate(_database, ref error);
+        Native.Check(error);
+
+        // Zero: the write buffers are always flushed first.
+        Native.CheckpointCreate(checkpoint, folder, logBytesForFlush: 0, ref error);
+        Native.CheckpointObjectDestroy(checkpoint);
+        Native.Check(error);
+    }
+
+    public void Dispose()
+    {
+        _gate.EnterWriteLock();
+        try
+        {
+            if (_database != 0)
+            {
+                foreach (nint snapshot in _snapshots.Keys)
+                {
+                    Release(snapshot);
+                }
+
+                Native.Close(_database);
+                _database = 0;
+            }
+        }
+        finally
+        {
+            _gate.ExitWriteLock();
+        }
+    }
+
+    private static ReadOnlySpan<byte> KeyOf(byte table, ReadOnlySpan<byte> key, Span<byte> room)
+    {
+        Span<byte> stored = key.Length < room.Length ? room[..(key.Length + 1)] : new byte[key.Length + 1];
+        stored[0] = table;
+        key.CopyTo(stored[1..]);
+        return stored;
+    }
+
+    private static bool ReadPage(nint iterator, int maxEntries, List<StoreEntry> page)
+    {
+        for (long bytes = 0; Native.IterValid(iterator) != 0; Native.IterNext(iterator))
+        {
+            var key = new ReadOnlySpan<byte>(Native.IterKey(iterator, out nuint keyBytes), (int)keyBytes);
+            var value = new ReadOnlySpan<byte>(Native.IterValue(iterator, out nuint valueBytes), (int)valueBytes);
+            page.Add(new StoreEntry(key[1..].ToArray(), value.ToArray()));
+            bytes += key.Length + value.Length;
+            if (page.Count >= maxEntries || bytes >= MaxPageBytes)
+            {
+                return true;
+            }
+        }
+
+        // An iterator that has failed looks like one at its end.
+        nint error = 0;
+        Native.IterGetError(iterator, ref error);
+        Native.Check(error);
+        return false;
+    }
+
+    private void Release(nint snapshot)
+    {
+        _gate.EnterReadLock();
+        if (_snapshots.TryRemove(snapshot, out _))
+        {
+            Native.ReleaseSnapshot(_database, snapshot);
+        }
+
+        _gate.ExitReadLock();
+    }
+
+    /// <summary>Keeps the database and a snapshot open during a call.</summary>
+    private readonly ref struct Use
+    {
+        private readonly RocksDatabase _owner;
+        private readonly Snapshot? _snapshot;
+
+        public Use(RocksDatabase owner, IDisposable? pin)
+        {
+            (_owner, _snapshot) = (owner, (Snapshot?)pin);
+            bool isHeld = false;
+            _snapshot?.DangerousAddRef(ref isHeld);
+            owner._gate.EnterReadLock();
+            if (owner._database == 0)
+            {
+                Dispose();
+                throw new ObjectDisposedException(objectName: null, "The replica has closed this state.");
+            }
+        }
+
+        public nint NewReadOptions()
+        {
+            nint options = Native.ReadoptionsCreate();
+            Native.ReadoptionsSetSnapshot(options, _snapshot?.DangerousGetHandle() ?? 0);
+            return options;
+        }
+
+        public void Dispose()
+        {
+            _owner._gate.ExitReadLock();
+            _snapshot?.DangerousRelease();
+        }
+    }
+
+    private sealed class Snapshot : SafeHandle
+    {
+        private readonly RocksDatabase _owner;
+
+        public Snapshot(RocksDatabase owner, nint snapshot)
+            : base(snapshot, ownsHandle: true) => _owner = owner;
+
+        public override bool IsInvalid => handle == 0;
+
+        protected override bool ReleaseHandle()
+        {
+            _owner.Release(handle);
+            return true;
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using ActorPhysics.Actors.Stores;
+
+namespace ActorPhysics.RocksDb;
+
+/// <summary>Opens databases that share one cache. <see cref="NodeStore"/> finds this class by its name, and makes one instance for the process.</summary>
+internal sealed class RocksDbEngine : IStoreEngine
+{
+    private const int PartitionedIndex = 2;
+
+    // Checkpoints travel between nodes, so a newer library must not change the format by itself.
+    private const int TableFormat = 6;
+
+    // Snapshots flush often, so the first level is small. A failed write is never resumed.
+    private const string Tuning =
+        "compression=kLZ4Compression;write_buffer_size=32M;arena_block_size=256K;max_write_buffer_number=3;target_file_size_base=32M;max_bytes_for_level_base=128M;"
+        + "level0_file_num_compaction_trigger=6;level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
+        + "max_file_opening_threads=1;skip_stats_update_on_db_open=true;max_manifest_file_size=1M;allow_fallocate=false;use_fsync=true;"
+        + "max_bgerror_resume_count=0;avoid_flush_during_shutdown=true;avoid_unnecessary_blocking_io=true;"
+        + "info_log_level=WARN_LEVEL;max_log_file_size=1M;keep_log_file_num=2;stats_dump_period_sec=0;stats_persist_period_sec=0";
+
+    private readonly Lock _gate = new();
+    private SharedOptions? _shared;
+
+    public string? Obstacle => Native.IsLoaded ? null : $"RocksDB's native library for {RuntimeInformation.RuntimeIdentifier} is not beside the program, or cannot be loaded";
+
+    public bool IsImmutable(string fileName) => fileName.EndsWith(".sst", StringComparison.Ordinal);
+
+    public IEmbeddedDatabase Open(string folder, bool isNew, long cacheBytes)
+    {
+        lock (_gate)
+        {
+            _shared ??= Obstacle is null ? CreateShared((nuint)cacheBytes) : throw new NotSupportedException(Obstacle);
+        }
+
+        nint options = Native.OptionsCreate(), error = 0;
+        try
+        {
+            string text = string.Create(
+                CultureInfo.InvariantCulture, $"{Tuning};create_if_missing={(isNew ? "true" : "false")};max_background_jobs={Math.Clamp(Environment.ProcessorCount / 2, 2, 8)}");
+            Native.GetOptionsFromString(_shared.Database, text, options, ref error);
+            Native.Check(error);
+            nint database = Native.Open(options, folder, ref error);
+            Native.Check(error);
+            return new RocksDatabase(database, _shared.Read, _shared.Write);
+        }
+        finally
+        {
+            Native.OptionsDestroy(options);
+        }
+    }
+
+    /// <summary>Data, indexes, filters and write buffers all count against the cache. These objects live as long as the process.</summary>
+    private static SharedOptions CreateShared(nuint cacheBytes)
+    {
+        nint cache = Native.CacheCreateLru(cacheBytes), table = Native.BlockBasedOptionsCreate();
+        Native.BlockBasedOptionsSetBlockCache(table, cache);
+        Native.BlockBasedOptionsSetCacheIndexAndFilterBlocks(table, 1);
+        Native.BlockBasedOptionsSetFilterPolicy(table, Native.FilterpolicyCreateBloomFull(bitsPerKey: 10));
+        Native.BlockBasedOptionsSetIndexType(table, PartitionedIndex);
+        Native.BlockBasedOptionsSetPartitionFilters(table, 1);
+        Native.BlockBasedOptionsSetFormatVersion(table, TableFormat);
+
+        var shared = new SharedOptions(Native.OptionsCreate(), Native.ReadoptionsCreate(), Native.WriteoptionsCreate());
+        Native.OptionsSetBlockBasedTableFactory(shared.Database, table);
+        Native.OptionsSetWriteBufferManager(shared.Database, Native.WriteBufferManagerCreateWithCache(cacheBytes / 3 * 2, cache, allowStall: 0));
+        Native.OptionsAddCompactOnDeletionCollectorFactoryDelRatio(shared.Database, window: 1000, deletions: 500, ratio: 0.5);
+
+        // The group's log is the write-ahead log.
+        Native.WriteoptionsDisableWal(shared.Write, 1);
+        return shared;
+    }
+
+    private sealed record SharedOptions(nint Database, nint Read, nint Write);
+}
