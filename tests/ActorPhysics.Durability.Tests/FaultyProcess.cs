@@ -70,7 +70,9 @@ internal sealed class FaultyProcess : IAsyncDisposable
         await using Store store = await Store.OpenAsync(_kind, Folder);
         await store.WriteAsync(new Item(0, ""), Store.Patience);
         _acknowledged.Add(0);
-        Assert.Superset(_acknowledged, (await store.ReadAsync()).ToHashSet());
+        int[] stored = await store.ReadAsync();
+        Assert.Superset(_acknowledged, stored.ToHashSet());
+        Assert.Distinct(stored);
     }
 
     public async Task<string> AskAsync(params object[] command)

@@ -32,9 +32,39 @@ public sealed class NumberList : StateMachine<Item, int, int, int[]>
     public override void Restore(Stream snapshot) => _numbers = StateCapture.ReadJson<int[]>(snapshot);
 }
 
+/// <summary>The same in a store.</summary>
+public sealed class StoredNumberList(StateStore store) : StateMachine<Item, int, int, int[]>
+{
+    public override int Apply(in ApplyContext context, Item command)
+    {
+        store.Put(BitConverter.GetBytes(store.Count), BitConverter.GetBytes(command.Number));
+        return (int)store.Count;
+    }
+
+    public override int[] Query(int query)
+    {
+        var numbers = new List<int>();
+        for (StoreCursor cursor = store.Scan(default); cursor.MoveNext();)
+        {
+            numbers.Add(BitConverter.ToInt32(cursor.Value));
+        }
+
+        return [.. numbers];
+    }
+
+    public override IStateCapture Capture() => store.Capture();
+
+    public override void Restore(Stream snapshot) => store.Restore(snapshot);
+}
+
 /// <summary>Something that acknowledges durable writes. Groups have one voter, so that no peer can hide a loss.</summary>
 internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<int[]>> ReadAsync, Func<Task> CloseAsync) : IAsyncDisposable
 {
+    /// <summary>Follows <c>akka</c> or <c>write-ahead</c> in a kind.</summary>
+    public const string OnDisk = " on disk";
+
+    private const string DiskMachine = "stored-numbers, storage = disk";
+
     public static TimeSpan Patience => TimeSpan.FromSeconds(60);
 
     /// <summary>Fails when a standalone node stops itself.</summary>
@@ -45,17 +75,19 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
     {
         "akka" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(folder)),
         "akka-two-files" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(Path.Combine(folder, "snapshots"))),
+        "akka" + OnDisk => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(folder), DiskMachine),
+        "write-ahead" + OnDisk => OpenNodeAsync("write-ahead", folder, DiskMachine),
         "receiver" => OpenReceiverAsync(DatabaseIn(folder)),
         _ => OpenNodeAsync(kind, folder),
     };
 
     public async ValueTask DisposeAsync() => await CloseAsync();
 
-    private static async Task<Store> OpenNodeAsync(string journal, string folder)
+    private static async Task<Store> OpenNodeAsync(string journal, string folder, string machine = "numbers")
     {
         int port = FreePort();
         var options = NodeOptions.FromText($$"""
-            {{CommonSettings(port)}}
+            {{CommonSettings(port, machine)}}
             actorphysics.node.data-dir = "{{folder}}"
             actorphysics.journal { kind = {{journal}}, segment-bytes = 8 MiB, disk-reserve-bytes = 0 B }
             """);
@@ -75,11 +107,11 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         };
     }
 
-    private static async Task<Store> OpenAkkaAsync(string database, string snapshots)
+    private static async Task<Store> OpenAkkaAsync(string database, string snapshots, string machine = "numbers")
     {
         int port = FreePort();
         Config config = ConfigurationFactory.ParseString($$"""
-            {{CommonSettings(port)}}
+            {{CommonSettings(port, machine)}}
             actorphysics.node.restart-pause = 100 ms
             actorphysics.journal { connection-string = "Data Source={{database}}", circuit-breaker.reset-timeout = 100 ms }
             actorphysics.snapshot-store { connection-string = "Data Source={{snapshots}}", circuit-breaker.reset-timeout = 100 ms }
@@ -119,12 +151,12 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         }
     }
 
-    private static void Register(StateMachineRegistry machines) => machines.Add("numbers", () => new NumberList());
+    private static void Register(StateMachineRegistry machines) => machines.Add("numbers", () => new NumberList()).AddOnStore("stored-numbers", store => new StoredNumberList(store));
 
-    private static string CommonSettings(int port) => $$"""
+    private static string CommonSettings(int port, string machine) => $$"""
         actorphysics {
           cluster.nodes = [ { id = 1, name = one, address = "127.0.0.1:{{port}}" } ]
-          groups = [ { id = 1, name = main, machine = numbers, members = [1] } ]
+          groups = [ { id = 1, name = main, machine = {{machine}}, members = [1] } ]
           snapshots.every-entries = 5
           protocol.lease.enabled = false
         }

@@ -1,4 +1,4 @@
-// Preloaded into a test process, beneath .NET and SQLite. Worker.cs calls the faults_* functions.
+// Preloaded into a test process, beneath .NET, SQLite and RocksDB. Worker.cs calls the faults_* functions.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fnmatch.h>
@@ -49,6 +49,15 @@ ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t offset) {
   if (kind < WRITE_EIO || !strikes(fd)) return syscall(SYS_pwrite64, fd, bytes, count, offset);
   if (kind == SHORT_WRITES) return syscall(SYS_pwrite64, fd, bytes, count > 16 ? count - count / 8 : count, offset);
   syscall(SYS_pwrite64, fd, bytes, count / 2, offset);
+  errno = kind == WRITE_EIO ? EIO : ENOSPC;
+  return -1;
+}
+
+ssize_t write(int fd, const void *bytes, size_t count) {
+  int kind = fault;
+  if (kind < WRITE_EIO || !strikes(fd)) return syscall(SYS_write, fd, bytes, count);
+  if (kind == SHORT_WRITES) return syscall(SYS_write, fd, bytes, count > 16 ? count - count / 8 : count);
+  syscall(SYS_write, fd, bytes, count / 2);
   errno = kind == WRITE_EIO ? EIO : ENOSPC;
   return -1;
 }

@@ -11,6 +11,7 @@ public sealed class EditedSettingsTests
     [Theory]
     [InlineData("", "founded with { members = [1],")]
     [InlineData("group-defaults.members = [2, 3]", "no longer lists it")]
+    [InlineData("group-defaults { members = [1], storage = disk }", "the settings say machine = kv, storage = disk")]
     [InlineData("group-defaults { members = [1], machine = register }", "machine = kv")]
     [InlineData("group-defaults { members = [1], failure-model = crash-stop }", "failure-model = crash-recovery")]
     [InlineData("group-defaults { members = [1], quorum { kind = flexible, election = 1, commit = 1 } }", "quorum = majority")]

@@ -1,0 +1,81 @@
+using System.Globalization;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Requests;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests;
+
+public sealed class DiskStorageTests
+{
+    private static readonly GroupId Main = new(1);
+    private static readonly byte[] Large = new byte[20_000];
+
+    [Theory]
+    [BothHosts]
+    public async Task A_space_on_disk_is_split_written_in_a_transaction_merged_backed_up_and_read_at_a_moment(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, "group-defaults.storage = disk, snapshots.every-log-bytes = 1 KiB").StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var control = new ControlClient(client);
+        await HostCluster.UntilAsync(async () => (await control.NodesAsync()).Length == 1);
+        await cluster.SucceedsAsync("spaces", "create", "bank", "--storage", "disk", "--replicas", "1");
+        var bank = new KvSpaceClient(client, "bank");
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(key => bank.AddAsync($"{key}", 10).AsTask()));
+        await new KvClient(client, Main).PutAsync("key", Large);
+
+        Assert.True((await control.SplitIntoAsync("bank", 2)).IsSo);
+        await HostCluster.UntilAsync(async () =>
+            (await client.Transactions.ExecuteAsync([.. Enumerable.Range(0, 10).Select(key => bank.Add($"{key}", 1))], CommandLine.Patience)).Fate == TransactionFate.Committed);
+        Assert.Equal(TransactionFate.Aborted, (await client.Transactions.ExecuteAsync([bank.Add("1", 5), bank.Add("2", -50, atLeast: 0)], CommandLine.Patience)).Fate);
+        Assert.True((await control.MergeIntoAsync("bank", 1)).IsSo);
+        string backup = Path.Combine(cluster.Folder, "backup"), target = Path.Combine(cluster.Folder, "restored");
+        await cluster.SucceedsAsync("backup", backup);
+
+        Assert.Equal(0, (await CommandLine.RunAsync("restore", backup, "--data", target)).ExitCode);
+        string text = await File.ReadAllTextAsync(Path.Combine(target, "restore.conf"));
+        Assert.Contains("storage = disk", text, StringComparison.Ordinal);
+        await using HostCluster restored = await new HostCluster(
+            host, nodes: 1, "group-defaults.members = [1]\n" + text[(text.IndexOf('{', StringComparison.Ordinal) + 1)..text.LastIndexOf('}')]).StartAsync();
+        ActorPhysicsClient again = await restored.ConnectAsync();
+        KvSpacePage accounts = await again.ReadSnapshotAsync(moment => new KvSpaceClient(again, "bank").RangeAsync(level: moment));
+        Assert.Equal(1010, accounts.Items.Sum(item => int.Parse(item.Value.Span, CultureInfo.InvariantCulture)));
+        Assert.Equal(StateStorage.Disk, Assert.Single(await new ControlClient(again).SpacesAsync()).Settings.Storage);
+        Assert.Equal(Large.Length, (await new KvClient(again, Main).GetAsync("key")).Result.Value?.Length);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_replica_behind_the_log_gets_a_checkpoint_and_the_group_can_be_recovered_from_it(Host host)
+    {
+        await using var cluster = new HostCluster(host, settings: "group-defaults.storage = disk, snapshots { every-log-bytes = 16 KiB, chunk-bytes = 4 KiB }");
+        await cluster.StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var kv = new KvClient(client, Main);
+        LogIndex first = (await kv.AddAsync("count", 1)).Coordinate.Index;
+        await HostCluster.UntilAsync(async () => (await LocalsAsync(client)).Count(replica => replica.Applied >= first) == 3);
+        await cluster.KillAsync(3);
+        LogIndex missed = (await kv.AddAsync("count", 1)).Coordinate.Index;
+        await HostCluster.UntilAsync(async () =>
+        {
+            await kv.PutAsync("large", Large);
+            return (await LocalsAsync(client)).Count(replica => replica.TrimmedThrough > missed) == 2;
+        });
+
+        await cluster.StartAsync(3);
+        await HostCluster.UntilAsync(async () => (await LocalsAsync(client)).Count(replica => replica.Applied > missed) == 3);
+        await cluster.KillAsync(1);
+        await cluster.KillAsync(2);
+        await HostCluster.UntilAsync(async () => (await cluster.RunAsync("recover", "1", "--dry-run")).ExitCode == 0);
+        await cluster.SucceedsAsync("recover", "1", "--accept-loss");
+
+        Assert.Equal("2\n", await cluster.SucceedsAsync("get", "count"));
+    }
+
+    private static async Task<IEnumerable<ReplicaStatus>> LocalsAsync(ActorPhysicsClient client) => (await client.StatusAsync())
+        .SelectMany(report => report.Status?.Groups ?? []).Where(group => group.Group == Main).SelectMany(group => group.Replicas).Where(replica => replica.IsLocal);
+}
