@@ -23,6 +23,8 @@ public sealed class DiskStorageTests
         ActorPhysicsClient client = await cluster.ConnectAsync();
         var control = new ControlClient(client);
         await HostCluster.UntilAsync(async () => (await control.NodesAsync()).Length == 1);
+        ControlResult refused = await control.CreateSpaceAsync(new SpaceSettings { Name = "cell", Specification = "register", Storage = StateStorage.Disk, Replicas = 1 });
+        Assert.Contains("storage = disk is not possible", refused.Detail, StringComparison.Ordinal);
         await cluster.SucceedsAsync("spaces", "create", "bank", "--storage", "disk", "--replicas", "1");
         var bank = new KvSpaceClient(client, "bank");
         await Task.WhenAll(Enumerable.Range(0, 100).Select(key => bank.AddAsync($"{key}", 10).AsTask()));

@@ -1,4 +1,5 @@
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Control;
 
@@ -41,6 +42,10 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             try
             {
                 result = await client.DecideAsync(command, client.Options.RequestTimeout, cancellation).ConfigureAwait(false);
+            }
+            catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.Refused && command is CreateSpace)
+            {
+                return (null, new ControlResult(ControlOutcome.Refused, refusal.Message));
             }
             catch (RequestException failure) when (failure.MayHaveTakenEffect)
             {
