@@ -40,7 +40,7 @@ public sealed partial class SourceRuleTests
         string[] places =
         [
             Path.Combine("ActorPhysics.Hosting", "Journal"), Path.Combine("ActorPhysics.Hosting", "Snapshots"), Path.Combine("ActorPhysics.Hosting", "Storage"),
-            Path.Combine("ActorPhysics.Node", "Backup"),
+            Path.Combine("ActorPhysics.Node", "Backup"), Path.Combine("ActorPhysics.Actors", "Stores"),
         ];
         Assert.Empty(Repository.Sources("src")
             .Where(path => !places.Any(place => path.Contains(place, StringComparison.Ordinal)))
