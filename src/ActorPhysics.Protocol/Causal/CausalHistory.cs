@@ -13,6 +13,9 @@ internal sealed class CausalHistory(CrdtStore store)
 
     public VersionVector Seen { get; } = new();
 
+    /// <summary>The latest time of an event.</summary>
+    public ulong Time { get; private set; }
+
     public EventLog Log { get; } = new();
 
     /// <summary>Events from the journal whose ancestors were lost to disk damage. They wait until a peer supplies those.</summary>
@@ -21,8 +24,8 @@ internal sealed class CausalHistory(CrdtStore store)
     /// <summary>The events that no other one follows.</summary>
     public Dot[] Heads() => [.. _heads];
 
-    public CausalEvent NewEvent(Dot id, NodeId node, byte[] delta) =>
-        new(id, node, _heads is [var only] && only.Origin == id.Origin ? [] : [.. _heads.Where(head => head.Origin != id.Origin)], delta);
+    public CausalEvent NewEvent(Dot id, NodeId node, ulong time, byte[] delta) =>
+        new(id, node, _heads is [var only] && only.Origin == id.Origin ? [] : [.. _heads.Where(head => head.Origin != id.Origin)], time, delta);
 
     /// <summary>Applies an event if it is new and all its ancestors are applied.</summary>
     public bool TryDeliver(CausalEvent next)
@@ -35,6 +38,7 @@ internal sealed class CausalHistory(CrdtStore store)
         Store.Apply(next.Id, next.Delta.Span);
         Seen.Add(next.Id);
         Log.Add(next);
+        Time = Math.Max(Time, next.Time);
         _heads.Remove(next.Id with { Sequence = next.Id.Sequence - 1 });
         foreach (Dot parent in next.Parents)
         {
@@ -52,6 +56,7 @@ internal sealed class CausalHistory(CrdtStore store)
         var theirs = new VersionVector(image.Seen);
         _heads = [.. _heads.Where(head => !theirs.Covers(head) || image.Heads.Contains(head)), .. image.Heads.Where(head => !Seen.Covers(head))];
         Seen.Add(image.Seen);
+        Time = Math.Max(Time, image.Time);
     }
 
     /// <summary>Drops the events that no member needs, and lets the store compact their metadata.</summary>
@@ -65,7 +70,7 @@ internal sealed class CausalHistory(CrdtStore store)
     {
         var bytes = new ArrayBufferWriter<byte>();
         Store.Capture(bytes);
-        return new CausalImage([.. Seen.Dots], Heads(), bytes.WrittenMemory);
+        return new CausalImage([.. Seen.Dots], Heads(), Time, bytes.WrittenMemory);
     }
 
     public CausalCheckpoint Checkpoint() => new(Capture(), [.. Log.Events], [.. Orphans]);

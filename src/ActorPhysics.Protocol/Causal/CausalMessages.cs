@@ -6,14 +6,16 @@ namespace ActorPhysics.Protocol.Causal;
 /// <summary>A vertex of the history.</summary>
 /// <param name="Node">Where it was written.</param>
 /// <param name="Parents">The heads of its replica at the time. The previous event of its origin is implied.</param>
-internal sealed record CausalEvent(Dot Id, NodeId Node, Dot[] Parents, ReadOnlyMemory<byte> Delta)
+/// <param name="Time">A hybrid logical clock in microseconds: later than that of every ancestor, whatever the wall clocks say.</param>
+internal sealed record CausalEvent(Dot Id, NodeId Node, Dot[] Parents, ulong Time, ReadOnlyMemory<byte> Delta)
 {
     /// <summary>About what it takes in memory, and more than it takes encoded.</summary>
     public int Bytes => 128 + (24 * Parents.Length) + Delta.Length;
 }
 
 /// <summary>A captured <see cref="CrdtStore"/>, with the events that it holds.</summary>
-internal sealed record CausalImage(Dot[] Seen, Dot[] Heads, ReadOnlyMemory<byte> Store);
+/// <param name="Time">The latest time of those events.</param>
+internal sealed record CausalImage(Dot[] Seen, Dot[] Heads, ulong Time, ReadOnlyMemory<byte> Store);
 
 /// <summary>All that a replica keeps on disk, in place of its journal so far.</summary>
 /// <param name="Log">The events in the image that are not trimmed.</param>

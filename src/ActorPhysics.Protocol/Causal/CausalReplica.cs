@@ -216,7 +216,7 @@ internal sealed class CausalReplica
     private void Update(CausalCall call)
     {
         var id = new Dot(Origin, History.Seen[Origin] + 1);
-        var context = new UpdateContext(id, call.WallTime.UnixMilliseconds * 1000, _member, Origin);
+        var context = new UpdateContext(id, Math.Max(call.WallTime.UnixMilliseconds * 1000, History.Time + 1), _member, Origin);
         int members = Space.Members.Length - Space.Leaving.Length;
         if (call.Replicas > members)
         {
@@ -232,7 +232,7 @@ internal sealed class CausalReplica
         }
         else
         {
-            _ = Deliver(History.NewEvent(id, _self, delta));
+            _ = Deliver(History.NewEvent(id, _self, context.TimeMicroseconds, delta));
             var reply = new CausalEffect.Reply(call.Request, result, [id]);
             WhenDurable(SizeOf(call) + delta.Length, () => Written(call, reply));
         }

@@ -112,7 +112,7 @@ internal sealed class SyncSender(CausalHistory history, VersionVector durable, C
 
         ReadOnlyMemory<byte> rest = _image.Store[Math.Min(_offset, _image.Store.Length)..];
         return rest.Length > options.BatchBytes
-            ? new ImagePart(_transfer, _offset, IsLast: false, new CausalImage([], [], rest[..options.BatchBytes]))
+            ? new ImagePart(_transfer, _offset, IsLast: false, new CausalImage([], [], 0, rest[..options.BatchBytes]))
             : new ImagePart(_transfer, _offset, IsLast: true, _image with { Store = rest });
     }
 }

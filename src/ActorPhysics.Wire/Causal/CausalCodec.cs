@@ -105,14 +105,15 @@ internal static class CausalCodec
         new CallReply { Result = UnsafeByteOperations.UnsafeWrap(reply.Result), Heads = { reply.Heads.Select(ToMessage) } }.ToByteArray();
 
     private static StateImage ToImage(CausalImage image) =>
-        new() { Seen = { image.Seen.Select(ToMessage) }, Heads = { image.Heads.Select(ToMessage) }, Store = UnsafeByteOperations.UnsafeWrap(image.Store) };
+        new() { Seen = { image.Seen.Select(ToMessage) }, Heads = { image.Heads.Select(ToMessage) }, Time = image.Time, Store = UnsafeByteOperations.UnsafeWrap(image.Store) };
 
-    private static CausalImage FromImage(StateImage image) => new(FromMessage(image.Seen), FromMessage(image.Heads), image.Store.Memory);
+    private static CausalImage FromImage(StateImage image) => new(FromMessage(image.Seen), FromMessage(image.Heads), image.Time, image.Store.Memory);
 
     private static EventBatch ToBatch(IReadOnlyList<CausalEvent> events)
     {
         var batch = new EventBatch();
         EventRun? run = null;
+        ulong time = 0;
         foreach (CausalEvent next in events)
         {
             if (run is null || next.Parents.Length > 0 || next.Id != new Dot(run.First.Origin, run.First.Sequence + (ulong)run.Deltas.Count))
@@ -121,6 +122,8 @@ internal static class CausalCodec
             }
 
             run.Deltas.Add(UnsafeByteOperations.UnsafeWrap(next.Delta));
+            run.TimeSteps.Add((long)(next.Time - time));
+            time = next.Time;
         }
 
         return batch;
@@ -129,12 +132,14 @@ internal static class CausalCodec
     private static List<CausalEvent> FromBatch(EventBatch? batch)
     {
         List<CausalEvent> events = [];
+        ulong time = 0;
         foreach (EventRun run in batch?.Runs ?? [])
         {
             Dot first = FromMessage(run.First);
             for (int i = 0; i < run.Deltas.Count; i++)
             {
-                events.Add(new CausalEvent(first with { Sequence = first.Sequence + (ulong)i }, new NodeId(run.Node), i == 0 ? FromMessage(run.Parents) : [], run.Deltas[i].Memory));
+                time += (ulong)run.TimeSteps.ElementAtOrDefault(i);
+                events.Add(new CausalEvent(first with { Sequence = first.Sequence + (ulong)i }, new NodeId(run.Node), i == 0 ? FromMessage(run.Parents) : [], time, run.Deltas[i].Memory));
             }
         }
 
