@@ -82,7 +82,7 @@ internal static class ControlText
         foreach (SpaceSummary space in spaces)
         {
             AddRow(
-                table, space.Settings.Name, space.Settings.Specification + (space.Settings.Storage == StateStorage.Disk ? " on disk" : ""), Lower(space.Settings.Sharding),
+                table, space.Settings.Name, space.Settings.Specification + (space.Settings.Storage == StateStorage.Disk ? " on disk" : ""), space.Settings.Mode == SpaceMode.Causal ? "causal" : Lower(space.Settings.Sharding),
                 space.Settings.Witnesses > 0 ? $"{space.Settings.Replicas} and {space.Settings.Witnesses} witnesses" : $"{space.Settings.Replicas}",
                 $"{space.Shards}", space.Version.ToString(), Lower(space.Stage));
         }
@@ -167,6 +167,7 @@ internal static class ControlText
     private static JsonObject Shape(SpaceSummary space) => new()
     {
         ["name"] = space.Settings.Name,
+        ["mode"] = space.Settings.Mode.ToString(),
         ["machine"] = space.Settings.Specification,
         ["storage"] = Lower(space.Settings.Storage),
         ["sharding"] = space.Settings.Sharding.ToString(),

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorPhysics.Cli;
+using ActorPhysics.Cli.Causal;
 using ActorPhysics.Cli.Commands;
 using ActorPhysics.Hosting.Nodes;
 
@@ -41,6 +42,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     ListCommand.Create(),
     KeyCommands.Delete(),
     KeyCommands.CompareAndSet(),
+    CausalCommands.Update(),
     FateCommand.Create(),
     AppendCommand.Create(),
     ConsumeCommand.Create(),

@@ -34,7 +34,8 @@ public sealed class CausalSpaceTests
         // Alone, after a restart, for a new client.
         await Task.WhenAll(cluster.KillAsync(1), cluster.KillAsync(2), cluster.KillAsync(3));
         await cluster.StartAsync(3);
-        var alone = new CausalSpaceClient(await cluster.ConnectAsync(3), Space);
+        var session = new CausalSession();
+        var alone = new CausalSpaceClient((await cluster.ConnectAsync(3)).WithSession(session), Space) { Node = Third };
         await alone.UpdateAsync(CrdtUpdate.Increment("likes", 10));
         Assert.Equal(11, await LikesAsync(alone));
 
@@ -42,6 +43,8 @@ public sealed class CausalSpaceTests
         await cluster.KillAsync(3);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
         Assert.Equal(1, await LikesAsync(carts));
+        var following = new CausalSpaceClient(client.WithSession(new CausalSession(session.Token)), Space);
+        await Assert.ThrowsAnyAsync<RequestException>(() => following.ReadAsync(new CrdtQuery("likes"), TimeSpan.FromMilliseconds(300)).AsTask());
         await carts.UpdateAsync(CrdtUpdate.Put("large", new byte[100_000]));
         await carts.UpdateAsync(CrdtUpdate.Increment("likes", 100), replicas: 2);
         CausalSpaceStatus waiting = await carts.StatusAsync();
@@ -57,7 +60,8 @@ public sealed class CausalSpaceTests
 
         // What it lacks is trimmed, so it gets the state; the others get the update that only it had.
         Assert.True((await control.AddCausalMemberAsync(Space, Third)).IsSo);
-        await UntilAsync(async () => await LikesAsync(carts) == 111 && await LikesAsync(alone) == 111);
+        Assert.Equal(111, await LikesAsync(following));
+        await UntilAsync(async () => await LikesAsync(alone) == 111);
     }
 
     [Theory]

@@ -103,6 +103,13 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public Task KillAsync(int node) => _standalone.Remove(node, out Node? running) ? running.KillAsync() : _akka!.KillAsync(node);
 
+    public long DiskBytesOf(int node)
+    {
+        string? database = _akka?.DatabaseOf(node);
+        var folder = new DirectoryInfo(Path.GetDirectoryName(database) ?? Path.Combine(Folder, $"n{node}"));
+        return folder.EnumerateFiles(Path.GetFileName(database) + "*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
+    }
+
     /// <summary>Kills a node and deletes its storage.</summary>
     public async Task WipeAsync(int node)
     {

@@ -2,14 +2,16 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
+using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;
 
-/// <summary>The single-key operations of the built-in <c>kv</c> machine.</summary>
+/// <summary>The single-key operations of the built-in <c>kv</c> machine and of causal spaces.</summary>
 internal sealed class KeyCommands
 {
     private readonly DataArgument _key = new("key") { Description = "The key: 1 to 1024 bytes of UTF-8." };
@@ -18,10 +20,12 @@ internal sealed class KeyCommands
     private readonly SessionOptions _session = new();
     private readonly ClusterAccess _access = new();
     private readonly Command _command;
+    private readonly CausalKeys _causal;
 
     private KeyCommands(string name, string description)
     {
         _command = new Command(name, description) { _key, _json, _verbose };
+        _causal = new CausalKeys(_access, _json, _verbose);
         _session.AddTo(_command);
         _access.AddTo(_command);
     }
@@ -30,11 +34,16 @@ internal sealed class KeyCommands
     {
         var put = new KeyCommands("put", "Store a value under a key. Example: actorphysics put greeting hello");
         var value = new ValueInput(put._command, "value");
-        return put.Writing((parsed, key) => KvCommands.Put(key, value.Read(parsed)));
+        return put.Writing((parsed, key) =>
+        {
+            byte[] bytes = [.. value.Read(parsed)];
+            return (KvCommands.Put(key, bytes), CrdtUpdate.Put(key, bytes));
+        });
     }
 
     public static Command Delete() =>
-        new KeyCommands("delete", "Delete a key; exit code 1 if it does not exist. Example: actorphysics delete greeting").Writing((_, key) => KvCommands.Delete(key));
+        new KeyCommands("delete", "Delete a key; exit code 1 if it does not exist. Example: actorphysics delete greeting")
+            .Writing((_, key) => (KvCommands.Delete(key), CrdtUpdate.Delete(key)));
 
     public static Command CompareAndSet()
     {
@@ -42,7 +51,7 @@ internal sealed class KeyCommands
         var old = new DataArgument("old") { Description = "The expected value." };
         cas._command.Add(old);
         var value = new ValueInput(cas._command, "new");
-        return cas.Writing((parsed, key) => KvCommands.CompareAndSet(key, Encoding.UTF8.GetBytes(parsed.GetValue(old)!), value.Read(parsed)));
+        return cas.Writing((parsed, key) => (KvCommands.CompareAndSet(key, Encoding.UTF8.GetBytes(parsed.GetValue(old)!), value.Read(parsed)), null), needsOrder: true);
     }
 
     public static Command Get() =>
@@ -54,6 +63,8 @@ internal sealed class KeyCommands
         var raw = new Option<bool>("--raw") { Description = "Do not print a newline after the value.", Arity = ArgumentArity.Zero };
         level.AddTo(_command);
         _command.Add(raw);
+        _command.Add(_causal.Fields);
+        _command.Add(_causal.Type);
         _command.SetAction(async (parsed, cancellation) =>
         {
             string key = parsed.GetValue(_key)!;
@@ -62,6 +73,13 @@ internal sealed class KeyCommands
             CausalSession? session = _session.Open(parsed, parsed.GetValue(level));
             await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
             ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
+            if (await _causal.FindAsync(client, parsed, level, cancellation).ConfigureAwait(false) is { } space)
+            {
+                int found = await _causal.GetAsync(space, parsed, key, parsed.GetValue(raw), cancellation).ConfigureAwait(false);
+                _session.Close(parsed, session, parsed.GetValue(_json) ? null : Console.Error);
+                return found;
+            }
+
             Reply<ReadOnlyMemory<byte>> reply = await _access.ReadAsync(client, parsed, key, query, asked, cancellation).ConfigureAwait(false);
             _session.Close(parsed, session, parsed.GetValue(_json) ? null : Console.Error);
             return Report(parsed, reply, [KvOutcome.Found], result =>
@@ -74,8 +92,14 @@ internal sealed class KeyCommands
         return _command;
     }
 
-    private Command Writing(Func<ParseResult, string, byte[]> encode)
+    private Command Writing(Func<ParseResult, string, (byte[] Line, CrdtUpdate? Causal)> encode, bool needsOrder = false)
     {
+        if (!needsOrder)
+        {
+            _command.Add(_causal.Fields);
+            _command.Add(_causal.Replicas);
+        }
+
         var level = new Option<string>("--level")
         {
             Description = "A causal write is a strong one that also prints a session token. A weak write needs no quorum and may be lost.",
@@ -87,10 +111,17 @@ internal sealed class KeyCommands
             string key = parsed.GetValue(_key)!;
 
             // On another thread, so that Ctrl-C ends a wait for standard input.
-            byte[] request = await Task.Run(() => encode(parsed, key), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            (byte[] request, CrdtUpdate? update) = await Task.Run(() => encode(parsed, key), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
             CausalSession? session = _session.Open(parsed, parsed.GetValue(level));
             await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
             ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
+            if (await _causal.FindAsync(client, parsed, level, cancellation).ConfigureAwait(false) is { } space)
+            {
+                int updated = await _causal.UpdateAsync(space, parsed, update, cancellation).ConfigureAwait(false);
+                _session.Close(parsed, session, parsed.GetValue(_json) ? null : Console.Out);
+                return updated;
+            }
+
             if (parsed.GetValue(level) == "weak")
             {
                 return Report(parsed, await _access.WriteWeakAsync(client, parsed, key, request, cancellation).ConfigureAwait(false));

@@ -2,9 +2,13 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Commands;
@@ -45,15 +49,18 @@ internal sealed class ListCommand
         CausalSession? session = _session.Open(parsed, parsed.GetValue(_level));
         await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
         ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
+        CausalSpaceClient? causal = await new CausalKeys(_access, _json).FindAsync(client, parsed, _level, cancellation).ConfigureAwait(false);
         using var output = new BufferedStream(Console.OpenStandardOutput());
         using Utf8JsonWriter? json = parsed.GetValue(_json) ? new Utf8JsonWriter(output, new JsonWriterOptions { Indented = true }) : null;
         json?.WriteStartArray();
         for (string? from = ""; from is not null && remaining > 0;)
         {
             int limit = (int)Math.Min(remaining, KvLimits.DefaultRangeItems);
-            (ImmutableArray<KvItem> items, from) = await ReadPageAsync(client, parsed, from, limit, level, cancellation).ConfigureAwait(false);
+            (ImmutableArray<Row> items, from) = causal is not null
+                ? await ReadCausalPageAsync(causal, parsed, from, limit, cancellation).ConfigureAwait(false)
+                : await ReadPageAsync(client, parsed, from, limit, level, cancellation).ConfigureAwait(false);
             remaining -= items.Length;
-            foreach (KvItem item in items)
+            foreach (Row item in items)
             {
                 if (json is null)
                 {
@@ -61,7 +68,7 @@ internal sealed class ListCommand
                 }
                 else
                 {
-                    KvJson.Of(item.Key, item.Value, item.Version).WriteTo(json);
+                    item.ToJson().WriteTo(json);
                 }
             }
 
@@ -79,18 +86,38 @@ internal sealed class ListCommand
         return ExitCodes.Done;
     }
 
-    private async Task<(ImmutableArray<KvItem> Items, string? Next)> ReadPageAsync(
+    private async Task<(ImmutableArray<Row> Items, string? Next)> ReadPageAsync(
         ActorPhysicsClient client, ParseResult parsed, string from, int limit, ReadLevel level, CancellationToken cancellation)
     {
         string prefix = parsed.GetValue(_prefix) ?? "";
         if (parsed.GetValue(_access.Space) is { } space)
         {
             KvSpacePage page = await new KvSpaceClient(client, space).RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false);
-            return (page.Items, page.Continuation);
+            return ([.. page.Items.Select(Row.Of)], page.Continuation);
         }
 
         var group = new KvClient(client, _access.GroupOf(parsed));
         KvResult range = (await group.RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false)).Result;
-        return (range.Items, range.More ? range.Items[^1].Key + "\0" : null);
+        return ([.. range.Items.Select(Row.Of)], range.More ? range.Items[^1].Key + "\0" : null);
+    }
+
+    private async Task<(ImmutableArray<Row> Items, string? Next)> ReadCausalPageAsync(
+        CausalSpaceClient space, ParseResult parsed, string after, int limit, CancellationToken cancellation)
+    {
+        CrdtQuery scan = CrdtQuery.Scan(parsed.GetValue(_prefix) ?? "") with { After = after, Limit = limit };
+        CrdtValue page = (await space.ReadAsync(scan, cancellation: cancellation).ConfigureAwait(false)).Result;
+        List<Row> rows = [];
+        foreach ((string key, CrdtValue first) in page.Fields)
+        {
+            CrdtValue value = parsed.GetValue(_json) ? await CausalKeys.CompleteAsync(space, new CrdtQuery(key), first, cancellation).ConfigureAwait(false) : first;
+            rows.Add(new Row(key, () => CausalKeys.JsonOf(key, value)));
+        }
+
+        return ([.. rows], page.HasMore ? rows[^1].Key : null);
+    }
+
+    private sealed record Row(string Key, Func<JsonObject> ToJson)
+    {
+        public static Row Of(KvItem item) => new(item.Key, () => KvJson.Of(item.Key, item.Value, item.Version));
     }
 }

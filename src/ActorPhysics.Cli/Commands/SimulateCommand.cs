@@ -6,6 +6,7 @@ using ActorPhysics.Cli.Diagnose;
 using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Cli.Simulate;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
@@ -40,9 +41,17 @@ internal static class SimulateCommand
             seed, seeds, minutes, scenario, threads, measured, spaces, levels, streams, entities, trace, shiviz, shrink, json,
         };
         command.Options.Add(diagnose);
+        var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
+        command.Options.Add(causal);
         mutants.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
+            Option[] ofSearch = [causal, seed, seeds, minutes, threads, json];
+            if (parsed.GetValue(causal) && command.Options.Except(ofSearch).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } misfit)
+            {
+                throw new ArgumentException($"--causal cannot be combined with {misfit.Name}");
+            }
+
             bool diagnoses = parsed.GetValue(diagnose);
             if (diagnoses && (parsed.GetValue(spaces) || (parsed.GetValue(scenario) ?? parsed.GetValue(trace) ?? parsed.GetValue(shrink)) is not null))
             {
@@ -90,6 +99,11 @@ internal static class SimulateCommand
             }
 
             TimeSpan? limit = parsed.GetValue(minutes) is { } given ? TimeSpan.FromMinutes(given) : null;
+            if (parsed.GetValue(causal))
+            {
+                return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), CausalRun.Execute), range, limit, parsed.GetValue(json), " --causal", cancellation);
+            }
+
             var search = new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), drawSpace is not null
                 ? seed => SpaceRun.Execute(drawSpace(seed)).Outcome
                 : diagnoses ? seed => SimulatedDiagnosis.Run(draw(seed))
@@ -182,7 +196,7 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
+        string outputs = kind == " --causal" || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");
     }
 }

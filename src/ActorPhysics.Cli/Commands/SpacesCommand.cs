@@ -1,5 +1,7 @@
 using System.CommandLine;
+using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Space;
@@ -22,6 +24,8 @@ internal static class SpacesCommand
         command.Subcommands.Add(CreateCreate());
         command.Subcommands.Add(CreateDescribe());
         command.Subcommands.Add(CreateDelete());
+        command.Subcommands.Add(CausalCommands.AddMember());
+        command.Subcommands.Add(CausalCommands.RemoveMember());
         return command;
     }
 
@@ -53,6 +57,13 @@ internal static class SpacesCommand
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await line.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            if (await CausalKeys.IsCausalAsync(client, parsed.GetValue(space)!, cancellation).ConfigureAwait(false))
+            {
+                Action<CausalSpaceStatus> print = line.IsJson(parsed) ? status => JsonText.Print(CausalStatusText.Shape(status)) : CausalStatusText.Print;
+                print(await new CausalSpaceClient(client, parsed.GetValue(space)!).StatusAsync(cancellation).ConfigureAwait(false));
+                return ExitCodes.Done;
+            }
+
             var control = new ControlClient(client);
             if (await control.DescribeAsync(parsed.GetValue(space)!, cancellation).ConfigureAwait(false) is not { } view)
             {
@@ -73,6 +84,11 @@ internal static class SpacesCommand
     private static Command CreateCreate()
     {
         var space = new Argument<string>("space") { Description = "Its name: lower-case letters, digits, '-', '_' and '.'." };
+        var mode = new Option<string>("--mode")
+        {
+            Description = "The shape of its history. Every replica of a causal space takes writes, also while it is alone.",
+            DefaultValueFactory = _ => "line",
+        };
         var machine = new Option<string>("--machine") { Description = "The state machine that its groups run.", DefaultValueFactory = _ => "kv" };
         var storage = new Option<StateStorage>("--storage") { Description = "Where replicas keep the state: in memory (the default), or on disk, where it may be larger." };
         var shards = new Option<int>("--shards") { Description = "The initial number of shards.", DefaultValueFactory = _ => 1 };
@@ -87,7 +103,7 @@ internal static class SpacesCommand
         var line = new ControlCommandLine();
         Command command = line.ThatChanges(new Command("create", "Create a space and wait until it is ready. Example: actorphysics spaces create orders --shards 8")
         {
-            space, machine, storage, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
+            space, mode.AcceptOnlyFromAmong("line", "causal"), machine, storage, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
         });
         command.Validators.Add(result =>
         {
@@ -105,6 +121,7 @@ internal static class SpacesCommand
                 Name = parsed.GetValue(space)!,
                 Specification = parsed.GetValue(machine)!,
                 Storage = parsed.GetValue(storage),
+                Mode = parsed.GetValue(mode) == "causal" ? SpaceMode.Causal : SpaceMode.Line,
                 Sharding = isOrdered ? ShardingKind.Ordered : ShardingKind.Hash,
                 InitialShards = isOrdered ? starts.Length + 1 : parsed.GetValue(shards),
                 InitialSplits = [.. starts.Select(SpaceKey.OfText).Order()],
@@ -117,7 +134,7 @@ internal static class SpacesCommand
                 ?? throw new ArgumentException(DesignPoint.Of(refusal!).Refusal($"{refusal}"));
             return line.ChangeAsync(
                 parsed,
-                _ => Task.FromResult($"{description}, {settings.InitialShards} shards"),
+                _ => Task.FromResult(settings.Mode == SpaceMode.Causal ? $"{description}" : $"{description}, {settings.InitialShards} shards"),
                 (control, progress) => control.CreateSpaceAsync(settings, progress, line.WaitOf(parsed), cancellation),
                 cancellation);
         });
@@ -141,6 +158,8 @@ internal static class SpacesCommand
             parsed,
             async control => await control.DescribeAsync(parsed.GetValue(space)!, cancellation).ConfigureAwait(false) is { } view
                 ? $"'{view.Summary.Settings.Name}' with {view.Map.Shards.Length} shards would be deleted with all its data"
+                : await CausalCommands.ExistsAsync(control, parsed.GetValue(space)!, cancellation).ConfigureAwait(false)
+                ? $"'{parsed.GetValue(space)}' would be deleted with all its data"
                 : throw new ArgumentException($"there is no space '{parsed.GetValue(space)}'"),
             (control, progress) => control.DeleteSpaceAsync(parsed.GetValue(space)!, progress, line.WaitOf(parsed), cancellation),
             cancellation));

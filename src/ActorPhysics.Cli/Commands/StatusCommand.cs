@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Requests;
 using Spectre.Console;
@@ -21,14 +23,17 @@ internal static class StatusCommand
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            Task<ImmutableArray<CausalSpaceStatus>> survey = CausalSpaceClient.StatusOfAllAsync(client, cancellation);
             ImmutableArray<NodeReport> reports = await client.StatusAsync(parsed.GetValue(hash), cancellation).ConfigureAwait(false);
+            CausalSpaceStatus[] causal = reports.Any(report => report.Status is not null) ? [.. await survey.ConfigureAwait(false)] : [];
             if (parsed.GetValue(json))
             {
-                JsonText.Print(Shape(reports));
+                JsonText.Print(Shape(reports, causal));
             }
             else
             {
                 Print(reports);
+                Array.ForEach(causal, CausalStatusText.Print);
             }
 
             return reports.Any(report => report.Status is not null) ? ExitCodes.Done : ExitCodes.Unavailable;
@@ -36,7 +41,7 @@ internal static class StatusCommand
         return command;
     }
 
-    private static JsonObject Shape(ImmutableArray<NodeReport> reports) => new()
+    private static JsonObject Shape(ImmutableArray<NodeReport> reports, CausalSpaceStatus[] causal) => new()
     {
         ["nodes"] = JsonText.ArrayOf(reports, report => new JsonObject
         {
@@ -45,6 +50,7 @@ internal static class StatusCommand
             ["software"] = report.Status?.Software,
             ["trouble"] = report.Trouble.Length == 0 ? null : report.Trouble,
         }),
+        ["causalSpaces"] = JsonText.ArrayOf(causal, CausalStatusText.Shape),
         ["groups"] = JsonText.ArrayOf(Groups(reports), group => new JsonObject
         {
             ["group"] = group.Key,

@@ -21,9 +21,20 @@ internal sealed class CausalControl(ActorPhysicsClient client, string space, Con
         return await DecideAsync(new CreateSpace(settings), status => status.Replicas.FirstOrDefault(replica => replica.Origin == 0)).ConfigureAwait(false);
     }
 
-    public Task<ControlResult> ChangeAsync(NodeId node, CausalMemberChange change) => DecideAsync(
-        new ChangeCausalMember(space, node, change),
-        status => status.Replicas.FirstOrDefault(replica => replica.Node == node && (change != CausalMemberChange.Add || replica.Problem.Length > 0)));
+    public async Task<ControlResult> ChangeAsync(NodeId node, CausalMemberChange change)
+    {
+        CausalAnswer[] answers = await new CausalSurvey(client, space).CollectAsync(run.Cancellation).ConfigureAwait(false);
+        long events = answers.Max(answer => answer.Report?.Events) ?? 0;
+        if (change == CausalMemberChange.Leave && CausalSpaceStatus.Of(answers).LastOrDefault()?.Replicas.FirstOrDefault(replica => replica.Node == node && replica.Origin == 0) is { } absent)
+        {
+            return new ControlResult(ControlOutcome.Refused, $"{node} cannot pass its updates on ({absent.Problem}); --force removes it without the updates that only it has");
+        }
+
+        return await DecideAsync(
+            new ChangeCausalMember(space, node, change),
+            status => status.Replicas.FirstOrDefault(replica => replica.Node == node && (change != CausalMemberChange.Add || replica.Problem.Length > 0 || replica.Events < events)))
+            .ConfigureAwait(false);
+    }
 
     /// <summary>Whether no reachable node knows the space any more.</summary>
     public async Task<bool> IsGoneAsync() => await new CausalSurvey(client, space).FindAsync(answer => answer.Report is not null, run.Cancellation).ConfigureAwait(false) is null;
@@ -49,7 +60,7 @@ internal sealed class CausalControl(ActorPhysicsClient client, string space, Con
             // An existing space is not waited for as a whole: one of its members may be away.
             if (awaited(status) is { } replica && (end is null || command is not CreateSpace))
             {
-                run.Report($"waiting for {replica.Node}: {replica.Problem}");
+                run.Report($"waiting for {replica.Node}: {(replica.Problem.Length > 0 ? replica.Problem : "it is catching up")}");
                 return null;
             }
 

@@ -48,7 +48,8 @@ internal sealed class CausalRoute(ActorPhysicsClient client, string space, NodeI
             throw new RequestRefusedException(ResponseOutcome.Refused, report.Problem);
         }
 
-        if (answer is not { Serves: true } && pinned == default && answer?.Report is not { IsRecovering: true })
+        bool isWorthWaiting = answer?.Report is { IsRecovering: true } && (options.NearestNode is not null || options.Nodes.Length == 1);
+        if (answer is not { Serves: true } && pinned == default && !isWorthWaiting)
         {
             answer = await survey.FindAsync(each => each.Serves, core.Closing).ConfigureAwait(false);
         }

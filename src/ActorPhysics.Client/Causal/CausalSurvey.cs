@@ -27,7 +27,7 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
     private readonly HashSet<NodeAddress> _asked = [];
     private readonly List<Task<CausalAnswer>> _open = [];
 
-    public TimeSpan Timeout => client.Options.AttemptTimeout + client.Options.ConnectTimeout;
+    public TimeSpan Timeout { get; init; } = client.Options.AttemptTimeout + client.Options.ConnectTimeout;
 
     /// <summary>In the order of their arrival.</summary>
     public List<CausalAnswer> Answers { get; } = [];

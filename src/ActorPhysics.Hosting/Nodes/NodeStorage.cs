@@ -99,6 +99,15 @@ internal sealed class NodeStorage : IDisposable
         return [.. book.Pages.Values.Select(page => page.Recovery).OfType<GroupRecovery>()];
     }
 
+    /// <summary>The journals of a stopped node's causal spaces, by name.</summary>
+    public static IReadOnlyList<(string Space, JournalReplay Journal)> InspectCausal(string dataFolder)
+    {
+        string hosting = Path.Combine(dataFolder, HostingFolder);
+        using FileRegistry? registry = Directory.Exists(hosting) ? FileRegistry.Inspect(PhysicalDisk.Instance, hosting) : null;
+        CausalItem[] spaces = [.. registry?.Causal.Values.Where(item => !item.Space.IsDeleted) ?? []];
+        return spaces is [] ? [] : [.. spaces.Join(Inspect(dataFolder), item => item.Group, replay => replay.Stream.Group, (item, replay) => (item.Space.Name, replay))];
+    }
+
     public ManifestFile ManifestFor(NodeOptions options) => new(_folder.Disk, _folder.Subfolder(ManifestFolder), options);
 
     /// <summary>Whether the replica is known to have run from this folder.</summary>

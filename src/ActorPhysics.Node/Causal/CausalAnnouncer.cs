@@ -28,7 +28,7 @@ internal sealed class CausalAnnouncer(NodeCore node)
 
     public void Tick()
     {
-        if (node.Replicas.ActorOf(node.Options.Config.Group) is not { IsStopped: false, Role: LineRole.Leader } config
+        if (node.Replicas.ActorOf(node.Options.Config.Group) is not { IsStopped: false, KeepsState: true, Role: LineRole.Leader } config
             || config.Machine<ConfigMachine>().State.CausalSpaces is not { IsEmpty: false } spaces)
         {
             return;

@@ -1,7 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Causal;
-using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Protos.Causal;
 
@@ -11,7 +10,6 @@ namespace ActorPhysics.Hosting.Causal;
 internal static class CausalReports
 {
     private const int MaxEvents = 200;
-    private const int MaxTextLength = 100;
 
     public static InspectReply Of(NodeCore node, Requester requester, Inspect inspect)
     {
@@ -56,14 +54,7 @@ internal static class CausalReports
         (report.Events, report.StableEvents, report.RetainedEvents) = (replica.Durable.Count, stable.Count, history.Log.Count);
         report.Keys = history.Store.KeyCount;
         report.Laggards.Add(replica.Laggards.Select(peer => new Laggard { Node = peer.Node.Value, Lacks = peer.Lacks, IsReachable = peer.IsReachable }));
-        report.Newest.Add(history.Log.Events.Where(each => replica.Durable.Covers(each.Id)).TakeLast(events).Select(each => new EventSummary
-        {
-            Id = CausalCodec.ToMessage(each.Id),
-            Node = each.Node.Value,
-            Parents = { each.Parents.Select(CausalCodec.ToMessage) },
-            Text = string.Concat(CrdtStore.Describe(each.Delta.Span).EnumerateRunes().Take(MaxTextLength)),
-            IsStable = stable.Covers(each.Id),
-        }));
+        report.Newest.Add(history.Log.Events.Where(each => replica.Durable.Covers(each.Id)).TakeLast(events).Select(each => CausalCodec.Summarize(each, stable.Covers(each.Id))));
         return report;
     }
 }

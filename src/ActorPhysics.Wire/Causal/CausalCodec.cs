@@ -13,6 +13,8 @@ namespace ActorPhysics.Wire.Causal;
 /// <summary>Maps between the causal stepper's types and causal.proto.</summary>
 internal static class CausalCodec
 {
+    private const int MaxSummaryLength = 100;
+
     public static EventId ToMessage(Dot dot) => new() { Origin = dot.Origin, Sequence = dot.Sequence };
 
     public static Dot FromMessage(EventId? id) => id is null ? default : new Dot(id.Origin, id.Sequence);
@@ -103,6 +105,16 @@ internal static class CausalCodec
 
     public static byte[] Encode(CausalEffect.Reply reply) =>
         new CallReply { Result = UnsafeByteOperations.UnsafeWrap(reply.Result), Heads = { reply.Heads.Select(ToMessage) } }.ToByteArray();
+
+    public static EventSummary Summarize(CausalEvent summarized, bool isStable) => new()
+    {
+        Id = ToMessage(summarized.Id),
+        Node = summarized.Node.Value,
+        Parents = { summarized.Parents.Select(ToMessage) },
+        Text = string.Concat(CrdtStore.Describe(summarized.Delta.Span).EnumerateRunes().Take(MaxSummaryLength)),
+        Time = summarized.Time,
+        IsStable = isStable,
+    };
 
     private static StateImage ToImage(CausalImage image) =>
         new() { Seen = { image.Seen.Select(ToMessage) }, Heads = { image.Heads.Select(ToMessage) }, Time = image.Time, Store = UnsafeByteOperations.UnsafeWrap(image.Store) };
