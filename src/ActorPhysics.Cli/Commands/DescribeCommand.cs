@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
@@ -11,6 +12,8 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>Prints a group's design card, as its running replicas answer it. It needs no quorum.</summary>
 internal static class DescribeCommand
 {
+    private const int MaxNamesListed = 20;
+
     public static Command Create()
     {
         var target = new Argument<string>("group") { Description = "A group's number or name, or a space's name." };
@@ -22,75 +25,84 @@ internal static class DescribeCommand
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             string name = parsed.GetValue(target)!;
-            GroupView[] all = [.. GroupView.AllOf(HealthCommand.AnswersIn(await client.StatusAsync(cancellation: cancellation))).OrderBy(group => group.Id)];
+            NodeStatus[] answers = await AskAsync(client, only: default, cancellation);
+            GroupView[] all = [.. GroupView.AllOf(answers).OrderBy(group => group.Id)];
             GroupView[] shards = [.. all.Where(group => SpaceOf(group) == name && group.Newest.Group.Ownership is not { Owned: null })];
-            GroupView? named = all.FirstOrDefault(group => name == $"{group.Id.Value}") ?? all.FirstOrDefault(group => name == group.Name || name == group.Id.ToString());
-            GroupView chosen = named ?? shards.FirstOrDefault() ?? throw new InvalidDataException(
-                $"no node that answers hosts a group or space '{name}'; they have {string.Join(", ", all.Select(group => SpaceOf(group) ?? group.Name).Distinct().Take(20))}");
-
-            List<NodeReport> reports = await client.SurveyAsync(new StatusOperation { WithDesign = true }, chosen.Id, patience: null, cancellation);
-            LocalReplica[] cards =
-            [
-                .. HealthCommand.AnswersIn(reports).SelectMany(LocalReplica.AllOf)
-                    .Where(replica => replica.Group.Design.Length >= DesignPoint.All.Length && replica.Status.Role != ReplicaRole.Witness)
-                    .OrderBy(replica => replica.Status.Node != chosen.Newest.Status.Node),
-            ];
+            GroupView? named = all.FirstOrDefault(group => name == $"{group.Id.Value}") ?? all.FirstOrDefault(group => name == group.Name);
+            Card[] causal = [.. answers.SelectMany(status => (status.Evidence?.Causal ?? []).Select(space => new Card(status.Node, space.Group, space.Name, space.Design)))];
+            GroupView? chosen = named ?? shards.FirstOrDefault();
+            Card[] cards = chosen is null ? [.. causal.Where(card => card.Name == name || name == $"{card.Group.Value}")] : await CardsOfAsync(client, chosen, cancellation);
             if (cards.Length == 0)
             {
-                throw new InvalidDataException($"no replica of '{name}' can describe it: they are starting, stopped, witnesses, or of an older release");
+                IEnumerable<string> known = all.Select(group => SpaceOf(group) ?? group.Name).Union(causal.Select(card => card.Name)).Take(MaxNamesListed);
+                throw new InvalidDataException(chosen is null
+                    ? $"no node that answers hosts a group or space '{name}'; they have {string.Join(", ", known)}"
+                    : $"no replica of '{name}' can describe it: they are starting, stopped, witnesses, or of an older release");
             }
 
-            Print(cards, named is null ? name : null, shards.Length, parsed.GetValue(json));
+            string subject = chosen is null ? $"Causal space '{cards[0].Name}'"
+                : $"Group {chosen.Id.Value} '{chosen.Name}'{(named is null ? $", one of the {shards.Length} reachable shard(s) of space '{name}'" : "")}";
+            Action<string, Card[]> print = parsed.GetValue(json) ? PrintJson : PrintText;
+            print(subject, cards);
             return ExitCodes.Done;
         });
         return command;
     }
 
+    private static async Task<NodeStatus[]> AskAsync(ActorPhysicsClient client, GroupId only, CancellationToken cancellation) =>
+        HealthCommand.AnswersIn(await client.SurveyAsync(new StatusOperation { WithEvidence = true, WithDesign = true }, only, patience: null, cancellation));
+
+    /// <summary>The leader's card comes first.</summary>
+    private static async Task<Card[]> CardsOfAsync(ActorPhysicsClient client, GroupView group, CancellationToken cancellation) =>
+    [
+        .. (await AskAsync(client, group.Id, cancellation)).SelectMany(LocalReplica.AllOf)
+            .Where(replica => replica is { Group.Design: not null, Status.Role: not ReplicaRole.Witness })
+            .OrderBy(replica => replica.Status.Node != group.Newest.Status.Node)
+            .Select(replica => new Card(replica.Status.Node, group.Id, group.Name, replica.Group.Design!, replica)),
+    ];
+
     // The config group names a shard's group "space/shard".
     private static string? SpaceOf(GroupView group) => group.Name.LastIndexOf('/') is > 0 and var slash ? group.Name[..slash] : null;
 
-    private static void Print(LocalReplica[] cards, string? space, int shards, bool asJson)
+    private static IEnumerable<Card> Differing(Card[] cards, DesignPoint point) => cards.Where(card => card[point] != cards[0][point]);
+
+    private static void PrintJson(string subject, Card[] cards) => JsonText.Print(new JsonObject
     {
-        LocalReplica first = cards[0];
-        IEnumerable<LocalReplica> Differing(DesignPoint point) => cards.Where(card => AnswerOf(card, point) != AnswerOf(first, point));
-
-        if (asJson)
+        ["subject"] = subject,
+        ["group"] = cards[0].Group.Value,
+        ["name"] = cards[0].Name,
+        ["node"] = cards[0].Node.Value,
+        ["points"] = JsonText.ArrayOf(DesignPoint.All, point => new JsonObject
         {
-            JsonText.Print(new JsonObject
-            {
-                ["space"] = space,
-                ["shards"] = space is null ? null : shards,
-                ["group"] = first.Group.Group.Value,
-                ["name"] = first.Group.Name,
-                ["node"] = first.Status.Node.Value,
-                ["points"] = JsonText.ArrayOf(DesignPoint.All, point => new JsonObject
-                {
-                    ["number"] = point.Number,
-                    ["name"] = point.Name,
-                    ["answer"] = AnswerOf(first, point) + FiguresOf(first, point),
-                    ["differences"] = JsonText.ArrayOf(Differing(point), card => new JsonObject { ["node"] = card.Status.Node.Value, ["answer"] = AnswerOf(card, point) }),
-                }),
-            });
-            return;
-        }
+            ["number"] = point.Number,
+            ["name"] = point.Name,
+            ["answer"] = cards[0].WithFigures(point),
+            ["differences"] = JsonText.ArrayOf(Differing(cards, point), card => new JsonObject { ["node"] = card.Node.Value, ["answer"] = card[point] }),
+        }),
+    });
 
-        Console.WriteLine($"{(space is null ? "Group" : $"Space '{space}' has {shards} shard(s) on the nodes that answer. This is its group")} {first.Group.Group.Value} '{first.Group.Name}', as {first.Status.Node} runs it.");
+    private static void PrintText(string subject, Card[] cards)
+    {
+        Console.WriteLine($"{subject}, as {cards[0].Node} runs it.");
         foreach (DesignPoint point in DesignPoint.All)
         {
-            Console.WriteLine($"\n{point.Number}. {point.Name}");
-            Console.WriteLine($"   {(AnswerOf(first, point) + FiguresOf(first, point)).Replace(". ", ".\n   ", StringComparison.Ordinal)}");
-            foreach (LocalReplica card in Differing(point))
+            Console.WriteLine($"\n{point.Number}. {point.Name}\n   {cards[0].WithFigures(point).Replace(". ", ".\n   ", StringComparison.Ordinal)}");
+            foreach (Card card in Differing(cards, point))
             {
-                Console.WriteLine($"   Differs on {card.Status.Node}: {AnswerOf(card, point)}");
+                Console.WriteLine($"   Differs on {card.Node}: {card[point]}");
             }
         }
     }
 
-    private static string AnswerOf(LocalReplica card, DesignPoint point) => card.Group.Design[point.Number - 1];
+    /// <summary>One node's answers. A causal space has no <paramref name="Replica"/>.</summary>
+    private sealed record Card(NodeId Node, GroupId Group, string Name, IReadOnlyList<string> Answers, LocalReplica? Replica = null)
+    {
+        public string this[DesignPoint point] => Answers.ElementAtOrDefault(point.Number - 1) ?? "No answer.";
 
-    // These move all the time, so they are no part of the answers that are compared.
-    private static string FiguresOf(LocalReplica card, DesignPoint point) =>
-        point == DesignPoint.Authority ? $" Now: epoch {card.Group.LeaderEpoch.Value}, {(card.KnowsLeader ? $"leader {card.Group.LeaderNode}" : "no leader")}."
-        : point == DesignPoint.Boundaries && card.Status is var at ? $" Now: T {at.TrimmedThrough}, A {at.Applied}, C {at.Committed}, D {at.Durable}, E {at.Appended}."
-        : "";
+        // The figures move all the time, so they are no part of the answers that are compared.
+        public string WithFigures(DesignPoint point) => this[point] + (Replica is not { Group: var group, Status: var at } ? ""
+            : point == DesignPoint.Authority ? $" Now: epoch {group.LeaderEpoch.Value}, {(Replica.KnowsLeader ? $"leader {group.LeaderNode}" : "no leader")}."
+            : point == DesignPoint.Boundaries ? $" Now: T {at.TrimmedThrough}, A {at.Applied}, C {at.Committed}, D {at.Durable}, E {at.Appended}."
+            : "");
+    }
 }

@@ -81,6 +81,7 @@ internal static class DiagnoseCommand
         ClusterDiagnosis diagnosis = ClusterDiagnosis.Empty with { CertificateWarning = certificateWarning };
         var clock = Stopwatch.StartNew();
         List<GroupId>? expected = null;
+        var seen = new Dictionary<(string Title, GroupId Group), Finding[]>();
         while (true)
         {
             TimeSpan started = clock.Elapsed;
@@ -97,9 +98,18 @@ internal static class DiagnoseCommand
             }
 
             diagnosis = diagnosis.With(new Survey(started, clock.Elapsed, answers) { ExpectedGroups = expected ?? [] });
+            ILookup<(string, GroupId), Finding> current = diagnosis.Findings.ToLookup(finding => (finding.Title, finding.Group));
+            foreach (IGrouping<(string, GroupId), Finding> alike in current)
+            {
+                seen.TryAdd(alike.Key, [.. alike]);
+            }
+
             if (diagnosis.IsConclusive)
             {
-                return (diagnosis.Findings, diagnosis.Checked.Concat(reports.Where(report => report.Status is null).Select(report => $"{report.Address} gave no status: {report.Trouble}")));
+                // A node in a crash loop is up now and then, and a log may be trimmed with its evidence.
+                IEnumerable<Finding> passed = seen.Where(each => !current.Contains(each.Key)).SelectMany(each => each.Value)
+                    .Select(finding => finding with { Advice = $"This no longer showed at the end of the diagnosis. If it returns: {finding.Advice}" });
+                return (diagnosis.Findings.Concat(passed), diagnosis.Checked.Concat(reports.Where(report => report.Status is null).Select(report => $"{report.Address} gave no status: {report.Trouble}")));
             }
 
             await Task.Delay(SurveyPause, cancellation);

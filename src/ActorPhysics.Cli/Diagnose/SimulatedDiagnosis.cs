@@ -15,7 +15,7 @@ internal static class SimulatedDiagnosis
     private static readonly string[] OnePerClass =
     [
         "m5-heartbeat-commits-a-divergent-tail", "retry-applied-twice", "vote-forgotten", "effects-of-a-command-share-a-key", "follower-reads-as-strong",
-        "restored-snapshot-drops-the-log", "cliff-not-seen", "joint-is-skipped", "election-never-retried",
+        "sessions-lost-in-snapshot", "cliff-not-seen", "joint-is-skipped", "election-never-retried",
     ];
 
     public static MutantPlan Narrow(MutantPlan plan) => plan.Notes is null

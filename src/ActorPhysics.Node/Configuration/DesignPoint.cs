@@ -34,6 +34,7 @@ internal sealed record DesignPoint(int Number, string Name)
         nameof(SpaceSettings.Quorums) or nameof(SpaceSettings.Witnesses) => CommitRules,
         nameof(SpaceSettings.FailureModel) or nameof(SpaceSettings.Replicas) => FailureModel,
         nameof(SpaceSettings.Sharding) or nameof(SpaceSettings.InitialShards) or nameof(SpaceSettings.InitialSplits) => Ownership,
+        nameof(SpaceSettings.Mode) => HistoryShape,
         _ => Specification,
     };
 

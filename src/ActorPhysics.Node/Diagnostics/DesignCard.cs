@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Protocol.ControlPlane;
 
 namespace ActorPhysics.Hosting.Diagnostics;
 
@@ -54,6 +57,30 @@ internal sealed class DesignCard(HostedGroup group)
             + (_options.Quota.MaxStateBytes is { } quota ? $" The state may grow to {Size(quota)}." : ""),
     ];
 
+    public static ImmutableArray<string> OfCausal(NodeCore node, CausalSpaceRecord space)
+    {
+        var options = new CausalOptions();
+        return
+        [
+            "A map of CRDTs with causal consistency. Replicas that have the same updates have the same values. No invariant across replicas is enforced.",
+            "A DAG: updates are partially ordered, and concurrent ones are merged.",
+            $"The model is crash-recovery. The journal is {JournalOf(node)}. Any one of the {space.Members.Length} members serves alone. An update survives while one disk that has it does.",
+            "No leader and no epochs. An event's id is (origin, sequence), and a replica takes a new origin at every start.",
+            "An update is acknowledged when it is durable locally, or on as many replicas as it asks for. It is stable, under a certificate, once every member has it.",
+            "Version vectors mark what is durable and what is stable; stable <= durable. An update shows only together with all that precedes it.",
+            $"Stable events leave the log, which keeps at most {Size(options.MaxLogBytes)}. A member that has missed more gets the whole state.",
+            "Not sharded: every member holds all keys, in memory.",
+            $"Member list {space.Version}: {string.Join(", ", space.Members)}. The config group decides changes. There are no quorums that must intersect.",
+            "None: transactions and compare-and-set are refused.",
+            "None: send effects through the outbox of a line group.",
+            "Any replica takes reads and writes. With a session token it first waits for what the session has seen. Strong reads are refused.",
+            "These coordinate: membership changes and escrow top-ups with a quorum of their group, and trimming with all members. These do not: updates, reads, and spending escrow rights.",
+            "At most once from the client, which does not resend an update of unknown outcome. Replicas exchange events at least once, and apply each once by its id.",
+            $"Asynchronous: convergence depends on no timing. Members exchange heartbeats every {Text(options.Heartbeat)}.",
+            $"Reads and writes go on in any partition, and the replicas converge after it. Stability waits for every member. Beyond {Size(options.MaxPendingBytes)} of pending writes a replica refuses more.",
+        ];
+    }
+
     /// <summary>How many voters may fail, whichever they are, while the rest can elect and commit.</summary>
     internal static int Tolerance(QuorumRule rule) => rule switch
     {
@@ -83,7 +110,8 @@ internal sealed class DesignCard(HostedGroup group)
 
     private string Retention() =>
         $"A snapshot is due after {Size(_options.Snapshots.EveryLogBytes)} of log{(_options.Snapshots.EveryEntries is { } entries ? $" or {entries} entries" : "")}; {_options.Snapshots.Keep} are kept. "
-        + "The log is trimmed only behind a durable snapshot. A follower at or above T catches up from the log; below T it is sent a snapshot.";
+        + "The log is trimmed only behind a durable snapshot. A follower at or above T catches up from the log; below T it is sent a snapshot."
+        + (_state.Machine is StreamMachine ? " Events are kept by each stream's own retention, which 'actorphysics streams describe' shows." : "");
 
     private string Observation() =>
         "The leader takes writes. A strong read waits until A reaches a C that a quorum has confirmed, and carries a read certificate. "

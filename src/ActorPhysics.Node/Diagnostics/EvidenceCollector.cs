@@ -1,5 +1,8 @@
 using System.Security.Cryptography.X509Certificates;
+using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
@@ -14,10 +17,11 @@ internal sealed class EvidenceCollector(NodeCore node)
 
     public JournalLatency Journal { get; } = new(node.Ports.Time, node.Metrics.FsyncDuration);
 
-    public NodeStatus AddTo(NodeStatus status) => status with
+    public NodeStatus AddTo(NodeStatus status, GroupId only, bool withDesign = false) => status with
     {
         Evidence = new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
         {
+            Causal = only == default ? [.. node.Registry.Causal.Values.Where(item => item.Space.IsServedBy(node.Id)).Select(item => EvidenceOf(item, withDesign))] : [],
             SlowWrite = Journal.SlowWrite,
             Certificate = _credentials is null ? null : FirstToExpire(_credentials.Current),
         },
@@ -28,6 +32,16 @@ internal sealed class EvidenceCollector(NodeCore node)
                 : group),
         ],
     };
+
+    private CausalEvidence EvidenceOf(CausalItem item, bool withDesign)
+    {
+        CausalDriver? driver = node.Causal.Find(item.Group)?.Driver;
+        string problem = CausalReports.ProblemOf(node, item) ?? driver?.QuotaReached ?? "";
+        return new CausalEvidence(item.Group, item.Space.Name, problem, driver?.Replica.Durable.Count ?? 0, [.. driver?.Replica.Laggards.Select(peer => (peer.Node, peer.Lacks, peer.IsReachable)) ?? []])
+        {
+            Design = withDesign ? DesignCard.OfCausal(node, item.Space) : [],
+        };
+    }
 
     private (string Subject, TimeSpan Left) FirstToExpire(TlsMaterial material)
     {

@@ -114,7 +114,7 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
         {
             replica.Break(damage);
         }
-        else if (fault is not OperationCanceledException && !replica.IsStopped)
+        else if (fault is not (OperationCanceledException or ObjectDisposedException) && !replica.IsStopped)
         {
             StateAudit.LogNoDigest(node.Logger, fault, replica.Name.Value);
         }

@@ -102,7 +102,7 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
     {
         digests.CompareAt = digests.Divergence is null ? null : node.Loop.Now + Interval!.Value;
         NodeId[] peers = [.. group.Actor!.Configurations.Newest.Members.Select(member => member.Node).Distinct().Where(peer => peer != node.Id)];
-        List<NodeStatus> answers = [node.Evidence.AddTo(node.Status.Read(group.Id))];
+        List<NodeStatus> answers = [node.Evidence.AddTo(node.Status.Read(group.Id), group.Id)];
         int open = peers.Length;
         digests.Divergence = open == 0 ? null : digests.Divergence;
         foreach (NodeId peer in peers)

@@ -17,7 +17,7 @@ internal sealed class StatusReporter(NodeCore node)
     public void Answer(Requester requester, GroupId only, StatusOperation operation, Action<ReadOnlyMemory<byte>> answer)
     {
         NodeStatus status = Read(only, requester);
-        status = operation.WithEvidence ? node.Evidence.AddTo(status) : status;
+        status = operation.WithEvidence ? node.Evidence.AddTo(status, only, operation.WithDesign) : status;
         if (operation.WithDesign && node.Replicas.Find(only) is { Actor: not null } described)
         {
             status = status with { Groups = [.. status.Groups.Select(group => group with { Design = new DesignCard(described).Answers() })] };

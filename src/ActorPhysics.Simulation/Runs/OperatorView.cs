@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Processes;
@@ -29,11 +31,25 @@ internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surv
         Poll(run, processes, healed);
     });
 
+    /// <summary>What a node takes when the group is idle at this index.</summary>
+    private static ImmutableArray<AppliedStateHash> DigestsOf(ReplicaActor actor)
+    {
+        if (actor.IsStopped || !actor.KeepsState)
+        {
+            return [];
+        }
+
+        using IStateCapture capture = actor.Engine.State.Machine.Capture();
+        using var output = new DigestStream(CancellationToken.None);
+        capture.WriteTo(output);
+        return [new AppliedStateHash(output.Digest, actor.Progress.Applied.Index)];
+    }
+
     private static NodeStatus StatusOf(SimulatedProcess process, SimulationRun run, SimulatedProcess[] all)
     {
         ReplicaActor actor = process.Actor!;
         GroupStatus group = ReplicaReport.StatusOf(actor, process.Node, "main", actor.IsStopped ? process.Subject!.LastFault : "");
-        return new NodeStatus(process.Node, default, default, "simulated", [group with { Evidence = ReplicaReport.EvidenceOf(actor) }])
+        return new NodeStatus(process.Node, default, default, "simulated", [group with { Evidence = ReplicaReport.EvidenceOf(actor) with { Digests = DigestsOf(actor) } }])
         {
             Evidence = new NodeEvidence(
                 run.Plan.Options.ElectionTimeoutMaximum,

@@ -102,8 +102,8 @@ public sealed record GroupStatus(
     /// <inheritdoc cref="NodeStatus.Evidence"/>
     internal ReplicaEvidence? Evidence { get; init; }
 
-    /// <summary>The answers to the design points, in order; empty unless they were asked for.</summary>
-    internal ImmutableArray<string> Design { get; init; } = [];
+    /// <summary>The answers to the design points, in order; null unless they were asked for.</summary>
+    internal IReadOnlyList<string>? Design { get; init; }
 
     /// <summary>The machine version in force; 0 when the node does not say, or the machine is not versioned.</summary>
     public int MachineVersion { get; init; }
@@ -231,7 +231,7 @@ internal static class StatusMapping
             Activity = status.Activity?.ToMessage(),
             Divergence = status.Divergence,
             Evidence = status.Evidence?.ToMessage(),
-            Design = { status.Design },
+            Design = { status.Design ?? [] },
             MachineVersion = status.MachineVersion,
             SupportedMachineVersion = status.SupportedMachineVersion,
         };
@@ -261,7 +261,7 @@ internal static class StatusMapping
         Activity = GroupActivity.FromMessage(message.Activity),
         Divergence = message.Divergence,
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),
-        Design = [.. message.Design],
+        Design = message.Design.Count == 0 ? null : message.Design,
         MachineVersion = message.MachineVersion,
         SupportedMachineVersion = message.SupportedMachineVersion,
         Transactions = [.. message.Transactions.Select(TransactionMapping.FromMessage)],

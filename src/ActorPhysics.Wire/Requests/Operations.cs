@@ -94,7 +94,7 @@ public readonly record struct StatusOperation(bool WithStateHash)
 
     internal bool WithEvidence { get; init; }
 
-    /// <summary>Ignored unless the request names one group.</summary>
+    /// <summary>For the request's group, or else for the causal spaces in the evidence.</summary>
     internal bool WithDesign { get; init; }
 
     /// <summary>Reads the operation; false when it is malformed.</summary>

@@ -17,9 +17,12 @@ internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<Nod
     /// <summary>The certificate that expires first; null without TLS.</summary>
     public (string Subject, TimeSpan Left)? Certificate { get; init; }
 
+    public ImmutableArray<CausalEvidence> Causal { get; init; } = [];
+
     public static NodeEvidence? FromMessage(Protos.NodeEvidence? message) => message is null ? null
         : new(TimeSpan.FromMilliseconds(message.ElectionTimeoutMs), [.. message.UnlinkedNodes.Select(node => new NodeId(node))])
         {
+            Causal = [.. message.Causal.Select(CausalEvidence.FromMessage)],
             SlowWrite = TimeSpan.FromMilliseconds(message.SlowWriteMs),
             Certificate = message.Certificate is { } certificate ? (certificate.Subject, TimeSpan.FromMinutes(certificate.MinutesLeft)) : null,
         };
@@ -28,8 +31,35 @@ internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<Nod
     {
         ElectionTimeoutMs = (uint)ElectionTimeout.TotalMilliseconds,
         UnlinkedNodes = { Unlinked.Select(node => node.Value) },
+        Causal = { Causal.Select(space => space.ToMessage()) },
         SlowWriteMs = (uint)SlowWrite.TotalMilliseconds,
         Certificate = Certificate is var (subject, left) ? new() { Subject = subject, MinutesLeft = int.CreateSaturating(Math.Floor(left.TotalMinutes)) } : null,
+    };
+}
+
+/// <summary>A node's replica of a causal space.</summary>
+/// <param name="Problem">Why it takes no writes; empty if it does.</param>
+/// <param name="Events">Those that are durable there.</param>
+/// <param name="Laggards">The members that hold its stability back.</param>
+internal sealed record CausalEvidence(GroupId Group, string Name, string Problem, long Events, ImmutableArray<(NodeId Node, long Lacks, bool IsReachable)> Laggards)
+{
+    /// <summary>The answers to the design points, if they were asked for.</summary>
+    public IReadOnlyList<string> Design { get; init; } = [];
+
+    public static CausalEvidence FromMessage(Protos.CausalEvidence message) =>
+        new(new GroupId(message.Group), message.Name, message.Problem, message.Events, [.. message.Laggards.Select(peer => (new NodeId(peer.Node), peer.Lacks, peer.IsReachable))])
+        {
+            Design = message.Design,
+        };
+
+    public Protos.CausalEvidence ToMessage() => new()
+    {
+        Group = Group.Value,
+        Name = Name,
+        Problem = Problem,
+        Events = Events,
+        Laggards = { Laggards.Select(peer => new Protos.CausalEvidence.Types.Laggard { Node = peer.Node.Value, Lacks = peer.Lacks, IsReachable = peer.IsReachable }) },
+        Design = { Design },
     };
 }
 

@@ -45,6 +45,7 @@ public sealed class ClusterDiagnosisTests
         ["took 400 ms"] = ("Slow disk", With(Node(3) with { Evidence = Linked with { SlowWrite = TimeSpan.FromMilliseconds(400) } })),
         ["journal stays at 70"] = ("Slow disk", With(Node(3, own: own => own with { Durable = new(70) }))),
         ["r3 on n3 is not hosted"] = ("Member missing", With(Node(3) with { Groups = [] })),
+        ["n2 has not confirmed 4"] = ("Stability held back", With(Node(1) with { Evidence = Linked with { Causal = [new(new(9), "carts", "", 10, [(new(2), 4, false)])] } })),
         ["stage Carrying"] = ("Handoff stuck", With(Node(1, evidence: new() { Handoffs = [(Main, new(7), "Carrying")] }))),
         ["holds its keys"] = ("Transaction stuck", With(Node(1, edit: group => group with { Transactions = [new(default, PartState.Prepared, default, [])] }))),
     };

@@ -10,7 +10,7 @@ using Operation = ActorPhysics.Wire.Protos.Streams.StreamRequest.OperationOneofC
 namespace ActorPhysics.Actors.StateMachines.Streams;
 
 /// <summary>The built-in machine <c>stream</c>: append-only streams of events, sharded by name. See docs/design/streams.md.</summary>
-internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine
+internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState
 {
     // Caches a little of the store, so it is dropped whenever keys arrive or leave in bulk.
     private StreamCommands? _commands;

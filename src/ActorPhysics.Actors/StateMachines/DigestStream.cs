@@ -1,6 +1,6 @@
 using System.IO.Hashing;
 
-namespace ActorPhysics.Hosting.Diagnostics;
+namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>Hashes and counts what is written, however it is divided into calls.</summary>
 internal sealed class DigestStream(CancellationToken cancellation) : Stream
