@@ -71,6 +71,7 @@ public sealed class OperationRecord
     internal LogIndex TrunkAtCompletion { get; set; }
     /// <summary>For a bounded read: how stale the answer says that it may be.</summary>
     internal TimeSpan ProofAge { get; set; }
+    internal ReadOnlyMemory<byte> Proof { get; set; }
 
     public int Attempts { get; internal set; }
 

@@ -2,9 +2,11 @@ using ActorPhysics.Checking.Causal;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Specifications;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Levels;
@@ -19,7 +21,7 @@ internal sealed class LevelJudge(LevelWorld world)
 
     /// <param name="isSharded">Causality between sessions holds within a group. Keys of a space change groups, so there each is checked alone.</param>
     public IEnumerable<Evidence> Judge(bool isSharded) =>
-        StaleReads().Take(1).Concat(_answered.Where(IsInSession).GroupBy(operation => isSharded ? KeyOf(operation) : "").SelectMany(CausalAnomalies));
+        StaleReads().Concat(UnderstatedAges()).Take(1).Concat(_answered.Where(IsInSession).GroupBy(operation => isSharded ? KeyOf(operation) : "").SelectMany(CausalAnomalies));
 
     private IEnumerable<Evidence> StaleReads() =>
         from read in _answered
@@ -29,6 +31,18 @@ internal sealed class LevelJudge(LevelWorld world)
         select new Evidence(
             Symptom.StaleRead, InvariantNames.ReadFreshness,
             $"{read} at {read.Frontier} misses {missed} at {PlaceOf(missed)}, which ended at {missed.Completed}", read.Completed.SinceBeginning);
+
+    /// <summary>A proof must cover what was committed as long ago as its stated age, even if the replica happens to have applied more.</summary>
+    private IEnumerable<Evidence> UnderstatedAges() =>
+        from read in _answered
+        where read.Level == ConsistencyLevel.BoundedStaleness
+        let observatory = world.ObservatoryOf(read.Frontier.Group)
+        from proof in observatory.Book.TrailsTo(read.Frontier.ConfigEpoch).Select(trail => ProofCodec.ProveRead(read.Proof.Span, trail)).OfType<ReadCertificate>()
+        from next in observatory.Trunk.CommittedAt.Skip((int)proof.ReadIndex.Value).Take(1)
+        where next + read.ProofAge < read.Invoked.SinceBeginning
+        select new Evidence(
+            Symptom.UnprovenRead, InvariantNames.ReadFreshness,
+            $"{read} gives its proof of {proof.ReadIndex} an age of {read.ProofAge}; the next entry was committed at {next}", read.Completed.SinceBeginning);
 
     private bool MustSee(OperationRecord read, OperationRecord earlier) => earlier.Number < read.Number && (read.Level == ConsistencyLevel.Causal
         ? earlier.Client == read.Client && IsInSession(earlier)

@@ -1,6 +1,10 @@
+using System.Text;
+using ActorPhysics.Actors.Levels;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
@@ -44,10 +48,26 @@ internal sealed class LevelWorld
     public ClientNetwork Clients => Run.Clients;
     public List<OperationRecord> WeakWrites { get; } = [];
 
+    /// <summary>The space of the keys, once it exists; null in a run of one group.</summary>
+    public Func<SpaceId?>? Space { get; init; }
+
     /// <summary>Whether no session waits for an answer.</summary>
     public bool IsIdle => _sessions.All(session => session.IsIdle);
 
     public Observatory ObservatoryOf(GroupId group) => Run.Observatories.First(each => each.Key == group).Value;
+
+    /// <summary>A group with a running replica that still takes a key for its own, although a later owner has it; null if there is none.</summary>
+    public GroupId? StaleOwnerOf(string key)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(key);
+        ReplicaActor[] owners =
+        [
+            .. Clients.Nodes.SelectMany(node => node.Replicas).Select(replica => replica.Actor).OfType<ReplicaActor>()
+                .Where(actor => actor.Ownership is { } keys && keys.Space == Space?.Invoke() && keys.Owns(bytes) && LocalReads.Unfitness(actor) is null)
+                .OrderBy(actor => actor.Ownership!.Since),
+        ];
+        return owners is [var oldest, .., var newest] && oldest.Group != newest.Group ? oldest.Group : null;
+    }
 
     /// <summary>Carries a message to the process that runs on a node now.</summary>
     public void Post(SimulatedNode from, SimulatedNode to, Action arrive)

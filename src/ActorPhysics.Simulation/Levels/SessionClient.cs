@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Specifications;
+using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
@@ -60,7 +61,10 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
 
         // The token would hide a bounded read that is too stale.
         ActorPhysicsClient client = operation.Level == ConsistencyLevel.BoundedStaleness ? plain : plain.WithSession(session);
-        PendingRequest request = client.PrepareFor(world.Run.TargetOf(operation.Drawn), kind, operation.Drawn.Payload, timeout: null, isPatient: false);
+
+        // As a process with an old shard map would.
+        PartAnchor target = operation.Drawn.IsQuery && random.OneIn(2) && world.StaleOwnerOf(_key!) is { } former ? new("", former, default) : world.Run.TargetOf(operation.Drawn);
+        PendingRequest request = client.PrepareFor(target, kind, operation.Drawn.Payload, timeout: null, isPatient: false);
         ReadLevel level = request.ReadLevel = operation.Level == ConsistencyLevel.BoundedStaleness ? DrawBound() : operation.Drawn.IsQuery ? new ReadLevel(operation.Level) : default;
         try
         {
@@ -104,7 +108,11 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
             5 or 6 => ConsistencyLevel.BoundedStaleness,
             _ => ConsistencyLevel.Causal,
         };
-        _key = _key is null || random.OneIn(4) ? random.Pick([.. world.Workload.Keys]) : _key;
+        if (_key is null || random.OneIn(4))
+        {
+            _key = (world.Space is null ? null : world.Workload.Keys.FirstOrDefault(key => world.StaleOwnerOf(key) is not null)) ?? random.Pick([.. world.Workload.Keys]);
+        }
+
         ulong number = world.Run.NextOperationNumber();
         bool isQuery = level is not (ConsistencyLevel.StrongWrite or ConsistencyLevel.WeakWrite);
         KeyValueSpecification.Operation what = isQuery ? new KeyValueSpecification.Get(_key) : new KeyValueSpecification.Put(_key, $"{number}");
@@ -130,7 +138,7 @@ internal sealed class SessionClient(int index, LevelWorld world, SeededRandom ra
 
         // These levels name the very state that they read, so the judges may try no later one.
         (operation.Place, operation.Frontier, operation.TrunkAtCompletion) = (new CommandPlace(reply.Coordinate, reply.Ordinal), reply.Frontier, reply.Frontier.Index);
-        operation.ProofAge = reply.ProofAge.GetValueOrDefault();
+        (operation.ProofAge, operation.Proof) = (reply.ProofAge.GetValueOrDefault(), reply.EncodedProof);
         world.Clients.Trace?.Note($"{operation} at {reply.Frontier}");
         if (reply.Level != operation.Level || (asked.MaxLagMs > 0 && reply.ProofAgeMs > asked.MaxLagMs) || (asked.MaxLagEntries > 0 && reply.KnownLagEntries > asked.MaxLagEntries))
         {

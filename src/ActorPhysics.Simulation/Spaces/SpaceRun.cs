@@ -96,7 +96,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SimulatedClient(index, world.Clients, KeyValueWorkload.Sharded, this, _random.Fork()))];
         Transactions = plan.Transactions is { } transactions ? new SpaceTransactions(this, transactions, SeededRandom.For(world.Seed, 13)) : null;
         Streams = plan.StreamEntities > 0 ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null;
-        _levels = world.Clients.Sessions == 0 ? null : new LevelWorld(this, world, _network, KeyValueWorkload.Sharded);
+        _levels = world.Clients.Sessions == 0 ? null : new LevelWorld(this, world, _network, KeyValueWorkload.Sharded) { Space = () => Driver!.Map?.Space };
         _faults = new SpaceFaults(this, _nodes, _network);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
     }
