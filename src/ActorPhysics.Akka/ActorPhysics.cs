@@ -55,7 +55,7 @@ public static class PhysicsSetupExtensions
         effects?.Invoke(deliverers);
         if (setup.Get<BootstrapSetup>() is { HasValue: true, Value: { Config: { HasValue: true, Value: { } config } } bootstrap })
         {
-            setup = setup.And(bootstrap.WithConfig(SystemDefaults.AddTo(config)));
+            setup = setup.And(bootstrap.WithConfig(SystemDefaults.AddTo(config).WithFallback(ActorPhysicsPersistence.DefaultConfiguration())));
             setup = !setup.Get<DotNettySslSetup>().HasValue && RemoteTls.SetupFor(config) is { } tls ? setup.And(tls) : setup;
         }
 

@@ -37,6 +37,11 @@ public sealed class ActorPhysicsOptions
     /// <summary>The database's linq2db provider, such as <c>PostgreSQL.15</c>. SQLite by default.</summary>
     public string? ProviderName { get; set; }
 
+    /// <summary>Set for the persistence plugins, which create their space later.</summary>
+    internal bool NeedsConfigGroup { get; set; }
+
+    internal bool HasGroups => NeedsConfigGroup || Groups.Count + Spaces.Count > 0;
+
     internal List<(string Name, string Machine, long Id)> Groups { get; } = [];
 
     internal List<(string Name, string Machine, int Shards, int? Replicas)> Spaces { get; } = [];

@@ -46,7 +46,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     internal PhysicsNode(ExtendedActorSystem system, PhysicsSetup setup)
     {
         _system = system;
-        system.Settings.InjectTopLevelFallback(PhysicsSettings.ReferenceFor(system.Settings.Config));
+        system.Settings.InjectTopLevelFallback(Plugins.NodeDefaults.For(system.Settings.Config).WithFallback(PhysicsSettings.ReferenceFor(system.Settings.Config)));
         Settings = PhysicsSettings.Read(system.Settings.Config);
         setup.Complete?.Invoke(setup, system);
         SystemChecks.Run(system, Settings);

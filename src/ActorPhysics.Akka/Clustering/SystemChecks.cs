@@ -38,6 +38,8 @@ internal static class SystemChecks
             throw new PhysicsConfigurationException("a split-brain resolver was configured after WithActorPhysics: configure clustering first");
         }
 
+        PluginChecks.CheckNotCircular(config, settings.Journal, "journal");
+        PluginChecks.CheckNotCircular(config, settings.SnapshotStore, "snapshot-store");
         PluginChecks.CheckClass(config, settings.Journal);
         PluginChecks.CheckClass(config, settings.SnapshotStore);
         string?[] warnings =

@@ -21,6 +21,15 @@ internal static class PluginChecks
         }
     }
 
+    public static void CheckNotCircular(Config config, string plugin, string kind)
+    {
+        string? id = string.IsNullOrEmpty(plugin) ? config.GetString($"akka.persistence.{kind}.plugin") : plugin;
+        if (id is ActorPhysicsPersistence.JournalId or ActorPhysicsPersistence.SnapshotStoreId)
+        {
+            throw new PhysicsConfigurationException($"actorphysics.persistence: {id} keeps its data in replicas, so it cannot be the store beneath them. That is actorphysics.{kind}");
+        }
+    }
+
     public static void CheckConnection(PluginDatabase database)
     {
         if (!Providers.Any(known => database.Provider.Contains(known, StringComparison.OrdinalIgnoreCase)))

@@ -7,8 +7,9 @@ namespace ActorPhysics.Akka.Configuration;
 /// <summary>Turns <see cref="ActorPhysicsOptions"/> into HOCON, which is then validated like any other.</summary>
 internal static class TypedOptions
 {
+    public const int ConfigGroup = 1000;
+
     private const string Tcp = "akka.remote.dot-netty.tcp";
-    private const int ConfigGroup = 1000;
     private const int DefaultVoters = 3;
     private const int MaxFounders = 64;
 
@@ -23,7 +24,7 @@ internal static class TypedOptions
             : [(self, options.Address ?? RemotingAddress(application))];
         int founders = options.Founders ?? Math.Clamp(nodes.Length, 1, DefaultVoters);
         string members = string.Join(", ", Enumerable.Range(1, founders));
-        bool hasGroups = options.Groups.Count + options.Spaces.Count > 0;
+        bool hasGroups = options.HasGroups;
         (string Name, string Machine, long Id)[] groups = hasGroups ? [.. options.Groups, ("config", ConfigSettings.MachineName, ConfigGroup)] : [];
         (string Key, string? Value)[] settings =
         [
@@ -52,7 +53,7 @@ internal static class TypedOptions
     {
         bool discovers = options.DiscoveryService is not null;
         bool hasId = options.NodeId is not null || application.HasPath("actorphysics.node.id");
-        bool hasGroups = options.Groups.Count + options.Spaces.Count > 0;
+        bool hasGroups = options.HasGroups;
         bool listsNodes = options.Nodes.Count > 0;
         string? problem = options switch
         {

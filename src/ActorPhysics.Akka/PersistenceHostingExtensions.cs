@@ -1,0 +1,64 @@
+using ActorPhysics.Akka.Configuration;
+using Akka.Configuration;
+using Akka.Hosting;
+using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
+
+namespace ActorPhysics.Akka;
+
+/// <summary>The common settings of the Akka.Persistence plugins. One that is not set leaves the HOCON setting in force.</summary>
+public sealed class ActorPhysicsPersistenceOptions
+{
+    /// <summary>The client addresses (<c>host:port</c>) of a cluster of either host. Empty to use the node of this actor system.</summary>
+    public IList<string> ContactPoints { get; set; } = [];
+
+    /// <summary>The node to start in this actor system. By default a single node, unless there are contact points or <c>WithActorPhysics</c> was called before.</summary>
+    public ActorPhysicsOptions? Node { get; set; }
+
+    /// <summary>The space of the events and snapshots. <c>akka-persistence</c> by default.</summary>
+    public string? Space { get; set; }
+
+    /// <summary>The shards of a space that has to be created. One by default.</summary>
+    public int? Shards { get; set; }
+
+    /// <summary>The replicas of each of those shards. By default three, or fewer in a smaller cluster.</summary>
+    public int? Replicas { get; set; }
+
+    /// <summary>False leaves the system's default journal and snapshot store as they are.</summary>
+    public bool IsDefaultPlugin { get; set; } = true;
+}
+
+/// <summary>The Akka.Persistence plugins for Akka.Hosting.</summary>
+public static class PersistenceHostingExtensions
+{
+    /// <summary>Keeps the events and snapshots of persistent actors in ActorPhysics. Call it after any calls that configure remoting, clustering or the node.</summary>
+    /// <exception cref="PhysicsConfigurationException">The options contradict each other. Other mistakes fail the start of the host.</exception>
+    public static AkkaConfigurationBuilder WithActorPhysicsPersistence(this AkkaConfigurationBuilder builder, Action<ActorPhysicsPersistenceOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        var options = new ActorPhysicsPersistenceOptions();
+        configure?.Invoke(options);
+        const string Journal = ActorPhysicsPersistence.JournalId;
+        string?[] settings =
+        [
+            options.ContactPoints.Count == 0 ? null : $"{Journal}.contact-points = [{string.Join(", ", options.ContactPoints.Select(Quote))}]",
+            options.Space is null ? null : $"{Journal}.space = {Quote(options.Space)}",
+            options.Shards is null ? null : $"{Journal}.shards = {options.Shards}",
+            options.Replicas is null ? null : $"{Journal}.replicas = {options.Replicas}",
+            options.IsDefaultPlugin ? $"akka.persistence {{ journal.plugin = {Quote(Journal)}, snapshot-store.plugin = {Quote(ActorPhysicsPersistence.SnapshotStoreId)} }}" : null,
+        ];
+        foreach (string setting in settings.OfType<string>())
+        {
+            builder.AddHocon(setting, HoconAddMode.Prepend);
+        }
+
+        Config config = builder.Configuration.GetOrElse(Config.Empty).WithFallback(ActorPhysicsPersistence.DefaultConfiguration());
+        if (options.Node is not null || (config.GetStringList($"{Journal}.contact-points").Count == 0 && !builder.Setups.OfType<PhysicsSetup>().Any()))
+        {
+            ActorPhysicsOptions node = options.Node ?? new ActorPhysicsOptions();
+            node.NeedsConfigGroup = !config.HasPath("actorphysics.groups");
+            builder.WithActorPhysics(node);
+        }
+
+        return builder.WithExtension<ActorPhysicsPersistence>();
+    }
+}

@@ -1,0 +1,109 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Client.Streams;
+using Akka;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+
+namespace ActorPhysics.Akka.Plugins;
+
+internal sealed class StreamReadJournalProvider(ExtendedActorSystem system, Config config) : IReadJournalProvider
+{
+    public IReadJournal GetReadJournal() => new ActorPhysicsReadJournal(system, config.GetString("write-plugin") is { Length: > 0 } id ? id : ActorPhysicsPersistence.JournalId);
+}
+
+/// <summary>The queries of Akka.Persistence.Query. A current query includes every event that was acknowledged before it started. No query fences a writer.</summary>
+public sealed class ActorPhysicsReadJournal :
+    IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
+    IEventsByTagQuery, ICurrentEventsByTagQuery, IAllEventsQuery, ICurrentAllEventsQuery
+{
+    public const string Identifier = ActorPhysicsPersistence.ReadJournalId;
+
+    private readonly PluginConnection _connection;
+    private readonly PayloadCodec _codec;
+    private readonly EventAdapters _adapters;
+
+    internal ActorPhysicsReadJournal(ActorSystem system, string journalId)
+    {
+        _connection = ActorPhysicsPersistence.Get(system).Of(journalId);
+        _codec = new PayloadCodec(system);
+        _adapters = global::Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journalId);
+    }
+
+    /// <summary>Akka.Persistence.Query looks for a method of this name.</summary>
+    public static Config DefaultConfiguration() => ActorPhysicsPersistence.DefaultConfiguration();
+
+    public Source<string, NotUsed> PersistenceIds() => SourceOf((streams, cancellation) => streams.FollowNamesAsync(cancellation));
+
+    public Source<string, NotUsed> CurrentPersistenceIds() => SourceOf((streams, cancellation) => streams.ListAsync(cancellation));
+
+    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        ById(persistenceId, Math.Max(1, fromSequenceNr), toSequenceNr, isLive: true);
+
+    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        ById(persistenceId, Math.Max(1, fromSequenceNr), toSequenceNr, isLive: false);
+
+    public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset = null) => Feed(Required(tag), PositionOf(offset), isLive: true);
+
+    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) => Feed(Required(tag), PositionOf(offset), isLive: false);
+
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) => Feed(null, PositionOf(offset), isLive: true);
+
+    public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset = null) => Feed(null, PositionOf(offset), isLive: false);
+
+    /// <summary>The offset after all events that are stored now, for a query that wants only later ones.</summary>
+    public async Task<VectorOffset> CurrentOffsetAsync(CancellationToken cancellation = default) =>
+        new(await _connection.CallAsync(streams => streams.FeedEndAsync(cancellation)).ConfigureAwait(false));
+
+    private static string Required(string tag) => string.IsNullOrEmpty(tag) ? throw new ArgumentException("A tag is not empty.", nameof(tag)) : tag;
+
+    private static FeedOffset PositionOf(Offset? offset) => offset switch
+    {
+        null or NoOffset or Sequence { Value: 0 } => FeedOffset.Start,
+        VectorOffset vector => FeedOffset.Parse(vector.Value),
+        _ => throw new ArgumentException($"This journal starts at NoOffset or after a {nameof(VectorOffset)}, not at {offset.GetType().Name} {offset}.", nameof(offset)),
+    };
+
+    private Source<EventEnvelope, NotUsed> ById(string id, long from, long to, bool isLive) => from > to
+        ? Source.Empty<EventEnvelope>()
+        : SourceOf((streams, cancellation) =>
+            (isLive ? streams.FollowAsync(id, from, to, skipDeleted: true, cancellation) : streams.ReadAsync(id, from, to, skipDeleted: true, cancellation))
+            .SelectMany(stored => EnvelopesOf(stored, Offset.Sequence(stored.Sequence), Offset.Sequence(stored.Sequence))));
+
+    private Source<EventEnvelope, NotUsed> Feed(string? tag, FeedOffset after, bool isLive) =>
+        SourceOf((streams, cancellation) => ReadFeedAsync(streams, tag, after, isLive, cancellation));
+
+    private async IAsyncEnumerable<EventEnvelope> ReadFeedAsync(StreamClient streams, string? tag, FeedOffset after, bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        // Retention never trims an actor's stream, so a cliff concerns only other streams of the space, which are skipped anyway.
+        Action<StreamCliffException> ignore = _ => { };
+        IAsyncEnumerable<FeedEvent> feed = isLive ? streams.FollowFeedAsync(tag, after, ignore, cancellation) : streams.ReadFeedAsync(tag, after, ignore, cancellation);
+        var previous = new VectorOffset(after);
+        await foreach (FeedEvent item in feed.ConfigureAwait(false))
+        {
+            var offset = new VectorOffset(item.Offset);
+            foreach (EventEnvelope envelope in PayloadCodec.IsJournalEvent(item.Event) ? EnvelopesOf(item.Event, previous, offset) : [])
+            {
+                yield return envelope;
+            }
+
+            previous = offset;
+        }
+    }
+
+    // An adapter may turn one event into several. Only the last has the event's offset, so that resuming after another skips nothing.
+    private IEnumerable<EventEnvelope> EnvelopesOf(StreamEvent stored, Offset before, Offset after)
+    {
+        IPersistentRepresentation persistent = _codec.Decode(stored);
+        object[] events = [.. _adapters.Get(persistent.Payload.GetType()).FromJournal(persistent.Payload, persistent.Manifest).Events];
+        return events.Select((each, index) => new EventEnvelope(index == events.Length - 1 ? after : before, stored.Stream, stored.Sequence, each, persistent.Timestamp, [.. stored.Tags]));
+    }
+
+    // The buffer reads ahead, so that a query completes after its last element without further demand.
+    private Source<T, NotUsed> SourceOf<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read) =>
+        Source.From(() => _connection.ReadAsync(read)).Buffer(1, OverflowStrategy.Backpressure);
+}

@@ -1,0 +1,123 @@
+using System.Runtime.CompilerServices;
+using ActorPhysics.Akka.Clients;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Wire.Requests;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Persistence;
+
+namespace ActorPhysics.Akka.Plugins;
+
+/// <summary>The way to one journal's space, shared with its snapshot store and read journal. Thread-safe.</summary>
+internal sealed class PluginConnection
+{
+    private readonly JournalSettings _settings;
+    private readonly ILoggingAdapter _log;
+    private readonly ActorPhysicsClient _client;
+    private readonly PhysicsNode? _node;
+    private readonly StreamClient _streams;
+    private readonly Lock _gate = new();
+    private Task _opened;
+
+    public PluginConnection(ActorSystem system, JournalSettings settings)
+    {
+        (_settings, _log) = (settings, system.Log);
+        _node = settings.ContactPoints.IsEmpty ? system.GetActorPhysics() : null;
+        if (_node is not null && _node.Settings.ConfigGroup == default)
+        {
+            throw new PhysicsConfigurationException(
+                $"{settings.Id} needs contact-points, or a node with a config group in this actor system (actorphysics.config.group, or the option Node of WithActorPhysicsPersistence)");
+        }
+
+        // This client dials on demand, so the cluster may start after the application.
+        _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(new ClientOptions
+        {
+            Nodes = settings.ContactPoints,
+            Name = "akka-persistence",
+            Tls = settings.Tls,
+            MaxPendingRequests = SystemClient.MaxPendingRequests,
+            MaxPendingBytes = SystemClient.MaxPendingBytes,
+        }));
+        _streams = new StreamClient(_client, settings.Space.Name) { Timeout = settings.RequestTimeout };
+        _opened = EnsureSpaceAsync();
+        _ = CloseAfterAsync(system.WhenTerminated);
+    }
+
+    /// <summary>Used only by the journal actor. It is kept here to outlive that actor's restarts.</summary>
+    public WriterClaims Claims { get; } = new();
+
+    /// <summary>The limit of the node in this actor system. That of a remote cluster shows only in its refusals.</summary>
+    public int MaxCommandBytes => _node?.Settings.MaxCommandBytes ?? int.MaxValue;
+
+    /// <summary>Completes when the space exists. Callers share one attempt, and a failed attempt is repeated for the next caller.</summary>
+    public Task OpenAsync()
+    {
+        lock (_gate)
+        {
+            return _opened = _opened.IsFaulted || _opened.IsCanceled ? EnsureSpaceAsync() : _opened;
+        }
+    }
+
+    /// <param name="call">One command, or several that are harmless to repeat.</param>
+    public async Task<T> CallAsync<T>(Func<StreamClient, Task<T>> call)
+    {
+        await OpenAsync().ConfigureAwait(false);
+        for (bool isRetry = false; ; isRetry = true)
+        {
+            try
+            {
+                return await call(_streams).ConfigureAwait(false);
+            }
+            catch (SessionExpiredException expired) when (!expired.MayHaveTakenEffect && !isRetry)
+            {
+                // The next command opens a new session.
+            }
+            catch (Exception failure) when (IsOutage(failure))
+            {
+                throw new QuorumUnavailableException(_settings.Space.Name, failure);
+            }
+        }
+    }
+
+    public async IAsyncEnumerable<T> ReadAsync<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        IAsyncEnumerator<T> items = read(_streams, cancellation).GetAsyncEnumerator(cancellation);
+        await using (items.ConfigureAwait(false))
+        {
+            while (await CallAsync(_ => items.MoveNextAsync().AsTask()).ConfigureAwait(false))
+            {
+                yield return items.Current;
+            }
+        }
+    }
+
+    /// <summary>Healthy if every shard serves a linearizable read.</summary>
+    public async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            // Akka gives up on the check after its ask timeout, which may be shorter than ours.
+            await CallAsync(streams => streams.FeedEndAsync(cancellation)).WaitAsync(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false);
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "Every shard has a quorum.");
+        }
+        catch (Exception failure) when (failure is TimeoutException or QuorumUnavailableException)
+        {
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, $"No quorum of the space '{_settings.Space.Name}' answers.", failure);
+        }
+    }
+
+    public static bool IsOutage(Exception failure) => failure
+        is RequestTimedOutException
+        or OutcomeUnknownException { Cause: UnknownCause.Deadline }
+        or RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup or ResponseOutcome.Unavailable };
+
+    private Task EnsureSpaceAsync() => Task.Run(() => new SpaceSetup(_client, _settings, _log).RunAsync(_node?.Started ?? Task.CompletedTask));
+
+    private async Task CloseAfterAsync(Task terminated)
+    {
+        await terminated.ConfigureAwait(false);
+        await _client.DisposeAsync().ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,178 @@
+using System.Collections.Immutable;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
+using Akka;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+
+namespace ActorPhysics.Akka.Plugins;
+
+/// <summary>A replay that does not fence the persistence id's writer.</summary>
+internal sealed record ReadOnlyReplay(ReplayMessages Replay) : INoSerializationVerificationNeeded;
+
+/// <summary>The journal plugin: one stream for each persistence id, fenced by each recovery. See docs/design/persistence-plugins.md.</summary>
+internal sealed class StreamJournal(Config config) : AsyncWriteJournal
+{
+    // Atomic writes share a command up to this size, which fits Akka.Remote's default frame.
+    private const int BatchBytes = 48 * 1024;
+
+    private readonly PluginConnection _connection = ActorPhysicsPersistence.Get(Context.System).Of(Context.Self.Path.Name);
+    private readonly PayloadCodec _codec = new(Context.System, config.GetString("serializer"));
+    private readonly KeyedQueue _queue = new();
+
+    // The base class calls the plugin's methods while it handles a request, but does not say which actor asked.
+    private object? _request;
+
+    private sealed record EncodedWrite(int Index, string PersistenceId, NewEvent[] Events, long Bytes);
+
+    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) => _connection.CheckHealthAsync(cancellationToken);
+
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        if (_request is ReadOnlyReplay)
+        {
+            return InOrderAsync(persistenceId, async streams => (await streams.DescribeAsync(persistenceId, cancellationToken).ConfigureAwait(false)).LastSequence);
+        }
+
+        WriterClaim claim = _connection.Claims.Add(Context.Watch(Request<ReplayMessages>().PersistentActor), persistenceId);
+        return InOrderAsync(persistenceId, async streams =>
+        {
+            StreamInfo fenced = await streams.FenceAsync(persistenceId, pin: true, cancellationToken).ConfigureAwait(false);
+            claim.Epoch = fenced.Epoch;
+            return fenced.LastSequence;
+        });
+    }
+
+    public override async Task ReplayMessagesAsync(
+        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback)
+    {
+        for (long next = Math.Max(1, fromSequenceNr); max > 0 && next <= toSequenceNr;)
+        {
+            int limit = (int)Math.Min(max, StreamLimits.MaxPageEvents);
+            StreamPage page = await _connection.CallAsync(streams => streams.ReadPageAsync(persistenceId, next, toSequenceNr, limit, skipDeleted: true)).ConfigureAwait(false);
+            foreach (StreamEvent stored in page.Events)
+            {
+                recoveryCallback(_codec.Decode(stored));
+                (next, max) = (stored.Sequence + 1, max - 1);
+            }
+
+            if (!page.HasMore)
+            {
+                return;
+            }
+        }
+    }
+
+    protected override async Task<IImmutableList<Exception?>?> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
+    {
+        // One failing event adapter would end the enumeration of messages, so the request's writes are adapted one by one.
+        WriteMessages request = Request<WriteMessages>();
+        AtomicWrite[] writes = [.. request.Messages.OfType<AtomicWrite>()];
+        var rejections = new Exception?[writes.Length];
+        var accepted = new List<EncodedWrite>(writes.Length);
+        for (int index = 0; index < writes.Length; index++)
+        {
+            try
+            {
+                accepted.Add(Encode(index, writes[index]));
+            }
+            catch (Exception rejection)
+            {
+                rejections[index] = rejection;
+            }
+        }
+
+        await Task.WhenAll(accepted.GroupBy(write => write.PersistenceId).Select(group =>
+        {
+            WriterClaim? claim = _connection.Claims.Find(request.PersistentActor, group.Key);
+            return _queue.RunAsync(group.Key, () => AppendAsync(group.ToArray(), claim?.Epoch, rejections, cancellationToken));
+        })).ConfigureAwait(false);
+        return Array.TrueForAll(rejections, rejection => rejection is null) ? null : ImmutableList.Create(rejections);
+    }
+
+    protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
+    {
+        WriterClaim? claim = _connection.Claims.Find(Request<DeleteMessagesTo>().PersistentActor, persistenceId);
+        try
+        {
+            await InOrderAsync(persistenceId, streams => streams.DeleteThroughAsync(persistenceId, Math.Max(0, toSequenceNr), claim?.Epoch, cancellationToken)).ConfigureAwait(false);
+        }
+        catch (StreamFencedException refusal)
+        {
+            throw new WriterSupersededException(persistenceId, refusal);
+        }
+    }
+
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        _request = message;
+        bool isHandled = base.AroundReceive(receive, message is ReadOnlyReplay readOnly ? readOnly.Replay : message);
+        _request = null;
+        return isHandled;
+    }
+
+    protected override bool ReceivePluginInternal(object message)
+    {
+        if (message is Terminated terminated)
+        {
+            _connection.Claims.Remove(terminated.ActorRef);
+        }
+
+        return message is Terminated;
+    }
+
+    private static IEnumerable<IPersistentRepresentation> EventsOf(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
+
+    private T Request<T>() => _request is T request ? request : throw new InvalidOperationException($"Akka.Persistence called the journal outside of {typeof(T).Name}.");
+
+    private Task<T> InOrderAsync<T>(string persistenceId, Func<StreamClient, Task<T>> call) => _queue.RunAsync(persistenceId, () => _connection.CallAsync(call));
+
+    private EncodedWrite Encode(int index, AtomicWrite write)
+    {
+        // Only copied events come with a timestamp, and adapting them drops it.
+        long now = DateTime.UtcNow.Ticks;
+        NewEvent[] events =
+        [
+            .. EventsOf(PreparePersistentBatch([write]).Single()).Zip(EventsOf(write), (adapted, given) => _codec.Encode(adapted, given.Timestamp > 0 ? given.Timestamp : now)),
+        ];
+        long bytes = events.Sum(each => each.Data.Length + (each.Tags?.Sum(tag => (long)tag.Length) ?? 0));
+        string? problem = bytes > _connection.MaxCommandBytes
+            ? $"{bytes} bytes are too large: the limit is {_connection.MaxCommandBytes} (actorphysics.limits.max-command-bytes, at most half of akka.remote.dot-netty.tcp.maximum-frame-size)"
+            : StreamClient.ValidateAppend(write.PersistenceId, events);
+        return problem is null ? new EncodedWrite(index, write.PersistenceId, events, bytes) : throw new NotSupportedException($"The journal cannot store this write: {problem}");
+    }
+
+    /// <summary>Appends writes of one persistence id in order, halving a batch until it fits into a command. A failure leaves the later writes unsent.</summary>
+    private async Task<Done> AppendAsync(ArraySegment<EncodedWrite> writes, long? epoch, Exception?[] rejections, CancellationToken cancellation)
+    {
+        string persistenceId = writes[0].PersistenceId;
+        if (writes.Count == 1 || writes.Sum(write => write.Bytes) <= BatchBytes)
+        {
+            try
+            {
+                NewEvent[] events = writes.Count == 1 ? writes[0].Events : [.. writes.SelectMany(write => write.Events)];
+                await _connection.CallAsync(streams => streams.AppendAsync(persistenceId, events, new AppendOptions { Epoch = epoch, Pin = true }, cancellation)).ConfigureAwait(false);
+                return Done.Instance;
+            }
+            catch (RequestException refusal) when (refusal is StreamFencedException or StreamConflictException)
+            {
+                throw new WriterSupersededException(persistenceId, refusal);
+            }
+            catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.TooLarge)
+            {
+                if (writes.Count == 1)
+                {
+                    rejections[writes[0].Index] = refusal;
+                    return Done.Instance;
+                }
+            }
+        }
+
+        await AppendAsync(writes[..(writes.Count / 2)], epoch, rejections, cancellation).ConfigureAwait(false);
+        return await AppendAsync(writes[(writes.Count / 2)..], epoch, rejections, cancellation).ConfigureAwait(false);
+    }
+}
