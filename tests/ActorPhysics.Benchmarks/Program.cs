@@ -9,6 +9,12 @@ using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
 
+if (args is ["persistence", var contactPoints, var postgres, var roundSeconds])
+{
+    await PersistenceComparison.RunAsync(contactPoints, postgres, TimeSpan.FromSeconds(double.Parse(roundSeconds, CultureInfo.InvariantCulture)));
+    return 0;
+}
+
 if (args is ["light", var number, var basePort, var folder])
 {
     // A node of the bare replicator that compare/compare.sh measures beside the others.
