@@ -14,6 +14,7 @@
 - name: Run
 - { name: In Akka.NET, href: akka.md }
 - { name: Call from Akka.NET, href: akka-client.md }
+- { name: Persistent actors, href: akka-persistence.md }
 - { name: Standalone, href: standalone.md }
 - { name: On Kubernetes, href: operations/kubernetes.md }
 - name: Operate
@@ -59,6 +60,7 @@
     - href: design/loops-and-transport.md
     - href: design/membership.md
     - href: design/outbox.md
+    - href: design/persistence-plugins.md
     - href: design/quiescence.md
     - href: design/recovery.md
     - href: design/simulation.md
