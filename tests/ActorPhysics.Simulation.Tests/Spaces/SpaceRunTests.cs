@@ -84,6 +84,16 @@ public sealed class SpaceRunTests
         Assert.NotEmpty(story.ToString());
     }
 
+    [Fact]
+    [Trait("Seed", "4.4")]
+    public void Streams_with_competing_writers_lose_nothing_while_shards_change()
+    {
+        SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 20).Select(seed => SpaceSwarm.DrawStreams((ulong)seed, entities: 4)));
+
+        string[] kinds = ["Split", "Merge", "Partition", "Crash", "Append", "FencedAppend", "UncertainAppend", "Cliff"];
+        Assert.All(kinds, kind => Assert.True(happened.GetValueOrDefault(kind) > 0, $"no {kind} happened in any of the runs"));
+    }
+
     private static IEnumerable<SpacePlan> Plans(bool isControlled)
     {
         for (ulong seed = 1; ; seed++)

@@ -1,0 +1,172 @@
+using System.Buffers;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Actors.Tests.StateMachines;
+
+public sealed class StreamMachineTests
+{
+    private readonly StateStore _store = new();
+    private StreamMachine _machine;
+    private ulong _nowMs = 1000;
+
+    public StreamMachineTests() => _machine = new StreamMachine(_store);
+
+    [Fact]
+    public void A_batch_with_a_used_number_stores_nothing_and_a_gap_is_no_cliff()
+    {
+        Apply(Append("s", 6, 8));
+
+        Assert.Equal(StreamOutcome.Conflict, Apply(Append("s", 0, 9)).Outcome);
+        Assert.Equal([6, 8], Read("s", from: 1).Events.Select(each => each.Sequence));
+    }
+
+    [Fact]
+    public void Deletion_takes_steps_frees_the_store_and_keeps_the_last_number()
+    {
+        Apply(Append("s", new long[1000]));
+        var delete = new StreamRequest { Stream = Text("s"), Delete = new() { Through = long.MaxValue } };
+
+        Assert.True(Apply(delete).HasMore);
+        Assert.False(Apply(delete).HasMore);
+
+        // The clocks, the head and the name.
+        Assert.Equal(3, _store.Count);
+        Assert.Equal(1001, Apply(Append("s", 0)).LastSequence);
+        Assert.Equal(StreamOutcome.Cliff, Read("s", from: 1000).Outcome);
+        Assert.Equal(1001, Assert.Single(Read("s", from: 1, skipDeleted: true).Events).Sequence);
+    }
+
+    [Theory]
+    [InlineData(30, 0, 3)]
+    [InlineData(1, 0, 1)]
+    [InlineData(30, 2, 2)]
+    public void Retention_by_size_bounds_the_store_and_leaves_one_marker_in_a_feed(long maxBytes, long maxEvents, int kept)
+    {
+        Apply(new() { Stream = Text("s"), SetRetention = new() { MaxBytes = maxBytes, MaxEvents = maxEvents } });
+        Apply(Append("s", new long[10]));
+        long keys = _store.Count;
+        Apply(Append("s", new long[90]));
+
+        Assert.Equal(keys, _store.Count);
+        Assert.Equal(StreamOutcome.Cliff, Read("s", from: 100 - kept, skipDeleted: true).Outcome);
+        Assert.Equal(kept, Read("s", from: 101 - kept).Events.Count);
+        StreamReply feed = Ask(new() { ReadFeed = new() { Tag = Text("tag"), ThroughClock = ulong.MaxValue } });
+        Assert.Equal((kept + 1, 100L - kept), (feed.Entries.Count, feed.Entries[0].TrimmedSequence));
+    }
+
+    [Fact]
+    public void Events_expire_on_time_in_the_shard_that_they_moved_to()
+    {
+        Apply(new() { Stream = Text("b"), SetRetention = new() { MaxAgeMs = 5000 } });
+        Apply(Append("b", 1));
+        Assert.Null(_machine.MiddleKey(KeyRange.All));
+        _nowMs = 2000;
+        Apply(Append("a", 1));
+        Apply(Append("b", 2));
+
+        using var bytes = new MemoryStream();
+        using (IStateCapture part = _machine.Partition(KeyRange.TryCreate(KeyPoint.At(_machine.MiddleKey(KeyRange.All)!.Value), null)!.Value, ShardingKind.Ordered))
+        {
+            part.WriteTo(bytes);
+        }
+
+        Assert.Equal(LogTime.Never, _machine.NextDue);
+        Assert.Single(Read("a", from: 1).Events);
+        (_machine, bytes.Position) = (new StreamMachine(new StateStore()), 0);
+        Assert.Equal(LogTime.Never, _machine.NextDue);
+        _machine.Absorb(bytes);
+
+        _machine.OnTime(new LogTime(5999));
+        Assert.Equal(2, Read("b", from: 1).Events.Count);
+        _machine.OnTime(new LogTime(6000));
+        Assert.Equal(2, Assert.Single(Read("b", from: 0).Events).Sequence);
+        Assert.Equal(new LogTime(7000), _machine.NextDue);
+    }
+
+    [Fact]
+    public void A_pinned_stream_refuses_retention_and_other_writers()
+    {
+        var retention = new StreamRequest { Stream = Text("s"), SetRetention = new() { MaxAgeMs = 1 } };
+        Apply(retention);
+        Apply(Append("s", 1));
+        Apply(new() { Stream = Text("s"), Fence = new() { Pin = true } });
+
+        Assert.Equal(LogTime.Never, _machine.NextDue);
+        Assert.Equal(StreamOutcome.Pinned, Apply(retention).Outcome);
+        Assert.Equal(StreamOutcome.Pinned, Apply(Append("s", 2)).Outcome);
+    }
+
+    [Fact]
+    public void Epochs_rise_when_the_machine_is_reopened_on_its_store()
+    {
+        var fence = new StreamRequest { Stream = Text("s"), Fence = new() };
+        long epoch = Apply(fence).Head.Epoch;
+        _machine = new StreamMachine(_store);
+
+        Assert.True(Apply(fence).Head.Epoch > epoch);
+        Assert.False(_machine.MayGrow(fence.ToByteArray()));
+        Assert.Empty(Ask(new() { ReadFeed = new() { Names = true, ThroughClock = ulong.MaxValue } }).Entries);
+    }
+
+    [Fact]
+    public void Stream_commands_beyond_the_limits_are_refused()
+    {
+        StreamRequest[] requests =
+        [
+            Append("", 1), Append(new string('n', StreamLimits.MaxNameBytes + 1), 1), Append("s"), Append("s", -1), Append("s", 2, 2), Append("s", long.MaxValue),
+            Append("s", new long[(StreamLimits.MaxAppendItems / 2) + 1]),
+            new() { Stream = Text("s"), Append = new() { Events = { new EventRecord { Data = ByteString.CopyFrom(new byte[StreamLimits.MaxAppendBytes]) } } } },
+            new() { Stream = Text("s"), PutBlob = new() { Key = Text("k"), Data = ByteString.CopyFrom(new byte[StreamLimits.MaxBlobBytes + 1]) } },
+            new() { Stream = Text("s"), Describe = true },
+        ];
+        byte[] valid = Append("s", 1).ToByteArray();
+        byte[][] commands = [.. requests.Select(each => each.ToByteArray()), [], valid[..^1], [.. valid, 8, 1], [.. valid, .. Append("t", 2).ToByteArray()]];
+
+        Assert.All(commands, command => Assert.Equal(MachineOutcome.Refused, _machine.Apply(default, command, new ArrayBufferWriter<byte>())));
+        Assert.Equal(0, _store.Count);
+        Assert.StartsWith("Streams take no part", CommandValidation.Validate(_machine, new CommandView { Kind = CommandKind.Prepare }, needsKey: true), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_program_may_call_its_own_machine_stream()
+    {
+        var own = new StateMachineDefinition("stream", 1, RegisterMachine.Definition.Create);
+        StateMachineRegistry registry = StateMachineRegistry.WithBuiltIns().Add(own);
+
+        Assert.Same(own, registry.Find("stream", keys: null, out _));
+        Assert.Throws<ArgumentException>(() => registry.Add(own));
+    }
+
+    private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+    private static StreamRequest Append(string stream, params long[] sequences) => new()
+    {
+        Stream = Text(stream),
+        Append = new() { Events = { sequences.Select(sequence => new EventRecord { Sequence = sequence, Data = Text("0123456789"), Tags = { Text("tag") } }) } },
+    };
+
+    private StreamReply Read(string stream, long from, bool skipDeleted = false) =>
+        Ask(new() { Stream = Text(stream), Read = new() { From = from, To = long.MaxValue, SkipDeleted = skipDeleted } });
+
+    private StreamReply Apply(StreamRequest command)
+    {
+        var result = new ArrayBufferWriter<byte>();
+        Assert.Equal(MachineOutcome.Done, _machine.Apply(new ApplyContext(default, default, new LogTime(_nowMs)), command.ToByteArray(), result));
+        return StreamReply.Parser.ParseFrom(result.WrittenSpan);
+    }
+
+    private StreamReply Ask(StreamRequest query)
+    {
+        var answer = new ArrayBufferWriter<byte>();
+        Assert.Equal(MachineOutcome.Done, _machine.Query(query.ToByteArray(), answer));
+        return StreamReply.Parser.ParseFrom(answer.WrittenSpan);
+    }
+}
