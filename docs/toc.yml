@@ -10,6 +10,7 @@
 - { name: Test a machine, href: testing-your-state-machine.md }
 - { name: Read and write levels, href: levels.md }
 - { name: Transactions, href: transactions.md }
+- { name: Streams, href: streams.md }
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In Akka.NET, href: akka.md }
@@ -68,5 +69,6 @@
     - href: design/space.md
     - href: design/space-runtime.md
     - href: design/speed.md
+    - href: design/streams.md
     - href: design/transactions.md
     - href: design/wire-and-client.md
