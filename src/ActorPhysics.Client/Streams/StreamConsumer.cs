@@ -9,7 +9,7 @@ namespace ActorPhysics.Client.Streams;
 public sealed class StreamConsumer
 {
     private readonly StreamClient _streams;
-    private ConsumerRecord _record;
+    private readonly ConsumerRecord _record;
 
     internal StreamConsumer(StreamClient streams, string stream, ConsumerRecord record) => (_streams, Stream, _record) = (streams, stream, record);
 
@@ -34,7 +34,7 @@ public sealed class StreamConsumer
     public async Task CommitAsync(long sequence, CancellationToken cancellation = default)
     {
         var request = new StreamRequest { Stream = StreamMapping.Utf8(Stream), Commit = new ConsumerRecord(_record) { Position = sequence } };
-        _record = (await _streams.WriteAsync(request, cancellation).ConfigureAwait(false)).Consumers[0];
+        _record.Position = (await _streams.WriteAsync(request, cancellation).ConfigureAwait(false)).Consumers[0].Position;
     }
 
     private ReadEvents Query() => new() { From = Position + 1, To = long.MaxValue, Limit = _streams.PageSize, Consumer = _record };

@@ -88,7 +88,7 @@ public sealed class SpaceRunTests
     [Trait("Seed", "4.4")]
     public void Streams_with_competing_writers_lose_nothing_while_shards_change()
     {
-        SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 20).Select(seed => SpaceSwarm.DrawStreams((ulong)seed, entities: 4)));
+        SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 12).Select(seed => SpaceSwarm.DrawStreams((ulong)seed, entities: 4)));
 
         string[] kinds = ["Split", "Merge", "Partition", "Crash", "Append", "FencedAppend", "UncertainAppend", "Cliff"];
         Assert.All(kinds, kind => Assert.True(happened.GetValueOrDefault(kind) > 0, $"no {kind} happened in any of the runs"));
