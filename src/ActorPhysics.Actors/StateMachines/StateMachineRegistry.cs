@@ -15,9 +15,10 @@ public sealed class StateMachineRegistry
 {
     private readonly SortedDictionary<string, StateMachineDefinition> _byName = new(StringComparer.Ordinal);
 
-    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, and that of the config group.</summary>
+    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, <c>escrow</c>, and that of the config group.</summary>
     public static StateMachineRegistry WithBuiltIns() =>
-        new StateMachineRegistry().Add(KvMachine.Definition).Add(RegisterMachine.Definition).Add(StreamMachine.Definition).Add(ControlPlane.ConfigMachine.Definition);
+        new StateMachineRegistry().Add(KvMachine.Definition).Add(RegisterMachine.Definition).Add(StreamMachine.Definition).Add(EscrowMachine.Definition)
+            .Add(ControlPlane.ConfigMachine.Definition);
 
     /// <summary>In ordinal order.</summary>
     public IReadOnlyCollection<string> Names => _byName.Keys;
@@ -28,8 +29,8 @@ public sealed class StateMachineRegistry
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public StateMachineRegistry Add(StateMachineDefinition definition)
     {
-        // Programs that are older than the built-in machine may use its name for their own.
-        if (ReferenceEquals(_byName.GetValueOrDefault(definition.Name), StreamMachine.Definition))
+        // Programs that are older than a built-in machine may use its name for their own.
+        if (_byName.GetValueOrDefault(definition.Name) is { } taken && (ReferenceEquals(taken, StreamMachine.Definition) || ReferenceEquals(taken, EscrowMachine.Definition)))
         {
             _byName.Remove(definition.Name);
         }

@@ -7,6 +7,7 @@ using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Cli.Simulate;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Causal;
+using ActorPhysics.Simulation.Escrow;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
@@ -43,6 +44,8 @@ internal static class SimulateCommand
         command.Options.Add(diagnose);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
         command.Options.Add(causal);
+        var escrow = new Option<bool>("--escrow") { Description = "Simulate an escrow ledger and its holders, which crash and return from old copies of their disks." };
+        command.Options.Add(escrow);
         mutants.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -68,6 +71,12 @@ internal static class SimulateCommand
                 }
 
                 return code;
+            }
+
+            Option[] otherRuns = [scenario, measured, spaces, streams, levels, causal, trace, shrink, diagnose];
+            if (parsed.GetValue(escrow) && Array.Find(otherRuns, each => parsed.GetResult(each) is { Implicit: false }) is { } otherRun)
+            {
+                throw new ArgumentException($"--escrow cannot be combined with {otherRun.Name}");
             }
 
             bool withLevels = parsed.GetValue(levels);
@@ -102,6 +111,11 @@ internal static class SimulateCommand
             if (parsed.GetValue(causal))
             {
                 return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), CausalRun.Execute), range, limit, parsed.GetValue(json), " --causal", cancellation);
+            }
+
+            if (parsed.GetValue(escrow))
+            {
+                return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), EscrowRun.Execute), range, limit, parsed.GetValue(json), " --escrow", cancellation);
             }
 
             var search = new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), drawSpace is not null
@@ -178,7 +192,7 @@ internal static class SimulateCommand
     {
         Console.WriteLine(Line(search));
         Console.WriteLine("faults: " + string.Join(", ", search.Totals.FaultKinds.Select(kind => $"{kind.Key} {kind.Value}")));
-        if (search.Totals.Marks.Missed.ToList() is { Count: > 0 } missed)
+        if (search.Totals.Marks.Count > 0 && search.Totals.Marks.Missed.ToList() is { Count: > 0 } missed)
         {
             Console.WriteLine("marks not hit: " + string.Join(", ", missed));
         }
@@ -196,7 +210,7 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind == " --causal" || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
+        string outputs = kind is " --causal" or " --escrow" || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");
     }
 }
