@@ -21,9 +21,11 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
         {
             if (crdt.Prepare(Joined(crdt), update.Value.Span, dot, out refusal) is { } change)
             {
-                // A delta that cannot be decoded and merged must not reach the other replicas.
+                // A delta that cannot be decoded, merged and captured must not reach the other replicas.
                 byte[] bytes = crdt.Encode(change);
-                _ = crdt.Join(Joined(crdt), crdt.Decode(bytes));
+                object received = crdt.Decode(bytes);
+                _ = crdt.Join(Joined(crdt), received);
+                _ = crdt.Encode(crdt.Join(crdt.Bottom, received));
                 delta.Bytes(bytes).Unsigned(last?.Dot.Sequence ?? 0).List(stable, static (writer, part) => writer.Unsigned(part.Dot.Sequence));
             }
         }) ?? refusal;

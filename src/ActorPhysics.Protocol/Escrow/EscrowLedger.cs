@@ -32,8 +32,8 @@ internal sealed class EscrowLedger
             case LedgerOperation.Supply:
                 pool.Total = Math.Max(pool.Total, request.Units);
                 break;
-            case LedgerOperation.TopUp:
-                pool.TopUp(request.Reports[0], request.Units);
+            case LedgerOperation.TopUp or LedgerOperation.TopUpFully:
+                pool.TopUp(request.Reports[0], request.Units, mayBePartial: request.Operation == LedgerOperation.TopUp);
                 break;
             case LedgerOperation.Close:
                 Array.ForEach(request.Reports, pool.Close);
@@ -91,22 +91,25 @@ internal sealed class EscrowLedger
                 return $"The report of account {report.Id} contradicts the ledger.";
             }
 
+            // A request may arrive after its run has ended. Nobody could use or return that grant.
+            if (!isOpen && !isFinal)
+            {
+                return $"Account {report.Id} is closed: a later run of its holder has recovered it.";
+            }
+
             bool isBehind = report.Spent < known.Spent || report.Returned < known.Returned;
             return isFinal && isOpen && isBehind ? $"The holder's log is an old copy: the ledger knows more of account {report.Id}. Its rights stay frozen." : null;
         }
 
-        public void TopUp(EscrowAccount report, long wanted)
+        public void TopUp(EscrowAccount report, long wanted, bool mayBePartial)
         {
-            // A request may arrive after its run has ended. Nobody could use or return that grant.
-            if (Closed.Contains(report.Id))
-            {
-                return;
-            }
-
             // A grant that the holder has not received counts as held, so it is sent again and not made again.
             EscrowAccount account = Accounts[report.Id] = Join(report);
             long grant = Math.Min(wanted - account.Held, Available);
-            Accounts[report.Id] = account with { Granted = account.Granted + Math.Clamp(grant, 0, long.MaxValue - account.Granted) };
+            if (mayBePartial || account.Held + grant >= wanted)
+            {
+                Accounts[report.Id] = account with { Granted = account.Granted + Math.Clamp(grant, 0, long.MaxValue - account.Granted) };
+            }
         }
 
         public void Close(EscrowAccount report)

@@ -14,6 +14,9 @@ internal enum LedgerOperation
     /// <summary>Reports one account, and asks that it hold <see cref="LedgerRequest.Units"/>.</summary>
     TopUp,
 
+    /// <summary>A top-up that grants all or nothing, so that a spend which is too large does not drain the pool.</summary>
+    TopUpFully,
+
     /// <summary>Reports the final totals of accounts whose runs have ended, and returns their other rights.</summary>
     Close,
 }
@@ -28,7 +31,7 @@ internal sealed record LedgerRequest(LedgerOperation Operation, string Pool, lon
         var request = new LedgerRequest((LedgerOperation)reader.UpTo((int)LedgerOperation.Close), reader.Text(), reader.NonNegative(), reader.List(EscrowAccount.Read));
         reader.End();
         return Encoding.UTF8.GetByteCount(request.Pool) is 0 or > CrdtLimits.MaxNameBytes ? throw new FormatException($"A pool's name has 1 to {CrdtLimits.MaxNameBytes} bytes.")
-            : request is { Operation: LedgerOperation.TopUp, Reports.Length: not 1 } ? throw new FormatException("A top-up is for one account.")
+            : request is { Operation: LedgerOperation.TopUp or LedgerOperation.TopUpFully, Reports.Length: not 1 } ? throw new FormatException("A top-up is for one account.")
             : request;
     }
 

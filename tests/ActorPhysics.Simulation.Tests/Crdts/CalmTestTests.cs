@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.TestKit;
 using ActorPhysics.Wire.Crdts;
@@ -22,6 +23,7 @@ public sealed class CalmTestTests
     public void Lawful_types_are_not_refuted()
     {
         Assert.Equal(6, CalmTest.For(Numbers.Type, 1, 2).CheckMergeLaws().Steps);
+        Assert.Equal(4, (CalmTest.For(new Votes(), "a", "B") with { MaxSteps = 4 }).CheckMergeLaws().Steps);
         Assert.Equal(3, (CalmTest.For(Add("k", "x"), Remove("k", "x"), Increment("k").In("f"), Delete("k")) with { MaxSteps = 3 }).CheckMergeLaws().Steps);
     }
 
@@ -72,6 +74,17 @@ public sealed class CalmTestTests
         public override int Delta(int state, int update, Dot dot) => update;
 
         public override int Merge(int state, int other) => merge(state, other);
+    }
+
+    private sealed class Votes() : Crdt<ImmutableSortedDictionary<string, int>, string>("votes")
+    {
+        public override ImmutableSortedDictionary<string, int> Empty => ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
+
+        public override ImmutableSortedDictionary<string, int> Delta(ImmutableSortedDictionary<string, int> state, string update, Dot dot) =>
+            Empty.Add($"{update}/{dot.Origin}", state.GetValueOrDefault($"{update}/{dot.Origin}") + 1);
+
+        public override ImmutableSortedDictionary<string, int> Merge(ImmutableSortedDictionary<string, int> state, ImmutableSortedDictionary<string, int> other) =>
+            state.SetItems(other.Where(each => each.Value > state.GetValueOrDefault(each.Key)));
     }
 
     private sealed class InPlace() : Crdt<SortedSet<int>, int>("in-place")
