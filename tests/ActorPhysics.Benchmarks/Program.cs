@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorPhysics.Benchmarks;
+using ActorPhysics.Benchmarks.Causal;
 using ActorPhysics.Benchmarks.Light;
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Diagnosers;
@@ -20,6 +21,19 @@ if (args is ["light", var number, var basePort, var folder])
     // A node of the bare replicator that compare/compare.sh measures beside the others.
     using var node = new LightNode(int.Parse(number, CultureInfo.InvariantCulture), int.Parse(basePort, CultureInfo.InvariantCulture), folder);
     node.Run();
+    return 0;
+}
+
+if (args is ["ddata", var keys, var seconds, .. var tuning])
+{
+    var patience = TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture));
+    await new CausalComparison(int.Parse(keys, CultureInfo.InvariantCulture), patience).RunAsync(string.Join('\n', tuning));
+    return 0;
+}
+
+if (args is ["churn", var elements])
+{
+    await SetChurn.RunAsync(int.Parse(elements, CultureInfo.InvariantCulture));
     return 0;
 }
 
