@@ -9,6 +9,7 @@
 - { name: Evolve a machine, href: evolving-a-machine.md }
 - { name: Test a machine, href: testing-your-state-machine.md }
 - { name: Read and write levels, href: levels.md }
+- { name: Causal spaces, href: causal-spaces.md }
 - { name: Transactions, href: transactions.md }
 - { name: Streams, href: streams.md }
 - { name: Effects, href: operations/effects.md }
@@ -52,6 +53,7 @@
   items:
     - href: design/backup.md
     - href: design/bad-commands.md
+    - href: design/causal.md
     - href: design/checking.md
     - href: design/exploration.md
     - href: design/identity.md
