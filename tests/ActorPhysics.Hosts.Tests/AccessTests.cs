@@ -2,15 +2,18 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Tests.Transport;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Http;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
@@ -26,6 +29,7 @@ public sealed class AccessTests : IDisposable
         spaces = [ { name = orders, replicas = 1, shards = 2 }, { name = salaries, replicas = 1, shards = 1 } ]
         access.grants = [
           { client = reader, role = read, space = orders }
+          { client = reader, role = read, space = carts }
           { client = writer, role = write, space = orders }
           { client = owner, role = admin, space = orders }
           { client = admin, role = admin }
@@ -59,6 +63,11 @@ public sealed class AccessTests : IDisposable
 
         await DeniedAsync("role write in space 'salaries'", writer.Transactions.ExecuteAsync([written.Put("new", Value), new KvSpaceClient(writer, "salaries").Put("new", Value)]));
         Assert.Null((await read.GetAsync("new")).Result.Value);
+
+        await HostCluster.UntilAsync(async () => (await new ControlClient(admin).CreateSpaceAsync(SpaceSettings.Causal("carts", replicas: 1))).IsSo);
+        await DeniedAsync("role write in space 'carts'", new CausalSpaceClient(reader, "carts").UpdateAsync(CrdtUpdate.Increment("likes")).AsTask());
+        await DeniedAsync("role read in space 'carts'", new CausalSpaceClient(writer, "carts").ReadAsync(new CrdtQuery("likes")).AsTask());
+        Assert.False((await new CausalSpaceClient(reader, "carts").ReadAsync(new CrdtQuery("likes"))).Result.Exists);
 
         await DeniedAsync("role admin", DecideAsync(writer, new DrainNode(new NodeId(1), Drain: true)));
         await DeniedAsync("role admin in the whole cluster", DecideAsync(owner, new DrainNode(new NodeId(1), Drain: true)));

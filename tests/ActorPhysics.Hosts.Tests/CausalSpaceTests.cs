@@ -3,6 +3,7 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
@@ -30,6 +31,7 @@ public sealed class CausalSpaceTests
         await IsRefusedAsync("pncounter", carts.UpdateAsync(CrdtUpdate.Add("likes", "me")));
         await IsRefusedAsync("has 3", carts.UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 4));
         await IsRefusedAsync("is a causal space", new KvSpaceClient(client, Space).GetAsync("likes"));
+        await IsRefusedAsync("is a causal space", new ValueTask<TransactionOutcome>(client.Transactions.ExecuteAsync([new KvSpaceClient(client, Space).Put("likes", new byte[1])])));
 
         // Alone, after a restart, for a new client.
         await Task.WhenAll(cluster.KillAsync(1), cluster.KillAsync(2), cluster.KillAsync(3));
@@ -62,6 +64,10 @@ public sealed class CausalSpaceTests
         Assert.True((await control.AddCausalMemberAsync(Space, Third)).IsSo);
         Assert.Equal(111, await LikesAsync(following));
         await UntilAsync(async () => await LikesAsync(alone) == 111);
+
+        await cluster.WipeAsync(3);
+        await cluster.StartAsync(3);
+        Assert.Equal(111, await LikesAsync(alone));
     }
 
     [Theory]
@@ -89,6 +95,22 @@ public sealed class CausalSpaceTests
         Assert.True((await control.DeleteSpaceAsync(Space)).IsSo);
         await UntilAsync(async () => (await control.CreateSpaceAsync(SpaceSettings.Causal(Space, replicas: 1))).IsSo);
         await UntilAsync(async () => await LikesAsync(carts) == 0);
+    }
+
+    [Fact]
+    public async Task A_space_over_its_quota_takes_only_deletes_until_they_make_room()
+    {
+        string settings = $"quota.max-state-bytes = 1 MiB, spaces = [{{ name = {Space}, mode = causal, replicas = 1 }}]";
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, settings).StartAsync();
+        var carts = new CausalSpaceClient(await cluster.ConnectAsync(), Space);
+        await carts.UpdateAsync(CrdtUpdate.Put("a", new byte[500_000]));
+        await carts.UpdateAsync(CrdtUpdate.Put("b", new byte[600_000]));
+        await UntilAsync(async () => (await TryGrowAsync())?.Message.Contains("quota.max-state-bytes", StringComparison.Ordinal) == true);
+
+        await carts.UpdateAsync(CrdtUpdate.Delete("a"));
+        await UntilAsync(async () => await TryGrowAsync() is null);
+
+        Task<Exception?> TryGrowAsync() => Record.ExceptionAsync(() => carts.UpdateAsync(CrdtUpdate.Increment("likes")).AsTask());
     }
 
     private static async Task<long> LikesAsync(CausalSpaceClient space) => (await space.ReadAsync(new CrdtQuery("likes"))).Result.Number;

@@ -30,7 +30,7 @@ internal sealed class CausalExport(ActorPhysicsClient client, GroupId group, Can
     private async Task<byte[]> JoinAsync()
     {
         CausalAnswer[] members = Array.FindAll(
-            await new CausalSurvey(client, "").CollectAsync(cancellation).ConfigureAwait(false),
+            await new CausalSurvey(client, "") { Timeout = StepTimeout }.CollectAsync(cancellation).ConfigureAwait(false),
             answer => answer.Reply!.Spaces.Any(report => report.Origin != 0 && CausalCodec.FromMessage(report.Space).Group == group));
         var joined = new CausalHistory(new CrdtStore());
         foreach (CausalAnswer member in members)

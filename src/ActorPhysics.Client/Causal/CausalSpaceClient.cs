@@ -15,6 +15,7 @@ namespace ActorPhysics.Client.Causal;
 /// </summary>
 public sealed class CausalSpaceClient
 {
+    private static readonly TimeSpan LongestSurvey = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
 
     private readonly ActorPhysicsClient _client;
@@ -37,7 +38,7 @@ public sealed class CausalSpaceClient
     public static async Task<ImmutableArray<CausalSpaceStatus>> StatusOfAllAsync(ActorPhysicsClient client, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return CausalSpaceStatus.Of(await new CausalSurvey(client, "").CollectAsync(cancellation).ConfigureAwait(false));
+        return CausalSpaceStatus.Of(await SurveyOf(client, "").CollectAsync(cancellation).ConfigureAwait(false));
     }
 
     /// <summary>Applies an update. It is never sent again once it may have been applied.</summary>
@@ -64,7 +65,7 @@ public sealed class CausalSpaceClient
     /// <summary>Asks every member how far it is, and who holds stability back.</summary>
     /// <exception cref="RequestRefusedException">No reachable node knows the space.</exception>
     public async Task<CausalSpaceStatus> StatusAsync(CancellationToken cancellation = default) =>
-        CausalSpaceStatus.Of(await new CausalSurvey(_client, Name).CollectAsync(cancellation).ConfigureAwait(false)).LastOrDefault()
+        CausalSpaceStatus.Of(await SurveyOf(_client, Name).CollectAsync(cancellation).ConfigureAwait(false)).LastOrDefault()
         ?? throw new RequestRefusedException(ResponseOutcome.NoSuchGroup, $"No reachable node knows a causal space '{Name}'.");
 
     /// <param name="replicas">0 for a read.</param>
@@ -117,6 +118,9 @@ public sealed class CausalSpaceClient
 
         throw new RequestTimedOutException(trouble);
     }
+
+    private static CausalSurvey SurveyOf(ActorPhysicsClient client, string space) =>
+        new(client, space) { Timeout = client.Options.RequestTimeout < LongestSurvey ? client.Options.RequestTimeout : LongestSurvey };
 
     private static bool HadNoEffect(Exception failure) => failure is DialException or RequestRefusedException { WasNotSent: true } or RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup };
 

@@ -58,7 +58,8 @@ internal sealed class BackupImporter(NodeOptions options)
             return null;
         }
 
-        var folder = new RestoreFolder(path);
+        RestoreFolder folder = Directory.Exists(path) ? new RestoreFolder(path)
+            : throw new InvalidDataException($"'{path}' is missing. If the restored cluster serves already, remove the setting cluster.restore-from.");
         _ = Checked(folder.ReadManifest());
         using Stream state = folder.OpenState(space.Group);
         byte[] bytes = new byte[state.Length];

@@ -28,6 +28,10 @@ internal sealed class CausalJudge(CausalRun run)
         foreach (Dot parent in written.Parents.Append(written.Id with { Sequence = written.Id.Sequence - 1 }).Where(_events.ContainsKey))
         {
             past.Add(_events[parent].Past.Dots);
+            if (written.Time <= _events[parent].Event.Time)
+            {
+                Report(Symptom.NoLegalOrder, $"{written.Id} is not later than its parent {parent}");
+            }
         }
 
         if (!_events.TryAdd(written.Id, (written, past)))
