@@ -169,4 +169,13 @@ internal sealed partial class ClientCore
         request.IsHeldBack = request.IsBeingSubmitted;
         return request.IsHeldBack;
     }
+
+    private void Reroute(NodeConnection connection, GroupRoute route)
+    {
+        foreach (PendingRequest request in connection.UnansweredOf(route))
+        {
+            connection.InFlight.Remove(request);
+            Send(request);
+        }
+    }
 }

@@ -474,15 +474,6 @@ internal sealed partial class ClientCore : IAsyncDisposable
         }
     }
 
-    private void Reroute(NodeConnection connection, GroupRoute route)
-    {
-        foreach (PendingRequest request in connection.UnansweredOf(route))
-        {
-            connection.InFlight.Remove(request);
-            Send(request);
-        }
-    }
-
     private void Cancelled(object? state, CancellationToken cancellation)
     {
         var request = (PendingRequest)state!;
