@@ -14,7 +14,7 @@ internal sealed class RocksDbEngine : IStoreEngine
 
     // Snapshots flush often, so the first level is small. A failed write is never resumed.
     private const string Tuning =
-        "compression=kLZ4Compression;write_buffer_size=32M;arena_block_size=256K;max_write_buffer_number=3;target_file_size_base=32M;max_bytes_for_level_base=128M;"
+        "compression=kLZ4Compression;write_buffer_size=64M;arena_block_size=256K;max_write_buffer_number=3;target_file_size_base=32M;max_bytes_for_level_base=128M;"
         + "level0_file_num_compaction_trigger=6;level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
         + "max_file_opening_threads=1;skip_stats_update_on_db_open=true;max_manifest_file_size=1M;allow_fallocate=false;use_fsync=true;"
         + "max_bgerror_resume_count=0;avoid_flush_during_shutdown=true;avoid_unnecessary_blocking_io=true;"

@@ -52,7 +52,7 @@ public sealed class DiskStorageTests
 
     [Theory]
     [BothHosts]
-    public async Task A_replica_behind_the_log_gets_a_checkpoint_and_the_group_can_be_recovered_from_it(Host host)
+    public async Task A_replica_behind_the_log_gets_a_checkpoint_that_can_be_recovered_from_and_verified(Host host)
     {
         await using var cluster = new HostCluster(host, settings: "group-defaults.storage = disk, snapshots { every-log-bytes = 16 KiB, chunk-bytes = 4 KiB }");
         await cluster.StartAsync();
@@ -76,6 +76,15 @@ public sealed class DiskStorageTests
         await cluster.SucceedsAsync("recover", "1", "--accept-loss");
 
         Assert.Equal("2\n", await cluster.SucceedsAsync("get", "count"));
+        await cluster.KillAsync(3);
+        string data = cluster.DataOf(3);
+        Assert.Equal(0, (await CommandLine.RunAsync("verify", data)).ExitCode);
+        foreach (string table in Directory.GetFiles(host == Host.Akka ? $"{data}-store" : data, "*.sst", SearchOption.AllDirectories))
+        {
+            await File.WriteAllBytesAsync(table, new byte[new FileInfo(table).Length]);
+        }
+
+        Assert.Contains(".sst' is damaged", (await CommandLine.RunAsync("verify", data)).Output, StringComparison.Ordinal);
     }
 
     private static async Task<IEnumerable<ReplicaStatus>> LocalsAsync(ActorPhysicsClient client) => (await client.StatusAsync())

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Actors.Stores;
 
@@ -14,7 +16,41 @@ internal sealed record Checkpoint(string Folder, CheckpointManifest Manifest)
     /// <summary>The position, the sessions and whatever else is not in the database's files.</summary>
     public const string StateFile = "STATE";
 
+    // EIO, which .NET reports as the HResult.
+    private const int MediumError = 5;
+
+    /// <summary>A snapshot's checkpoint in a node's folder.</summary>
+    public static Checkpoint In(string nodeFolder, SnapshotName name, CheckpointManifest manifest) =>
+        new(Path.Combine(ReplicaFolder(nodeFolder, name.Group, name.Replica), $"{PrefixOf(name)}{manifest.Id:N}"), manifest);
+
+    public static string ReplicaFolder(string nodeFolder, GroupId group, ReplicaId replica) => Path.Combine(nodeFolder, $"{group.Value}-{replica.Value}");
+
+    public static string PrefixOf(SnapshotName name) => $"{name.Position.Index.Value}-";
+
     public string PathOf(string file) => Path.Combine(Folder, file);
+
+    /// <summary>Says which file differs from the manifest; null if none does.</summary>
+    /// <param name="readsInFull">Whether to hash the file of this name. Of the others only the length is checked.</param>
+    public string? FindDamage(Func<string, bool> readsInFull)
+    {
+        foreach (CheckpointFile file in Manifest.Files)
+        {
+            var found = new FileInfo(PathOf(file.Name));
+            try
+            {
+                if (!found.Exists || found.Length != file.LengthBytes || (readsInFull(file.Name) && StoreFiles.Measure(found.FullName) != file))
+                {
+                    return $"'{found.FullName}' is {(found.Exists ? "damaged" : "missing")}";
+                }
+            }
+            catch (IOException fault) when (fault.HResult == MediumError)
+            {
+                return fault.Message;
+            }
+        }
+
+        return null;
+    }
 }
 
 /// <summary>
@@ -35,10 +71,12 @@ internal sealed record CheckpointManifest(Guid Id, ImmutableArray<TableSize> Tab
 
     private static ReadOnlySpan<byte> Magic => "APSTORE1"u8;
 
+    public static bool HasMagic(ReadOnlySpan<byte> head) => head.StartsWith(Magic);
+
     /// <summary>The length of the manifest that begins with these bytes.</summary>
     /// <exception cref="InvalidDataException">None does.</exception>
     public static int LengthOf(ReadOnlySpan<byte> head) =>
-        head.Length >= HeadBytes && head.StartsWith(Magic) && BinaryPrimitives.ReadInt32LittleEndian(head[Magic.Length..]) is > HeadBytes and <= MaxBytes and int length
+        head.Length >= HeadBytes && HasMagic(head) && BinaryPrimitives.ReadInt32LittleEndian(head[Magic.Length..]) is > HeadBytes and <= MaxBytes and int length
             ? length
             : throw new InvalidDataException("The snapshot is no checkpoint that this build knows.");
 

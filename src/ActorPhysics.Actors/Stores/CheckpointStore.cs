@@ -1,4 +1,3 @@
-using System.Globalization;
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
@@ -34,18 +33,12 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
         using var input = new SnapshotInput(stored);
         byte[] bytes = new byte[stored.LengthBytes];
         input.ReadExactly(bytes);
-        var manifest = CheckpointManifest.Decode(bytes);
-        var checkpoint = new Checkpoint(FolderOf(name, manifest), manifest);
+        var checkpoint = Checkpoint.In(node.Folder, name, CheckpointManifest.Decode(bytes));
         bool isSuspect = node.IsSuspect(name.Group);
-        foreach (CheckpointFile file in manifest.Files)
+        if (checkpoint.FindDamage(readsInFull: file => isSuspect || !NodeStore.Engine.IsImmutable(file)) is { } damage)
         {
-            var found = new FileInfo(checkpoint.PathOf(file.Name));
-            bool isReadNow = isSuspect || !NodeStore.Engine.IsImmutable(file.Name);
-            if (!found.Exists || found.Length != file.LengthBytes || (isReadNow && StoreFiles.Measure(found.FullName) != file))
-            {
-                node.MarkSuspect(name.Group);
-                return new SnapshotOpening(null, [new SnapshotNotice(name, $"'{found.FullName}' is {(found.Exists ? "damaged" : "missing")}.")]);
-            }
+            node.MarkSuspect(name.Group);
+            return new SnapshotOpening(null, [new SnapshotNotice(name, damage)]);
         }
 
         return new SnapshotOpening(new CheckpointReader(node, stored, bytes, checkpoint), []);
@@ -96,7 +89,7 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
     /// <summary>Moves fsynced files to the snapshot's folder, durably.</summary>
     public void Publish(SnapshotName name, Checkpoint checkpoint)
     {
-        string target = FolderOf(name, checkpoint.Manifest), parent = Path.GetDirectoryName(target)!;
+        string target = Checkpoint.In(node.Folder, name, checkpoint.Manifest).Folder, parent = Path.GetDirectoryName(target)!;
         bool mayBeNew = List(name.Group, name.Replica).Count == 0 || !Directory.Exists(parent) || Path.GetDirectoryName(checkpoint.Folder) == parent;
         Directory.CreateDirectory(parent);
         StoreFiles.Delete(target);
@@ -107,14 +100,10 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
         }
     }
 
-    private static string PrefixOf(SnapshotName name) => string.Create(CultureInfo.InvariantCulture, $"{name.Position.Index.Value}-");
-
-    private string FolderOf(SnapshotName name, CheckpointManifest manifest) => Path.Combine(node.FolderOf(name.Group, name.Replica), $"{PrefixOf(name)}{manifest.Id:N}");
-
     private void DeleteUnlisted(GroupId group, ReplicaId replica)
     {
         var folder = new DirectoryInfo(node.FolderOf(group, replica));
-        string[] kept = [.. List(group, replica).Select(PrefixOf), .. ListUnfinished(group, replica).Select(_ => IncomingFolder)];
+        string[] kept = [.. List(group, replica).Select(Checkpoint.PrefixOf), .. ListUnfinished(group, replica).Select(_ => IncomingFolder)];
         foreach (DirectoryInfo checkpoint in folder.Exists ? folder.GetDirectories() : [])
         {
             if (!kept.Any(prefix => checkpoint.Name.StartsWith(prefix, StringComparison.Ordinal)))

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
@@ -17,7 +16,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
         Type.GetType("ActorPhysics.RocksDb.RocksDbEngine, ActorPhysics.RocksDb") is { } type ? (IStoreEngine?)Activator.CreateInstance(type) : null);
 
     private readonly Lock _gate = new();
-    private readonly ConcurrentDictionary<StateDatabase, bool> _open = [];
+    private readonly HashSet<StateDatabase> _open = [];
     private readonly ConditionalWeakTable<IReplicatedStateMachine, StateDatabase> _byMachine = [];
     private volatile int _openCount;
     private FileStream? _lock;
@@ -63,7 +62,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     }
 
     /// <summary>Where a replica's checkpoints are.</summary>
-    public string FolderOf(GroupId group, ReplicaId replica) => Path.Combine(Folder, $"{group.Value}-{replica.Value}");
+    public string FolderOf(GroupId group, ReplicaId replica) => Checkpoint.ReplicaFolder(Folder, group, replica);
 
     /// <summary>Makes a machine on a database of its own.</summary>
     /// <param name="source">What the database begins with; null for nothing.</param>
@@ -75,7 +74,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
             lock (_gate)
             {
                 ObjectDisposedException.ThrowIf(_isDisposed, this);
-                _open[database] = true;
+                _open.Add(database);
                 _openCount = _open.Count;
             }
 
@@ -96,7 +95,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     {
         lock (_gate)
         {
-            _open.TryRemove(database, out _);
+            _open.Remove(database);
             _openCount = _open.Count;
         }
     }
@@ -112,16 +111,14 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
 
     public void Dispose()
     {
+        StateDatabase[] open;
         lock (_gate)
         {
             _isDisposed = true;
+            open = [.. _open];
         }
 
-        foreach (StateDatabase database in _open.Keys)
-        {
-            database.Dispose();
-        }
-
+        Array.ForEach(open, database => database.Dispose());
         _lock?.Dispose();
     }
 

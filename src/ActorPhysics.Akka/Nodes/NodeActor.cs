@@ -434,7 +434,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         {
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
             DataFolder = Path.GetDirectoryName(file),
-            StoreFolder = file is null ? null : $"{file}-store",
+            StoreFolder = file is null ? null : file + PluginDatabase.StoreSuffix,
         };
         _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
 

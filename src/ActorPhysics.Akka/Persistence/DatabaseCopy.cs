@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.Serialization;
 using System.Text.RegularExpressions;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Verification;
@@ -100,7 +101,7 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
             foreach (SqliteDataReader row in Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number", id))
             {
                 ReadOnlyMemory<byte> part = Protos.SnapshotPart.Parser.ParseFrom((byte[])row[0]).Content.Memory;
-                start = start.IsEmpty ? part : start;
+                start = start.IsEmpty ? part : CheckpointManifest.HasMagic(start.Span) ? (byte[])[.. start.Span, .. part.Span] : start;
                 hash.Append(part.Span);
             }
         }
@@ -111,7 +112,8 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
 
         Span<byte> sha256 = stackalloc byte[SnapshotChecksum.SizeBytes];
         hash.WriteCurrent(sha256);
-        return StoredState.OfSnapshot(path, name, entry.Header, start.Span, SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match");
+        return StoredState.OfSnapshot(path, name, entry.Header, start.Span, SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match")
+            .WithCheckpoint(name, start.Span, path + PluginDatabase.StoreSuffix);
     }
 
     /// <summary>Quoted names.</summary>

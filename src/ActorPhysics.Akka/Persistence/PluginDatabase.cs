@@ -12,6 +12,9 @@ namespace ActorPhysics.Akka.Persistence;
 internal sealed record PluginDatabase(
     string Plugin, string Provider, string ConnectionString, string Table, string IdColumn, string SequenceColumn, string ManifestColumn, string PayloadColumn)
 {
+    /// <summary>Added to the path of an SQLite journal, it gives the default of <c>store.dir</c>.</summary>
+    public const string StoreSuffix = "-store";
+
     public const string Journal = "actorphysics.journal";
     public const string SnapshotStore = "actorphysics.snapshot-store";
 

@@ -1,5 +1,7 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Snapshots;
 using ActorPhysics.Hosting.Storage;
@@ -41,7 +43,15 @@ internal static class FolderCopies
 
         using var reader = FileSnapshotReader.TryOpen(PhysicalDisk.Instance.Open(file, DiskAccess.Read), name, verifiesContent: true, out string? damage);
         Span<byte> start = stackalloc byte[ReplicatedStateFormat.PeekBytes];
-        data.States.Add(StoredState.OfSnapshot(source, name, reader?.Header ?? default, start[..(reader?.Read(0, start) ?? 0)], damage));
+        start = start[..(reader?.Read(0, start) ?? 0)];
+        if (CheckpointManifest.HasMagic(start))
+        {
+            using var whole = new SnapshotInput(reader!);
+            start = new byte[whole.Length];
+            whole.ReadExactly(start);
+        }
+
+        data.States.Add(StoredState.OfSnapshot(source, name, reader?.Header ?? default, start, damage).WithCheckpoint(name, start, Path.Combine(source, NodeStorage.StoreFolder)));
         return true;
     }
 

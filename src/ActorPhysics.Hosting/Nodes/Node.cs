@@ -163,7 +163,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         var ports = new NodePorts(_loop, _loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
         {
             DataFolder = _options.Node.DataDir,
-            StoreFolder = Path.Combine(_options.Node.DataDir, "store"),
+            StoreFolder = Path.Combine(_options.Node.DataDir, NodeStorage.StoreFolder),
         };
         _core = new NodeCore(_options, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);

@@ -102,6 +102,15 @@ public sealed class StateStoreTests
     }
 
     [Fact]
+    public void A_key_past_the_limit_changes_nothing()
+    {
+        var store = new StateStore();
+        store.Put(new byte[StateStore.MaxKeyBytes], []);
+        Assert.Throws<ArgumentOutOfRangeException>(() => store.Put(new byte[StateStore.MaxKeyBytes + 1], []));
+        Assert.Equal(1, store.Count);
+    }
+
+    [Fact]
     public void A_write_ends_a_scan()
     {
         var store = new StateStore();
