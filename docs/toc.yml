@@ -12,6 +12,7 @@
 - { name: Causal spaces, href: causal-spaces.md }
 - { name: Transactions, href: transactions.md }
 - { name: Streams, href: streams.md }
+- { name: State larger than memory, href: disk-storage.md }
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In Akka.NET, href: akka.md }
@@ -55,6 +56,7 @@
     - href: design/bad-commands.md
     - href: design/causal.md
     - href: design/checking.md
+    - href: design/disk-storage.md
     - href: design/exploration.md
     - href: design/identity.md
     - href: design/journal.md
