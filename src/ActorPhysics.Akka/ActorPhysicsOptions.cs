@@ -52,6 +52,8 @@ public sealed class ActorPhysicsOptions
 
     internal List<Action<PhysicsSetup, IServiceProvider>> Registrations { get; } = [];
 
+    internal string? LeaseGroup { get; private set; }
+
     /// <summary>Adds a group that runs a built-in or registered machine.</summary>
     /// <param name="id">By default one more than the previous group's, from 1. It never changes, so add new groups last.</param>
     public ActorPhysicsOptions AddGroup(string name, string machine = "kv", long? id = null)
@@ -72,6 +74,15 @@ public sealed class ActorPhysicsOptions
     {
         CausalSpaces.Add(name);
         return AddSpace(name, replicas: replicas);
+    }
+
+    /// <summary>Protects cluster singletons and shards with a <see cref="Leases.PhysicsLease"/>, unless their <c>use-lease</c> names another.</summary>
+    /// <param name="group">The <c>kv</c> group that keeps the leases. If there is none of that name yet, it is added as by <see cref="AddGroup"/>.</param>
+    public ActorPhysicsOptions AddLeases(string group = "leases", long? id = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(group);
+        LeaseGroup = group;
+        return Groups.Exists(known => known.Name == group) ? this : AddGroup(group, "kv", id);
     }
 
     /// <summary>Adds a space that runs a built-in or registered machine.</summary>

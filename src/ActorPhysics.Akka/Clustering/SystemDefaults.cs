@@ -1,3 +1,4 @@
+using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using Akka.Configuration;
 
@@ -20,6 +21,9 @@ internal static class SystemDefaults
     public static Config AddTo(Config application)
     {
         Config config = application.WithFallback(Remoting);
+
+        // A singleton may load its lease before the node has added the reference file.
+        config = config.WithFallback(PhysicsSettings.Reference.GetConfig("akka.coordination").Root.AtKey("coordination").Root.AtKey("akka"));
         List<string> roles = [.. config.GetStringList("akka.cluster.roles")];
         if (MayHoldReplicas(config))
         {

@@ -1,3 +1,4 @@
+using ActorPhysics.Akka.Leases;
 using ActorPhysics.Hosting.Configuration;
 using Akka.Configuration;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
@@ -43,6 +44,7 @@ internal static class TypedOptions
                 + $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
         ];
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
+        config = options.LeaseGroup is { } leases ? WithLeases(config, leases) : config;
 
         // With Akka's default on Linux, a node that is started twice shares its port and fences the running one.
         // With passive connections, a restarted node may never hear a peer that dialled it at the same moment.
@@ -66,6 +68,7 @@ internal static class TypedOptions
             _ when listsNodes && options.Founders > options.Nodes.Count => $"Founders is {options.Founders}, and Nodes has only {options.Nodes.Count}",
             _ when (hasGroups && application.HasPath("actorphysics.groups")) || (options.Spaces.Count > 0 && application.HasPath("actorphysics.spaces")) =>
                 "groups and spaces are defined both here and in HOCON; keep one of the two",
+            _ when options.Groups.Exists(group => group.Name == options.LeaseGroup && group.Machine != "kv") => $"leases need a kv group, which '{options.LeaseGroup}' is not",
             _ => null,
         };
         if (problem is not null)
@@ -73,6 +76,13 @@ internal static class TypedOptions
             throw new PhysicsConfigurationException($"{nameof(ActorPhysicsOptions)}: {problem}");
         }
     }
+
+    // An empty use-lease is Akka's default, which earlier calls on the builder may have added.
+    private static Config WithLeases(Config config, string group) => string.Concat(
+        ((string[])["akka.cluster.singleton.use-lease", "akka.cluster.sharding.use-lease"])
+            .Where(key => string.IsNullOrEmpty(config.GetString(key)))
+            .Select(key => $"{key} = {Quote(PhysicsLease.ConfigPath)}\n")
+            .Append($"{PhysicsLease.ConfigPath}.group = {Quote(group)}")) + config;
 
     private static Config WithRemoting(Config config, long self)
     {

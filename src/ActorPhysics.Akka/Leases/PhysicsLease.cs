@@ -1,0 +1,222 @@
+using ActorPhysics.Actors.Platform;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Client;
+using Akka;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Coordination;
+using Akka.Event;
+
+namespace ActorPhysics.Akka.Leases;
+
+/// <summary>
+/// An <see cref="Lease">Akka.Coordination lease</see> on a <c>kv</c> group, with a fencing token. While the clocks' rates stay within
+/// <c>protocol.lease.max-clock-drift</c>, <see cref="CheckLease"/> is false before another can acquire. Thread-safe.
+/// </summary>
+public sealed class PhysicsLease : Lease
+{
+    /// <summary>The value for Akka's <c>use-lease</c> settings.</summary>
+    public const string ConfigPath = "akka.coordination.lease.actorphysics";
+
+    private const double GraceShare = 0.2;
+
+    private readonly Lock _gate = new();
+    private readonly LeaseClaim _claim;
+    private readonly ILoggingAdapter _log;
+    private Task _lastCall = Task.CompletedTask;
+    private Holding? _holding;
+
+    /// <summary>Called by <see cref="LeaseProvider"/>.</summary>
+    /// <exception cref="PhysicsConfigurationException">The settings name no <c>kv</c> group, or their times cannot work.</exception>
+    public PhysicsLease(LeaseSettings settings, ExtendedActorSystem system)
+        : this(settings, ClaimOf(settings, system.GetActorPhysics()), Logging.GetLogger(system, typeof(PhysicsLease)))
+    {
+        // Singletons and shards do not wait for their Release. If it were cut off, their successors would wait for the timeout.
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExitingDone, $"finish-lease-{settings.LeaseName}", async () =>
+        {
+            await Volatile.Read(ref _lastCall).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return Done.Instance;
+        });
+    }
+
+    internal PhysicsLease(LeaseSettings settings, LeaseClaim claim, ILoggingAdapter log)
+        : base(settings) => (_claim, _log) = (claim, log);
+
+    /// <summary>
+    /// Null unless the lease is held. Each acquisition gets a higher token than all before it. Read it once when the work begins, send it with every
+    /// write, and let the receiver refuse a token lower than one it has seen.
+    /// </summary>
+    public long? FencingToken => _claim.Held?.Token;
+
+    /// <summary>The lease of a cluster singleton on this member.</summary>
+    /// <param name="manager">The singleton's <c>Context.Parent</c>.</param>
+    public static PhysicsLease OfSingleton(ActorSystem system, IActorRef manager, string configPath = ConfigPath) => OfMember(system, $"singleton-{manager.Path}", configPath);
+
+    /// <summary>The lease of a shard on this member.</summary>
+    public static PhysicsLease OfShard(ActorSystem system, string typeName, string shardId, string configPath = ConfigPath) =>
+        OfMember(system, $"shard-{typeName}-{shardId}", configPath);
+
+    public override bool CheckLease() => _claim.Held is not null;
+
+    public override Task<bool> Acquire() => Acquire(leaseLostCallback: null);
+
+    /// <summary>False while another holds the lease. After a holder has died, it is false for <c>heartbeat-timeout</c> from this instance's next attempt.</summary>
+    /// <param name="leaseLostCallback">Called once if the lease ends without <see cref="Release"/>. While the lease is held, a new callback replaces the old.</param>
+    /// <exception cref="LeaseException">The group did not answer within <c>lease-operation-timeout</c>, or refused.</exception>
+    public override Task<bool> Acquire(Action<Exception>? leaseLostCallback)
+    {
+        lock (_gate)
+        {
+            Task<bool>? call = null;
+            return call = EnqueueAsync("acquired", async cancellation =>
+            {
+                LeaseTerm? term = await _claim.AcquireAsync(cancellation).ConfigureAwait(false);
+                if (term is null)
+                {
+                    return false;
+                }
+
+                lock (_gate)
+                {
+                    Hold(term, call!, leaseLostCallback);
+                    return true;
+                }
+            });
+        }
+    }
+
+    /// <summary>False if another holds the lease. Even if it fails, this instance no longer holds it.</summary>
+    /// <inheritdoc cref="Acquire(Action{Exception})" path="/exception"/>
+    public override Task<bool> Release()
+    {
+        GiveUp();
+        return EnqueueAsync("released", cancellation =>
+        {
+            // An acquisition may have been under way.
+            GiveUp();
+            return _claim.ReleaseAsync(cancellation);
+        });
+    }
+
+    private static PhysicsLease OfMember(ActorSystem system, string name, string configPath) =>
+        (PhysicsLease)LeaseProvider.Get(system).GetLease($"{system.Name}-{name}", configPath, Cluster.Get(system).SelfAddress.HostPort());
+
+    private static LeaseClaim ClaimOf(LeaseSettings settings, PhysicsNode node)
+    {
+        string name = settings.LeaseConfig.GetString("group", "leases");
+        GroupSetting group = node.Settings.Groups.FirstOrDefault(each => each.Name == name && each.Machine == "kv")
+            ?? throw new PhysicsConfigurationException($"leases need a kv group named '{name}': add it to actorphysics.groups, or name another in {ConfigPath}.group");
+        TimeoutSettings times = settings.TimeoutSettings;
+        var claim = new LeaseClaim(
+            new KvLeaseStore(new KvClient(node.Client, group.Id), $"akka-lease/{settings.LeaseName}", times.OperationTimeout),
+            BootClock.Read, settings.OwnerName, times.HeartbeatTimeout, node.Settings.Options.Protocol.Lease.MaxClockDrift, times.HeartbeatTimeout * GraceShare);
+        return times.OperationTimeout > TimeSpan.Zero && times.HeartbeatInterval >= TimeSpan.FromMilliseconds(1) && times.HeartbeatInterval < claim.Validity
+            ? claim
+            : throw new PhysicsConfigurationException($"lease-operation-timeout must be positive, and heartbeat-interval at least 1 ms and below {claim.Validity}, for which a heartbeat is valid");
+    }
+
+    private void Hold(LeaseTerm term, Task acquired, Action<Exception>? onLost)
+    {
+        // Its loss may have been reported already, and this callback would never be called.
+        if (term.Remaining == TimeSpan.Zero)
+        {
+            throw new LeaseException("it ended meanwhile");
+        }
+
+        if (_holding?.Term != term)
+        {
+            Holding holding = _holding = new Holding(term);
+            _ = Task.Run(() => KeepAsync(holding));
+        }
+
+        _holding.Listener = onLost is null ? _holding.Listener : (acquired, onLost);
+    }
+
+    private void GiveUp()
+    {
+        lock (_gate)
+        {
+            _holding?.Listener = null;
+            _holding?.Term.End();
+        }
+    }
+
+    /// <summary>Renews the term until it is over. A late timer can lose the lease or delay the callback, but cannot lengthen the term.</summary>
+    private async Task KeepAsync(Holding holding)
+    {
+        Task renewal = Task.CompletedTask;
+        Exception? trouble = null;
+        TimeSpan interval = Settings.TimeoutSettings.HeartbeatInterval;
+        while (holding.Term.Remaining is { Ticks: > 0 } remaining)
+        {
+            await Task.Delay(remaining < interval ? remaining + TimeSpan.FromMilliseconds(1) : interval).ConfigureAwait(false);
+            if (renewal.IsCompleted && _claim.Held == holding.Term)
+            {
+                trouble = renewal.Exception?.InnerException;
+                renewal = EnqueueAsync("renewed", async cancellation =>
+                {
+                    await _claim.RenewAsync(cancellation).ConfigureAwait(false);
+                    return true;
+                });
+            }
+        }
+
+        await ReportLossAsync(holding, trouble).ConfigureAwait(false);
+        await renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task ReportLossAsync(Holding holding, Exception? trouble)
+    {
+        (Task Acquired, Action<Exception> OnLost)? listener;
+        lock (_gate)
+        {
+            listener = holding.Listener;
+        }
+
+        try
+        {
+            // Akka's contract: no callback before the task of its Acquire has completed.
+            await (listener?.Acquired ?? Task.CompletedTask).ConfigureAwait(false);
+            listener?.OnLost(new LeaseException($"The lease '{Settings.LeaseName}' is lost: it was not renewed in time.", trouble));
+        }
+        catch (Exception failure)
+        {
+            _log.Error(failure, "The callback for the loss of the lease '{0}' failed", Settings.LeaseName);
+        }
+    }
+
+    /// <summary>Runs calls one at a time, in the order in which they were made. The timeout includes the wait.</summary>
+    private Task<bool> EnqueueAsync(string verb, Func<CancellationToken, Task<bool>> call)
+    {
+        lock (_gate)
+        {
+            Task<bool> result = RunAfterAsync(_lastCall);
+            _lastCall = result;
+            return result;
+        }
+
+        async Task<bool> RunAfterAsync(Task previous)
+        {
+            using var deadline = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
+            await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            try
+            {
+                return await call(deadline.Token).ConfigureAwait(false);
+            }
+            catch (Exception failure)
+            {
+                string what = $"The lease '{Settings.LeaseName}' could not be {verb}";
+                throw failure is OperationCanceledException or RequestTimedOutException or OutcomeUnknownException
+                    ? new LeaseTimeoutException($"{what}: no quorum of its group answered within {Settings.TimeoutSettings.OperationTimeout}.", failure)
+                    : new LeaseException($"{what}: {failure.Message}", failure);
+            }
+        }
+    }
+
+    private sealed class Holding(LeaseTerm term)
+    {
+        public LeaseTerm Term => term;
+
+        public (Task Acquired, Action<Exception> OnLost)? Listener { get; set; }
+    }
+}

@@ -1,0 +1,93 @@
+using ActorPhysics.Akka.Leases;
+using ActorPhysics.Core.Time;
+using Akka.Configuration;
+using Akka.Coordination;
+using Akka.Event;
+
+namespace ActorPhysics.Akka.Tests.Leases;
+
+/// <summary>The contract of <see cref="Lease"/>, on a clock that only the test moves.</summary>
+public sealed class PhysicsLeaseTests : ILeaseStore
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    private readonly SemaphoreSlim _writes = new(0);
+    private readonly TaskCompletionSource _hanging = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile LeaseRecord? _record;
+    private volatile bool _hangs;
+    private volatile int _seconds;
+
+    [Fact]
+    public async Task The_lease_ends_by_the_clock_though_no_timer_has_fired()
+    {
+        (PhysicsLease holder, PhysicsLease rival) = (NewLease(), NewLease());
+        Assert.True(await holder.Acquire());
+        Assert.True(await holder.Acquire());
+        Assert.False(await rival.Release());
+
+        _seconds = 9_999;
+        Assert.Equal((true, 1, false), (holder.CheckLease(), holder.FencingToken, await rival.Acquire()));
+        _seconds = 10_000;
+        Assert.Equal((false, null, false), (holder.CheckLease(), holder.FencingToken, await rival.Acquire()));
+        _seconds = 10_001;
+        Assert.Equal((true, 2), (await rival.Acquire(), rival.FencingToken));
+    }
+
+    [Fact]
+    public async Task Heartbeats_keep_the_lease_and_its_loss_is_reported_while_one_hangs()
+    {
+        PhysicsLease lease = NewLease(intervalMs: 5);
+        var lost = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Assert.True(await lease.Acquire(lost.SetResult));
+
+        // One heartbeat may have read the clock before it moved; the third shows that the second has ended.
+        _seconds = 9_000;
+        for (int left = _writes.CurrentCount + 3; left > 0; left--)
+        {
+            Assert.True(await _writes.WaitAsync(Patience));
+        }
+
+        (_hangs, _seconds) = (true, 18_000);
+        Assert.Equal((1, false), (lease.FencingToken, lost.Task.IsCompleted));
+        await _hanging.Task.WaitAsync(Patience);
+        _seconds = 19_000;
+        Assert.IsType<LeaseException>(await lost.Task.WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task A_release_undoes_an_acquisition_that_is_under_way()
+    {
+        PhysicsLease lease = NewLease();
+        Assert.All(await Task.WhenAll(lease.Acquire(), lease.Release()), Assert.True);
+        Assert.False(lease.CheckLease());
+        Assert.True(await NewLease().Acquire());
+    }
+
+    [Fact]
+    public async Task An_uncertain_acquisition_fails()
+    {
+        _hangs = true;
+        await Assert.ThrowsAsync<LeaseTimeoutException>(() => NewLease(timeoutMs: 5).Acquire());
+    }
+
+    Task<LeaseRecord?> ILeaseStore.ReadAsync(CancellationToken cancellation) => Task.FromResult(_record);
+
+    async Task<LeaseRecord?> ILeaseStore.CompareAndSetAsync(LeaseRecord? expected, LeaseRecord next, CancellationToken cancellation)
+    {
+        if (_hangs)
+        {
+            _hanging.TrySetResult();
+            await Task.Delay(Timeout.Infinite, cancellation);
+        }
+
+        _writes.Release();
+        return _record = _record == expected ? next : _record;
+    }
+
+    private PhysicsLease NewLease(int intervalMs = 3_600_000, int timeoutMs = 3_600_000)
+    {
+        var times = new TimeoutSettings(TimeSpan.FromMilliseconds(intervalMs), TimeSpan.FromSeconds(10_000), TimeSpan.FromMilliseconds(timeoutMs));
+        var claim = new LeaseClaim(this, () => MonotonicTime.FromMilliseconds(_seconds * 1000L), "owner", times.HeartbeatTimeout, drift: default, grace: default);
+        return new PhysicsLease(new LeaseSettings("lease", "owner", times, Config.Empty), claim, NoLogger.Instance);
+    }
+}
