@@ -18,12 +18,14 @@
 - { name: In Akka.NET, href: akka.md }
 - { name: Call from Akka.NET, href: akka-client.md }
 - { name: Persistent actors, href: akka-persistence.md }
+- { name: Leases for Akka.NET, href: akka-lease.md }
 - { name: Standalone, href: standalone.md }
 - { name: On Kubernetes, href: operations/kubernetes.md }
 - name: Operate
   href: operations/README.md
   items:
     - href: operations/monitoring.md
+    - href: operations/dashboard.md
     - href: operations/diagnosis.md
     - href: operations/backup.md
     - href: operations/verify.md

@@ -48,6 +48,8 @@ internal sealed class BankCluster : IBankHost
 
     public PaymentProcess Payments { get; }
 
+    public ActorPhysicsClient Client => _office;
+
     public ImmutableArray<Trouble> Troubles =>
     [
         new("killed", CrashAsync, StartAsync),

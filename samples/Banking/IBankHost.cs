@@ -73,6 +73,9 @@ internal interface IBankHost : IAsyncDisposable
 {
     const int VaultCount = 3;
 
+    /// <summary>A client that outlives every vault.</summary>
+    ActorPhysicsClient Client { get; }
+
     /// <summary>Members, quorums and failure model of the only group, where there is only one.</summary>
     GroupConfiguration? Configuration => null;
 

@@ -20,13 +20,14 @@ var host = new Option<string>("--host")
     DefaultValueFactory = _ => "akka-processes",
 };
 var compare = new Option<bool>("--compare") { Description = "Measures standalone nodes and akka one after the other, with all accounts in one group and without faults, and gives the ratio." };
+var dashboard = new Option<bool>("--dashboard") { Description = "Serve the dashboard on a free loopback port during the run, and print its address." };
 var vault = new Option<int?>("--vault") { Description = "Runs only this vault's Akka.NET actor system, 1 to 3, until it is stopped; --keep names its folder, which may be in use again." };
 var ports = new Option<int[]>("--ports") { Description = "With --vault: the ports of the three vaults, the tellers and the payment service, instead of those of hocon/akka-bank.conf.", AllowMultipleArgumentsPerToken = true };
 var root = new RootCommand(
     "A bank whose accounts are spread over many groups. Its nodes are killed (standalone ones also paused and cut off), and its payment service is killed, while money is transferred and paid out; then it is audited. "
     + "Exit code 0: the books are in order.")
 {
-    seconds, minutes, file, clients, accounts, seed, keep, host, compare, vault, ports,
+    seconds, minutes, file, clients, accounts, seed, keep, host, compare, dashboard, vault, ports,
 };
 Require(seconds, value => value is >= 1 and <= 3600, "--seconds is 1 to 3600");
 Require(minutes, value => value is null or (> 0 and <= 1440), "--minutes is more than 0, and 1440 at most");
@@ -39,6 +40,11 @@ root.Validators.Add(result =>
     if (result.GetValue(vault) is null && result.GetValue(keep) is { } folder && Directory.Exists(folder) && !IsEmpty(folder))
     {
         result.AddError("the folder of --keep is not empty");
+    }
+
+    if (result.GetValue(dashboard) && (result.GetValue(compare) || result.GetValue(vault) is not null))
+    {
+        result.AddError("--dashboard cannot be combined with --compare or --vault");
     }
 });
 root.SetAction(async (parsed, _) =>
@@ -61,7 +67,7 @@ root.SetAction(async (parsed, _) =>
     {
         Transfers = transfers,
     };
-    return await RunAsync(parsed.GetValue(keep), folder => parsed.GetValue(compare) ? Comparison.RunAsync(plan, folder) : DemonstrateAsync(plan, kind, folder));
+    return await RunAsync(parsed.GetValue(keep), folder => parsed.GetValue(compare) ? Comparison.RunAsync(plan, folder) : DemonstrateAsync(plan, kind, folder, parsed.GetValue(dashboard)));
 });
 root.Subcommands.Add(GenerateCommand());
 root.Subcommands.Add(ValidateCommand());
@@ -157,11 +163,12 @@ static Task<int> PartOfTheShow(Func<Task<int>> run)
     return run();
 }
 
-static async Task<int> DemonstrateAsync(DemonstrationPlan plan, BankHostKind kind, string folder)
+static async Task<int> DemonstrateAsync(DemonstrationPlan plan, BankHostKind kind, string folder, bool withDashboard)
 {
     // Not through AnsiConsole, which would wrap the line.
     Console.WriteLine($"The bank runs on {Hosts.Describe(kind)}.");
     await using IBankHost bank = await Hosts.OpenAsync(kind, folder);
+    await using IAsyncDisposable? page = withDashboard ? await BankDashboard.StartAsync(bank.Client) : null;
     return await new Demonstration(plan).RunAsync(bank) ? 0 : 1;
 }
 

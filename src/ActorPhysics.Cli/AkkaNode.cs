@@ -45,7 +45,7 @@ internal static class AkkaNode
             .AddAkka(SystemName, akka => akka.ConfigureLoggers(logging => logging.ClearLoggers().AddLoggerFactory(loggers)).AddHocon(config, HoconAddMode.Prepend).WithActorPhysics())
             .BuildServiceProvider();
         ActorSystem system = await StartAsync(services).ConfigureAwait(false);
-        http?.Watch(system.GetActorPhysics().GetStatusAsync);
+        http?.Watch(system.GetActorPhysics());
         NodeLogging.Announce($"node {options.OwnNode.Name} serves at {options.Node.ClientAddress ?? options.OwnNode.Address}", format);
         if (await Task.WhenAny(stop, system.WhenTerminated).ConfigureAwait(false) != stop)
         {

@@ -343,7 +343,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     internal Task<ReadOnlyMemory<byte>> OrderAsync(NodeAddress node, RequestKind kind, GroupId group, byte[] operation, TimeSpan timeout, CancellationToken cancellation) =>
         OrderAsync(node, Prepare(kind, group, operation, timeout), cancellation);
 
-    private async Task<ReadOnlyMemory<byte>> OrderAsync(NodeAddress node, PendingRequest request, CancellationToken cancellation)
+    internal async Task<ReadOnlyMemory<byte>> OrderAsync(NodeAddress node, PendingRequest request, CancellationToken cancellation)
     {
         NodeLink link;
         lock (_core.Gate)

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Http.Dashboard;
 using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Requests;
 using Microsoft.AspNetCore.Builder;
@@ -19,7 +20,7 @@ using OpenTelemetry.Metrics;
 
 namespace ActorPhysics.Http;
 
-/// <summary>Serves <c>/healthz</c>, <c>/readyz</c> and <c>/metrics</c> for a node of either host, at <see cref="HttpSettings.Address"/>.</summary>
+/// <summary>Serves the dashboard, <c>/healthz</c>, <c>/readyz</c> and <c>/metrics</c> for a node of either host, at <see cref="HttpSettings.Address"/>.</summary>
 public sealed class MonitoringEndpoint : IAsyncDisposable
 {
     // They share the limit of open files with the journal.
@@ -31,6 +32,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
     private readonly MeterProvider _meters;
     private readonly IHost _host;
     private volatile Func<Task<NodeStatus>>? _status;
+    private volatile NodeDashboard? _dashboard;
 
     private MonitoringEndpoint(NodeOptions options, HostPort address, ILogger logger)
     {
@@ -50,7 +52,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
             .Build();
     }
 
-    /// <summary>Starts to listen. Call it before the node starts, so that liveness probes pass during a long recovery, and <see cref="Watch"/> after.</summary>
+    /// <summary>Starts to listen. Call it before the node starts, so that liveness probes pass during a long recovery, and <see cref="Watch(IMonitoredNode)"/> after.</summary>
     /// <returns>Null if <see cref="HttpSettings.Address"/> is not set.</returns>
     /// <exception cref="TransportConfigurationException">The address or the certificate cannot be used.</exception>
     public static async Task<MonitoringEndpoint?> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellation = default)
@@ -81,7 +83,14 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
     }
 
     /// <summary>Names the started node. Until then the endpoint reports that it is alive and not ready.</summary>
-    public void Watch(Func<Task<NodeStatus>> status) => _status = status;
+    public void Watch(IMonitoredNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        Watch(node.GetStatusAsync);
+    }
+
+    /// <summary>Names the source of the probes' answers. The dashboard is served only if that is a node's own <see cref="IMonitoredNode.GetStatusAsync"/>.</summary>
+    public void Watch(Func<Task<NodeStatus>> status) => (_status, _dashboard) = (status, status?.Target is IMonitoredNode node ? new NodeDashboard(node) : null);
 
     public async ValueTask DisposeAsync()
     {
@@ -133,10 +142,12 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
     {
         app.Use(next => context => context.Request.Path.Value switch
         {
-            not ("/healthz" or "/readyz" or "/metrics") => ReplyAsync(context, StatusCodes.Status404NotFound, "try /healthz, /readyz or /metrics"),
+            not ("/healthz" or "/readyz" or "/metrics") and var path when !DashboardSite.Paths.Contains(path) =>
+                ReplyAsync(context, StatusCodes.Status404NotFound, "try /, /healthz, /readyz or /metrics"),
             _ when context.Request.Method is not ("GET" or "HEAD") => ReplyAsync(context, StatusCodes.Status405MethodNotAllowed, "use GET"),
             "/metrics" => MaySeeDetails(context) ? next(context) : ReplyAsync(context, StatusCodes.Status403Forbidden, "a client certificate is required"),
-            var path => ProbeAsync(context, needsReady: path == "/readyz"),
+            ("/healthz" or "/readyz") and var path => ProbeAsync(context, needsReady: path == "/readyz"),
+            _ => _dashboard?.ServeAsync(context) ?? ReplyAsync(context, StatusCodes.Status503ServiceUnavailable, _status is null ? "starting" : "the dashboard needs Watch(node)"),
         });
         app.UseOpenTelemetryPrometheusScrapingEndpoint();
     }

@@ -17,7 +17,7 @@ public sealed class ProjectArrowTests
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects"],
         ["RocksDb"] = ["Actors"],
-        ["Http"] = ["Node"],
+        ["Http"] = ["Node", "Client"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],

@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Spaces;
+using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
@@ -31,6 +32,8 @@ internal sealed class AkkaBank : IBankHost
     }
 
     public PaymentProcess Payments { get; }
+
+    public ActorPhysicsClient Client => _physics.Client;
 
     /// <param name="isOneGroup">Whether all accounts are in a single group outside of the space, for comparisons.</param>
     public static async Task<IBankHost> StartAsync(string folder, bool areProcesses, bool isOneGroup)

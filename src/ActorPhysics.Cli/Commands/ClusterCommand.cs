@@ -20,7 +20,7 @@ internal static class ClusterCommand
         var config = new Option<string?>("--config") { Description = "A HOCON file that the nodes' configurations include, to change settings." };
         var restart = new Option<bool>("--restart") { Description = "Restart a node when its process dies.", DefaultValueFactory = _ => true };
         var spaces = new Option<bool>("--spaces") { Description = "Run a config group, which spaces need.", DefaultValueFactory = _ => true };
-        var httpPort = new Option<int?>("--http-port") { Description = "Serve /healthz, /readyz and /metrics: the first node's port; the others follow." };
+        var httpPort = new Option<int?>("--http-port") { Description = "Serve the dashboard, /healthz, /readyz and /metrics: the first node's port; the others follow." };
         Option<LogFormat> format = NodeLogging.FormatOption();
         var host = new Option<NodeHost?>("--host") { Description = "Standalone nodes or Akka.NET actor systems. By default what --data holds, else standalone." };
         var command = new Command(

@@ -54,7 +54,7 @@ internal static class NodeCommand
         await using MonitoringEndpoint? http = await MonitoringEndpoint.StartAsync(options, loggers).ConfigureAwait(false);
         await using var node = new Node(options, StateMachineRegistry.WithBuiltIns(), loggers);
         await node.StartAsync().ConfigureAwait(false);
-        http?.Watch(node.GetStatusAsync);
+        http?.Watch(node);
         NodeLogging.Announce($"node {options.OwnNode.Name} serves at {node.Address}", format);
         _ = StartingMemory.ReleaseAsync();
         await Task.WhenAny(stop.Task, node.Completion).ConfigureAwait(false);

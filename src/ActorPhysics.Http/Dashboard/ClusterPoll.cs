@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using ActorPhysics.Client.Causal;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Http.Dashboard;
+
+/// <summary>A node's status, or why there is none.</summary>
+internal sealed record NodeAnswer(ClusterNodeStatus Node, NodeStatus? Status, TimeSpan At, string? Trouble)
+{
+    public Wire.Protos.Causal.InspectReply? Causal { get; init; }
+}
+
+/// <summary>A replica as its own node reports it.</summary>
+internal sealed record PolledReplica(NodeAnswer Answer, GroupStatus Group, ReplicaStatus Status)
+{
+    public bool IsRunning => Status is { Role: not (ReplicaRole.Starting or ReplicaRole.Stopped or ReplicaRole.Repairing), StoppedBecause: "" };
+}
+
+/// <summary>The answers of one poll, and the overview that follows from them.</summary>
+internal sealed class ClusterPoll
+{
+    private readonly ClusterDiagnosis _diagnosis;
+    private readonly ImmutableArray<CausalSpaceStatus> _causal;
+
+    /// <param name="expected">Groups that exist, whether or not a replica answered.</param>
+    /// <param name="previous">The base of the rates; it is not retained.</param>
+    public ClusterPoll(NodeAnswer[] nodes, List<GroupRecord> expected, TimeSpan started, TimeSpan ended, ClusterPoll? previous)
+    {
+        (Nodes, Ended) = (nodes, ended);
+        Replicas = (from answer in nodes
+                    from status in answer.Status?.Groups ?? []
+                    from replica in status.Replicas
+                    where replica is { IsLocal: true, Role: not ReplicaRole.Retired }
+                    orderby status.Group, status.ConfigEpoch descending, status.LeaderEpoch descending, replica.Role != ReplicaRole.Leader, replica.Applied descending
+                    select new PolledReplica(answer, status, replica)).ToLookup(replica => replica.Group.Group);
+        _causal = CausalSpaceStatus.Of(nodes.Where(node => node.Causal is not null).Select(node => new CausalAnswer(default, node.Causal, Failure: null)));
+        _diagnosis = (previous?._diagnosis ?? ClusterDiagnosis.Empty).With(
+            new Survey(started, ended, [.. nodes.Select(node => node.Status).OfType<NodeStatus>()]) { ExpectedGroups = [.. expected.Select(group => group.Group)] });
+        GroupRow[] groups =
+        [
+            .. Replicas.Select(group => RowOf([.. group], previous?.Replicas[group.Key] ?? [])),
+            .. expected.Where(group => !Replicas.Contains(group.Group))
+                .Select(group => new GroupRow(IdOf(group.Group), group.Charter.Name, "no quorum") { Members = group.Configuration.Members.Length }),
+        ];
+        FindingRow[] findings = [.. _diagnosis.Findings.Select(found => new FindingRow(found.Title, found.Group == default ? null : IdOf(found.Group), found.Evidence, found.Advice))];
+        View = new ClusterView([.. nodes.Select(node => RowOf(node, groups))], groups, [.. _causal.Select(space => RowOf(space, previous))], findings, [.. _diagnosis.Checked]);
+    }
+
+    public NodeAnswer[] Nodes { get; }
+
+    public TimeSpan Ended { get; }
+
+    /// <summary>Of each group the best informed replica comes first: the leader, if there is one.</summary>
+    public ILookup<GroupId, PolledReplica> Replicas { get; }
+
+    public ClusterView View { get; }
+
+    public string NameOf(NodeId node) => Array.Find(Nodes, answer => answer.Node.Node == node)?.Node.Name ?? node.ToString();
+
+    // As text, since a JavaScript number has 53 bits.
+    private static string IdOf(GroupId group) => group.Value.ToString(CultureInfo.InvariantCulture);
+
+    private NodeRow RowOf(NodeAnswer answer, GroupRow[] groups) => new(
+        answer.Node.Name,
+        answer.Node.Address,
+        answer.Status?.Software,
+        answer.Trouble,
+        Replicas.Sum(group => group.Count(replica => replica.Answer.Node == answer.Node)),
+        groups.Count(group => group.Leader == answer.Node.Name));
+
+    private CausalRow RowOf(CausalSpaceStatus space, ClusterPoll? previous)
+    {
+        static long? EventsOf(CausalSpaceStatus? status) => status?.Replicas.Max(replica => (long?)replica.Events);
+
+        long? added = EventsOf(space) - EventsOf(previous?._causal.LastOrDefault(earlier => earlier.Name == space.Name));
+        CausalLag[] lags = [.. space.Replicas.SelectMany(replica => replica.WaitsFor)];
+        int running = space.Replicas.Count(replica => replica.Problem.Length == 0);
+        return new CausalRow(
+            space.Name, running, space.Replicas.Length, lags.Select(lag => lag.Events).DefaultIfEmpty().Max(), added >= 0 ? added / (Ended - previous!.Ended).TotalSeconds : null,
+            [.. lags.Where(lag => !lag.IsReachable).Select(lag => NameOf(lag.Node)).Distinct()]);
+    }
+
+    private static GroupRow RowOf(PolledReplica[] replicas, IEnumerable<PolledReplica> before)
+    {
+        PolledReplica best = replicas[0];
+        GroupConfiguration? configuration = best.Group.Configuration;
+        PolledReplica[] members = [.. replicas.Where(replica => replica.Group.Incarnation == best.Group.Incarnation && configuration?.Find(replica.Status.Replica) is not null)];
+        ReplicaId[] running = [.. members.Where(replica => replica.IsRunning).Select(replica => replica.Status.Replica)];
+        bool leads = best.Status.Role == ReplicaRole.Leader;
+        string state = configuration?.Quorums is not { } quorums || !quorums.IsCommitQuorum(quorums.SetOf([.. running.Intersect(quorums.Members)])) ? "no quorum"
+            : !leads ? "no leader"
+            : running.Length < configuration.Members.Length ? "degraded"
+            : "ok";
+
+        // The leader knows the lag of the members that have confirmed anything to it; each member knows what it has yet to apply.
+        ReplicaStatus[] heard = [.. best.Group.Replicas.Where(peer => peer.IsLocal || peer.Durable > LogIndex.Zero)];
+        ulong lag = members.Where(member => member.Status.Role != ReplicaRole.Starting)
+            .Select(member => (heard.Any(peer => peer.Replica == member.Status.Replica) ? member : best).Status.Committed.DistanceFrom(member.Status.Applied))
+            .Concat(heard.Select(peer => peer.LagEntries)).Max();
+        GroupActivity? activity = best.Group.Activity;
+        double? writes = RateOf(best, before, counted => counted.Commands);
+        return new GroupRow(IdOf(best.Group.Group), best.Group.Name, state)
+        {
+            Leader = leads ? best.Answer.Node.Name : null,
+            Epoch = best.Group.LeaderEpoch.Value,
+            Running = running.Length,
+            Members = configuration?.Members.Length ?? replicas.Length,
+            Lag = lag,
+            Writes = writes,
+            Reads = writes is null ? null : replicas.Sum(replica => RateOf(replica, before, counted => counted.Reads)),
+            LatencyMs = leads && activity?.WriteLatency > TimeSpan.Zero ? activity.WriteLatency.TotalMilliseconds : null,
+            EffectsOwed = activity?.EffectsOwed,
+            DeadLetters = activity?.DeadLetters,
+        };
+    }
+
+    /// <summary>Null unless the same process reported the counter before.</summary>
+    private static double? RateOf(PolledReplica now, IEnumerable<PolledReplica> before, Func<GroupActivity, ulong> counter) =>
+        before.FirstOrDefault(replica => replica.Answer.Status!.Run == now.Answer.Status!.Run && replica.Status.Replica == now.Status.Replica) is { Group.Activity: { } earlier } then
+        && now.Group.Activity is { } later && counter(later) >= counter(earlier)
+            ? Math.Round((counter(later) - counter(earlier)) / (now.Answer.At - then.Answer.At).TotalSeconds, 1)
+            : null;
+}

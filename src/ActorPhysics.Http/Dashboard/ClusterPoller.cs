@@ -1,0 +1,93 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Causal;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Http.Dashboard;
+
+/// <summary>Asks all nodes for their status when a viewer wants it. Viewers share polls, so their number does not load the cluster.</summary>
+internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
+{
+    private const int GroupsPerPage = 250;
+
+    private static readonly byte[] InspectCausal = new CausalRequest { Inspect = new Inspect() }.ToByteArray();
+    private static readonly TimeSpan FreshFor = TimeSpan.FromSeconds(1);
+
+    // After a longer gap, nothing is known about the time between two polls.
+    private static readonly TimeSpan MaxGap = TimeSpan.FromSeconds(15);
+
+    private readonly long _origin = time.GetTimestamp();
+    private readonly Lock _gate = new();
+    private Task<ClusterPoll>? _running;
+    private ClusterPoll? _last;
+
+    private TimeSpan Now => time.GetElapsedTime(_origin);
+
+    public Task<ClusterPoll> LatestAsync()
+    {
+        lock (_gate)
+        {
+            if (_running is null || (_running.IsCompleted && (_last is null || Now - _last.Ended >= FreshFor)))
+            {
+                _running = Task.Run(PollAsync);
+            }
+
+            return _running;
+        }
+    }
+
+    private async Task<ClusterPoll> PollAsync()
+    {
+        TimeSpan started = Now;
+        NodeAnswer[] known = NodesNamedIn(_last?.Nodes ?? []).Any() ? _last!.Nodes : await AskAsync(await source.SeedsAsync().ConfigureAwait(false)).ConfigureAwait(false);
+        NodeAnswer[] answers = NodesNamedIn(known).Any() ? await AskAsync(NodesNamedIn(known)).ConfigureAwait(false) : known;
+        List<GroupRecord> expected = Array.TrueForAll(answers, answer => answer.Status is not null) ? [] : await ExpectedGroupsAsync(answers).ConfigureAwait(false);
+        return _last = new ClusterPoll(answers, expected, started, Now, started - _last?.Ended < MaxGap ? _last : null);
+    }
+
+    private static IEnumerable<ClusterNodeStatus> NodesNamedIn(NodeAnswer[] answers) => answers
+        .SelectMany(answer => answer.Status?.Nodes ?? [])
+        .OrderBy(node => (node.Node, node.Address.Length == 0))
+        .DistinctBy(node => node.Node);
+
+    private Task<NodeAnswer[]> AskAsync(IEnumerable<ClusterNodeStatus> nodes) => Task.WhenAll(nodes.Select(AskAsync));
+
+    private async Task<NodeAnswer> AskAsync(ClusterNodeStatus node)
+    {
+        PeerAnswer[] answers = await Task.WhenAll(
+            source.AskAsync(node, default, RequestKind.Status, StatusOperation.EvidenceRequest),
+            source.AskAsync(node, default, RequestKind.Causal, InspectCausal)).ConfigureAwait(false);
+        if (!answers[0].IsDone || !NodeStatus.TryRead(answers[0].Result.Span, out NodeStatus? status) || status.Node != node.Node)
+        {
+            return new NodeAnswer(node, Status: null, Now, answers[0].IsDone ? "the answer is not this node's status" : answers[0].Detail);
+        }
+
+        return new NodeAnswer(node, status, Now, Trouble: null)
+        {
+            Causal = answers[1].IsDone && GeneratedMessages.TryParse(InspectReply.Parser, answers[1].Result.Span, out InspectReply? reply) ? reply : null,
+        };
+    }
+
+    /// <summary>Only the config group knows of a shard whose nodes are all down. A follower read needs no quorum.</summary>
+    private async Task<List<GroupRecord>> ExpectedGroupsAsync(NodeAnswer[] answers)
+    {
+        var groups = new List<GroupRecord>();
+        NodeAnswer? host = answers.MaxBy(answer => answer.Status?.Groups.FirstOrDefault(group => group.Group == answer.Status.ConfigGroup)?.Replicas.Max(replica => replica.Applied));
+        GroupId config = host?.Status?.ConfigGroup ?? default;
+        for (bool hasMore = config != default; hasMore;)
+        {
+            byte[] query = ConfigCodec.Encode(new AskGroups("", groups is [.., var last] ? new GroupId(last.Group.Value + 1) : default, GroupsPerPage));
+            byte[] read = ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = query, Level = ConsistencyLevel.FollowerRead });
+            PeerAnswer answer = await source.AskAsync(host!.Node, config, RequestKind.Read, read).ConfigureAwait(false);
+            GroupsAnswer? page = answer.IsDone && ConfigCodec.TryRead(answer.Result.Span, out ConfigAnswer? known, out _) ? known as GroupsAnswer : null;
+            groups.AddRange(page?.Groups ?? []);
+            hasMore = page is { More: true, Groups.IsEmpty: false };
+        }
+
+        return groups.FindAll(group => group.Stage == GroupStage.Serving);
+    }
+}

@@ -1,0 +1,55 @@
+// The JSON of ../Views.cs.
+interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[] }
+interface NodeRow { name: string; address: string; software: string | null; trouble: string | null; replicas: number; leads: number }
+interface CausalRow { name: string; running: number; members: number; lag: number; writes: number | null; unreachable: string[] }
+interface FindingRow { title: string; group: string | null; evidence: string; advice: string }
+
+type GroupState = "ok" | "degraded" | "no leader" | "no quorum";
+interface GroupRow {
+  id: string;
+  name: string;
+  state: GroupState;
+  space: string | null;
+  leader: string | null;
+  epoch: number;
+  running: number;
+  members: number;
+  lag: number | null;
+  writes: number | null;
+  reads: number | null;
+  latencyMs: number | null;
+  effectsOwed: number | null;
+  deadLetters: number | null;
+}
+
+interface GroupView {
+  keys: string | null;
+  members: MemberRow[];
+  lines: LineView[];
+  logNotes: string[];
+  entry: EntryView | null;
+  effects: EffectRow[];
+  effectsNote: string | null;
+}
+interface MemberRow { node: string; replica: string; role: string; trouble: string | null; boundaries: number[] | null }
+interface EffectRow { id: string; destination: string; key: string; emittedAtMs: number; givenUp: string | null }
+
+type Fate = "committed" | "uncommitted" | "pruned" | "unknown";
+interface PositionView { epoch: number; index: number }
+interface LineView { fate: Fate; fork: PositionView | null; runs: PositionView[]; last: number; holders: string[] }
+interface EntryView {
+  index: number;
+  epoch: number | null;
+  fate: Fate | "trimmed" | "absent";
+  coordinate: string | null;
+  content: string | null;
+  holders: string[];
+  certificate: CertificateView | null;
+}
+interface CertificateView {
+  frontier: PositionView;
+  configEpoch: number;
+  leader: string;
+  isDurable: boolean;
+  acknowledgements: { member: string; held: number }[];
+}

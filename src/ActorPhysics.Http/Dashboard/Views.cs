@@ -1,0 +1,55 @@
+using System.Text.Json.Serialization;
+
+namespace ActorPhysics.Http.Dashboard;
+
+/// <summary>What the page is sent. Page/views.d.ts declares the same shapes.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(ClusterView))]
+[JsonSerializable(typeof(GroupView))]
+internal sealed partial class Views : JsonSerializerContext;
+
+internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow[] CausalSpaces, FindingRow[] Findings, string[] Checked);
+
+internal sealed record NodeRow(string Name, string Address, string? Software, string? Trouble, int Replicas, int Leads);
+
+/// <summary>A null figure is unknown. Rates are per second.</summary>
+internal sealed record GroupRow(string Id, string Name, string State)
+{
+    public string? Space => Name.LastIndexOf('/') is > 0 and var slash ? Name[..slash] : null;
+    public string? Leader { get; init; }
+    public ulong Epoch { get; init; }
+    public int Running { get; init; }
+    public int Members { get; init; }
+    public ulong? Lag { get; init; }
+    public double? Writes { get; init; }
+    public double? Reads { get; init; }
+    public double? LatencyMs { get; init; }
+    public uint? EffectsOwed { get; init; }
+    public uint? DeadLetters { get; init; }
+}
+
+internal sealed record CausalRow(string Name, int Running, int Members, long Lag, double? Writes, string[] Unreachable);
+
+internal sealed record FindingRow(string Title, string? Group, string Evidence, string Advice);
+
+/// <param name="LogNotes">Contradictions, and why a part of the history is missing.</param>
+/// <param name="EffectsNote">Why effects are not listed.</param>
+internal sealed record GroupView(string? Keys, MemberRow[] Members, LineView[] Lines, string[] LogNotes, EntryView? Entry, EffectRow[] Effects, string? EffectsNote);
+
+/// <param name="Boundaries">Trimmed, stable for reads, applied, committed, durable, appended; null if the member does not answer.</param>
+internal sealed record MemberRow(string Node, string Replica, string Role, string? Trouble, ulong[]? Boundaries);
+
+/// <summary>The trunk, or a branch that follows the entry <paramref name="Fork"/>.</summary>
+/// <param name="Runs">The first entry of each epoch.</param>
+internal sealed record LineView(string Fate, PositionView? Fork, PositionView[] Runs, ulong Last, string[] Holders);
+
+internal sealed record PositionView(ulong Epoch, ulong Index);
+
+internal sealed record EntryView(ulong Index, ulong? Epoch, string Fate, string? Coordinate, string? Content, string[] Holders, CertificateView? Certificate);
+
+internal sealed record CertificateView(PositionView Frontier, ulong ConfigEpoch, string Leader, bool IsDurable, AcknowledgementRow[] Acknowledgements);
+
+internal sealed record AcknowledgementRow(string Member, ulong Held);
+
+/// <param name="GivenUp">Null unless it is a dead letter.</param>
+internal sealed record EffectRow(string Id, string Destination, string Key, ulong EmittedAtMs, string? GivenUp);

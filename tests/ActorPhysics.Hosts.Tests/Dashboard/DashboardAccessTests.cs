@@ -1,0 +1,109 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
+using ActorPhysics.Akka;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Tests.Transport;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Http;
+using ActorPhysics.Testing;
+using Akka.Actor;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorPhysics.Hosts.Tests.Dashboard;
+
+public sealed class DashboardAccessTests : IDisposable
+{
+    private const string Pattern = "node-{node}.test";
+
+    private readonly CertificateMaker _certificates = new();
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Theory]
+    [BothHosts]
+    public async Task A_viewer_sees_what_its_certificate_or_the_application_allows(Host host)
+    {
+        TlsOptions files = _certificates.Issue("node", ["node-1.test"]);
+        string settings = $$"""
+            transport.tls { enabled = true, certificate = "{{files.CertificatePath}}", key = "{{files.KeyPath}}", ca = "{{files.AuthorityPath}}", node-name-pattern = "{{Pattern}}" }
+            """;
+        const string Grants = "access.grants = [ { client = admin, role = admin }, { client = reader, role = read, group = mail }, { client = other, role = admin, group = shop-2 } ]";
+        await using var shop = new ShopApplication(host, groups: 2, $"{settings}\n{Grants}");
+        shop.App.MapActorPhysicsDashboard();
+        shop.App.MapActorPhysicsDashboard("/staff").RequireAuthorization();
+        shop.App.MapActorPhysicsDashboard("/open").AllowAnonymous();
+        await shop.App.StartAsync(CancellationToken.None);
+        Coordinate written = await shop.EmitAsync("customer-7", new ClientTlsOptions
+        {
+            Certificate = Issue("admin"),
+            TrustedRoots = [X509CertificateLoader.LoadCertificateFromFile(_certificates.AuthorityPath)],
+            NodeNamePattern = Pattern,
+        });
+
+        foreach (string path in (string[])["", "cluster.json", "group.json?group=1"])
+        {
+            await GetAsync($"{shop.Url}/actorphysics/{path}", HttpStatusCode.Forbidden, "RequireAuthorization");
+            await GetAsync($"{shop.Url}/staff/{path}", HttpStatusCode.Unauthorized);
+        }
+
+        JsonNode entry = JsonNode.Parse(await GetAsync($"{shop.Url}/open/group.json?group=1&entry={written.Index}", HttpStatusCode.OK, "acknowledgements"))!["entry"]!;
+        Assert.Equal((written.ToString(), "committed"), ((string?)entry["coordinate"], (string?)entry["fate"]));
+        await GetAsync($"{shop.Url}/open/group.json?group=1&entry={ulong.MaxValue}", HttpStatusCode.OK, "absent");
+        await GetAsync($"{shop.Url}/open/group.json?group=1&entry=-1", HttpStatusCode.BadRequest);
+        await GetAsync($"{shop.Url}/open/group.json?group=9", HttpStatusCode.NotFound);
+
+        int[] ports = LoopbackPorts.Find(2);
+        IMonitoredNode node = shop.App.Services.GetService<IMonitoredNode>() ?? shop.App.Services.GetRequiredService<ActorSystem>().GetActorPhysics();
+        await using MonitoringEndpoint secure = await StartAsync(ports[0], $"{settings}, http.always-tls = true");
+        await using MonitoringEndpoint plain = await StartAsync(ports[1], settings);
+        secure.Watch(node);
+        plain.Watch(node.GetStatusAsync);
+        string url = $"https://127.0.0.1:{ports[0]}/group.json?group=1";
+        await GetAsync($"http://127.0.0.1:{ports[1]}/cluster.json", HttpStatusCode.Forbidden, "always-tls", host: "localhost");
+        await GetAsync($"http://127.0.0.1:{ports[1]}/cluster.json", HttpStatusCode.Forbidden, "as localhost");
+        await GetAsync(url, HttpStatusCode.Forbidden, "certificate");
+        await GetAsync(url, HttpStatusCode.Forbidden, "lacks the role read", "stranger");
+        Assert.Empty(JsonNode.Parse(await GetAsync(url, HttpStatusCode.OK, "lacks the role read in group", "other"))!["lines"]!.AsArray());
+        Assert.DoesNotContain("customer-7", await GetAsync(url, HttpStatusCode.OK, "acknowledgements", "reader"), StringComparison.Ordinal);
+        Assert.DoesNotContain("payload", await GetAsync(url, HttpStatusCode.OK, "customer-7", "admin"), StringComparison.OrdinalIgnoreCase);
+    }
+
+    private static async Task<MonitoringEndpoint> StartAsync(int port, string settings) =>
+        (await MonitoringEndpoint.StartAsync(NodeOptions.FromText($"actorphysics {{ {settings}, http.address = \"127.0.0.1:{port}\" }}"), NullLoggerFactory.Instance))!;
+
+    /// <summary>Asks until the answer is as expected, since a busy node may miss a poll.</summary>
+    private async Task<string> GetAsync(string url, HttpStatusCode expected, string text = "", string? viewer = null, string host = "node-1.test")
+    {
+        var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        trust.CustomTrustStore.ImportFromPemFile(_certificates.AuthorityPath);
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions = { CertificateChainPolicy = trust, ClientCertificates = viewer is null ? null : [Issue(viewer)] },
+        });
+        http.DefaultRequestHeaders.Host = host;
+        string body = "";
+        await Cli.Tests.Eventually.HoldsAsync(
+            async () =>
+            {
+                using HttpResponseMessage response = await http.GetAsync(url);
+                body = await response.Content.ReadAsStringAsync();
+                Assert.True(expected == HttpStatusCode.OK || response.StatusCode == expected, $"{url} answered {response.StatusCode}: {body}");
+                return response.StatusCode == expected && body.Contains(text, StringComparison.Ordinal);
+            },
+            () => $"{url} never said '{text}': {body}");
+        return body;
+    }
+
+    private X509Certificate2 Issue(string name)
+    {
+        TlsOptions files = _certificates.Issue(name, [name]);
+        return X509Certificate2.CreateFromPemFile(files.CertificatePath, files.KeyPath);
+    }
+}
