@@ -48,7 +48,8 @@ internal sealed class DesignCard(HostedGroup group)
         Observation(),
         Coordination(),
         "A command in a session takes effect exactly once, however often it is retried: replicas deduplicate by session and sequence number. "
-            + $"This node founds groups with up to {Protocol.Session.MaxSessions} sessions, which expire after {Text(Protocol.Session.Timeout)} idle. After a timeout the outcome is unknown.",
+            + $"This node founds groups with up to {Protocol.Session.MaxSessions} sessions, which expire after {Text(Protocol.Session.Timeout)} idle. "
+            + "After a timeout the outcome is unknown. A weak write takes effect at most once.",
         $"Partial synchrony. The leader sends heartbeats every {Text(Protocol.HeartbeatInterval)}; a follower suspects it after {Text(Protocol.ElectionTimeout.Min)} to {Text(Protocol.ElectionTimeout.Max)}. "
             + (Protocol.Quiescence.Enabled ? $"After {Text(Protocol.Quiescence.After)} idle the heartbeats stop, and a lost link wakes the group. " : "")
             + (Protocol.Lease.Enabled ? $"Lease reads assume a clock drift within {Protocol.Lease.MaxClockDrift}." : "Linearizable reads assume nothing about clocks."),
@@ -109,18 +110,20 @@ internal sealed class DesignCard(HostedGroup group)
             : $"States are not compared, because the machine does not implement {nameof(ICanonicalState)}.");
 
     private string Retention() =>
-        $"A snapshot is due after {Size(_options.Snapshots.EveryLogBytes)} of log{(_options.Snapshots.EveryEntries is { } entries ? $" or {entries} entries" : "")}; {_options.Snapshots.Keep} are kept. "
+        $"The state is kept {(_state.Definition.Disk is null ? "in memory" : "on disk, in RocksDB")}. "
+        + $"A snapshot is due after {Size(_options.Snapshots.EveryLogBytes)} of log{(_options.Snapshots.EveryEntries is { } entries ? $" or {entries} entries" : "")}; {_options.Snapshots.Keep} are kept. "
         + "The log is trimmed only behind a durable snapshot. A follower at or above T catches up from the log; below T it is sent a snapshot."
         + (_state.Machine is StreamMachine ? " Events are kept by each stream's own retention, which 'actorphysics streams describe' shows." : "");
 
     private string Observation() =>
-        "The leader takes writes. A strong read waits until A reaches a C that a quorum has confirmed, and carries a read certificate. "
+        "The leader takes writes; any replica queues a weak write, which may be lost. A strong read waits until A reaches a C that a quorum has confirmed, and carries a read certificate. "
         + (Protocol.Lease.Enabled ? $"A lease read is served by the leader alone, under a lease of {Text(Protocol.Lease.Duration)}. " : "Lease reads are off. ")
+        + "A quorum read waits for the highest D among voters that meet every commit quorum. A bounded read needs a recent proof, and a causal read an A that covers its token. "
         + "A follower read returns any replica's A, and may be stale.";
 
     private string Coordination() =>
-        "These coordinate with a quorum: writes, strong reads, transactions and membership changes. "
-        + $"These do not: follower reads{(Protocol.Lease.Enabled ? ", and lease reads while the lease holds" : "")}.";
+        "These coordinate with a quorum: writes, strong and quorum reads, transactions and membership changes. "
+        + $"These do not: follower and causal reads, queueing a weak write, bounded reads while the proof is fresh{(Protocol.Lease.Enabled ? ", and lease reads while the lease holds" : "")}.";
 
     private static string JournalOf(NodeCore node) => node.Ports.JournalPlugin is { } plugin ? $"the Akka.Persistence plugin {plugin}" : node.Options.Journal.Kind switch
     {

@@ -83,7 +83,10 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
             SnapshotVerifier verifier = State.Definition.Verifier;
             IStateCapture capture = verifier.Capture(State.Machine);
             (ulong Digest, long Bytes) result = default;
-            node.Audit.RunAside(cancellation => result = Hash(verifier, capture, cancellation), fault => OnHashed(result, fault));
+            if (!node.Audit.TryRunAside(cancellation => result = Hash(verifier, capture, cancellation), fault => OnHashed(result, fault)))
+            {
+                capture.Dispose();
+            }
         }
         catch (Exception fault)
         {

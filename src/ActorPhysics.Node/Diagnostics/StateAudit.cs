@@ -46,16 +46,20 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
         return digests;
     }
 
-    public void RunAside(Action<CancellationToken> work, Action<Exception?> then)
+    /// <returns>False if the node is stopping.</returns>
+    public bool TryRunAside(Action<CancellationToken> work, Action<Exception?> then)
     {
         lock (_gate)
         {
-            if (!_stopping.IsCancellationRequested)
+            if (_stopping.IsCancellationRequested)
             {
-                _hashing++;
-                _worker ??= new BackgroundWorker($"{node.Options.OwnNode.Name}-digests");
-                _worker.Start(new BlockingJob(() => work(_stopping.Token), Finish), node.Loop);
+                return false;
             }
+
+            _hashing++;
+            _worker ??= new BackgroundWorker($"{node.Options.OwnNode.Name}-digests");
+            _worker.Start(new BlockingJob(() => work(_stopping.Token), Finish), node.Loop);
+            return true;
         }
 
         void Finish(Exception? fault)
