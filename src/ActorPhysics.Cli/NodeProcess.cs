@@ -51,8 +51,8 @@ internal sealed class NodeProcess(string name, string configFile, bool restart, 
 
             Console.Error.WriteLine($"{Name}: process {process.Id} ended with code {code}");
 
-            // An actor system takes longer than the shortest life to find that it cannot start.
-            if (!restart || (Host == NodeHost.Akka && code is ExitCodes.Usage or ExitCodes.CannotStart) || (code < KilledBySignal && Stopwatch.GetElapsedTime(started) < ShortestLife))
+            // Refused settings stay refused, however slow the start was. An actor system takes longer than the shortest life to find that it cannot start.
+            if (!restart || code == ExitCodes.Usage || (Host == NodeHost.Akka && code == ExitCodes.CannotStart) || (code < KilledBySignal && Stopwatch.GetElapsedTime(started) < ShortestLife))
             {
                 return code.Value == ExitCodes.Done ? ExitCodes.Failed : code.Value;
             }
