@@ -28,9 +28,9 @@ internal sealed class DesignCard(HostedGroup group)
         $"The state machine '{_state.Definition.Name}', version {_state.Definition.Version}, as one linearizable object. All replicas apply the same commands in the same order.",
         "A line: one totally ordered log, agreed by consensus.",
         Failures(),
-        $"One leader per epoch, elected by {Quorum(_configuration.Quorums.Rule, QuorumPhase.Election)} after a pre-vote. Messages of older epochs are refused. "
+        $"One leader per epoch, elected by {QuorumSummary.Describe(_configuration.Quorums.Rule, QuorumPhase.Election)} after a pre-vote. Messages of older epochs are refused. "
             + "An entry's coordinate is (group, config epoch, leader epoch, index).",
-        $"An entry of the leader's own epoch commits when it is {(IsDurable ? "durable" : "appended")} on {Quorum(_configuration.Quorums.Rule, QuorumPhase.Commit)}. "
+        $"An entry of the leader's own epoch commits when it is {(IsDurable ? "durable" : "appended")} on {QuorumSummary.Describe(_configuration.Quorums.Rule, QuorumPhase.Commit)}. "
             + "Earlier entries commit with it. The commit certificate lists the acknowledgements.",
         Boundaries(),
         Retention(),
@@ -82,23 +82,9 @@ internal sealed class DesignCard(HostedGroup group)
         ];
     }
 
-    /// <summary>How many voters may fail, whichever they are, while the rest can elect and commit.</summary>
-    internal static int Tolerance(QuorumRule rule) => rule switch
-    {
-        MajorityRule majority => (majority.Voters.Length - 1) / 2,
-        FlexibleRule flexible => flexible.Voters.Length - Math.Max(flexible.ElectionSize, flexible.CommitSize),
-        WeightedRule weighted => Enumerable.Range(1, weighted.Voters.Length)
-            .Count(failed => weighted.Voters.Select(voter => voter.Weight).OrderDescending().Skip(failed).Sum() >= Math.Max(weighted.ElectionWeight, weighted.CommitWeight)),
-        FailureDomainRule zoned => zoned.Voters.CountBy(voter => voter.Domain).Select(zone => (zone.Value + 1) / 2).Order()
-            .SkipLast(Math.Max(Zones(zoned, QuorumPhase.Election), Zones(zoned, QuorumPhase.Commit)) - 1).Sum() - 1,
-        JointRule joint => Math.Min(Tolerance(joint.Old), Tolerance(joint.New)),
-        ByzantineRule byzantine => byzantine.Faults,
-        _ => 0,
-    };
-
     private string Failures()
     {
-        int tolerated = Math.Min(Tolerance(_configuration.Quorums.Rule), _configuration.Members.Count(member => member.Role == MemberRole.Voter) - 1);
+        int tolerated = Math.Min(QuorumSummary.Tolerance(_configuration.Quorums.Rule), _configuration.Members.Count(member => member.Role == MemberRole.Voter) - 1);
         return $"The model is {_configuration.FailureModel}: a replica that fails {(IsDurable ? "returns with what its journal made durable" : "never returns under its identity")}. "
             + $"The journal is {JournalOf(group.Node)}. The group tolerates the failure of {tolerated} of its {_configuration.Quorums.Members.Length} voters.";
     }
@@ -131,19 +117,6 @@ internal sealed class DesignCard(HostedGroup group)
         JournalKind.Sqlite => "a SQLite database",
         _ => "a write-ahead log with fsync",
     };
-
-    private static string Quorum(QuorumRule rule, QuorumPhase phase) => rule switch
-    {
-        MajorityRule majority => $"a majority ({(majority.Voters.Length / 2) + 1} of {majority.Voters.Length} voters)",
-        FlexibleRule flexible => $"a flexible quorum ({(phase == QuorumPhase.Election ? flexible.ElectionSize : flexible.CommitSize)} of {flexible.Voters.Length} voters)",
-        WeightedRule weighted => $"a weighted quorum (weight {(phase == QuorumPhase.Election ? weighted.ElectionWeight : weighted.CommitWeight)} of {weighted.Voters.Sum(voter => voter.Weight)})",
-        FailureDomainRule zoned => $"a majority in each of {Zones(zoned, phase)} zones",
-        JointRule joint => $"{Quorum(joint.Old, phase)} of the old members and {Quorum(joint.New, phase)} of the new",
-        _ => "a Byzantine quorum",
-    };
-
-    private static int Zones(FailureDomainRule rule, QuorumPhase phase) =>
-        (phase == QuorumPhase.Election ? rule.ElectionDomains : rule.CommitDomains) ?? ((rule.Voters.DistinctBy(voter => voter.Domain).Count() / 2) + 1);
 
     private static string Text(TimeSpan time) =>
         time.TotalSeconds < 1 ? Figure(time.TotalMilliseconds, "ms") : time.TotalMinutes < 2 ? Figure(time.TotalSeconds, "s") : Figure(time.TotalMinutes, "min");

@@ -1,6 +1,5 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Hosting.Diagnostics;
 
 namespace ActorPhysics.Hosting.Tests.Diagnostics;
 
@@ -23,7 +22,7 @@ public sealed class DesignCardTests
             var quorums = QuorumSystem.Create(rule);
             int mostStuck = Enumerable.Range(0, 1 << ids.Length).Select(bits => new MemberSet((ulong)bits))
                 .Where(alive => !quorums.IsElectionQuorum(alive) || !quorums.IsCommitQuorum(alive)).Max(alive => alive.Count);
-            Assert.Equal(ids.Length - mostStuck - 1, DesignCard.Tolerance(rule));
+            Assert.Equal(ids.Length - mostStuck - 1, QuorumSummary.Tolerance(rule));
         });
     }
 }
