@@ -72,6 +72,7 @@ internal static class ConfigSamples
         new FinishHandoff(new HandoffId(2)),
         new CancelHandoff(new HandoffId(2)),
         new ForgetGroup(SomeGroup),
+        new ChangeCausalMember("carts", new NodeId(3), CausalMemberChange.Remove, IfVersion: 4),
     ];
 
     public static ImmutableArray<ConfigResult> Results { get; } =
