@@ -21,7 +21,7 @@ internal static class PersistenceComparison
     {
         using var system = ActorSystem.Create("benchmark", ConfigurationFactory.ParseString($$"""
             akka.loglevel = warning
-            {{ActorPhysicsPersistence.JournalId}}.contact-points = {{JsonSerializer.Serialize(nodes.Split(','))}}
+            {{ActorPhysicsPersistence.JournalId}} { start-timeout = 2 m, contact-points = {{JsonSerializer.Serialize(nodes.Split(','))}} }
             {{Sql}} { provider-name = "PostgreSQL.15", connection-string = {{JsonSerializer.Serialize(postgres)}} }
             """).WithFallback(SqlPersistence.DefaultConfiguration));
         await ActorPhysicsPersistence.Get(system).ReadyAsync();

@@ -98,7 +98,7 @@ internal sealed class PluginConnection
     {
         try
         {
-            // Akka gives up on the check after its ask timeout, which may be shorter than ours.
+            // A health probe does not wait as long as a request.
             await CallAsync(streams => streams.FeedEndAsync(cancellation)).WaitAsync(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false);
             return new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "Every shard has a quorum.");
         }

@@ -16,7 +16,7 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly ControlClient _control = new(client);
-    private Exception _obstacle = new QuorumUnavailableException(settings.Space.Name, new TimeoutException("The cluster or the space is still starting."));
+    private Exception? _obstacle;
 
     public async Task RunAsync(Task nodeStarted)
     {
@@ -31,7 +31,7 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
         }
         catch (Exception ended) when (deadline.IsCancellationRequested && ended is OperationCanceledException or OutcomeUnknownException)
         {
-            throw _obstacle;
+            throw _obstacle ?? new QuorumUnavailableException(settings.Space.Name, new TimeoutException("The cluster or the space is still starting."));
         }
     }
 
@@ -41,6 +41,11 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
         try
         {
             SpaceAnswer answer = await client.AskAsync<SpaceAnswer>(new AskSpace(wanted.Name, default), settings.RequestTimeout, cancellation).ConfigureAwait(false);
+            if (_obstacle is QuorumUnavailableException || answer.Summary is not null)
+            {
+                _obstacle = null;
+            }
+
             if (answer.Summary is { } found)
             {
                 return found.Settings.Specification == wanted.Specification
@@ -62,6 +67,11 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
         {
             // If no node answers, the reports say why: a refused connection, or a certificate.
             var nodes = await client.SurveyAsync(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
+            if (nodes.TrueForAll(node => node.Status is { } status && status.ConfigGroup == default))
+            {
+                throw new PhysicsConfigurationException($"{settings.Id}: the cluster has no config group, which spaces need. `actorphysics cluster` has one with --spaces");
+            }
+
             _obstacle = new QuorumUnavailableException(
                 wanted.Name, nodes.TrueForAll(node => node.Status is null) ? new ClusterUnreachableException(string.Join(' ', nodes.Select(node => node.Trouble))) : failure);
             return false;

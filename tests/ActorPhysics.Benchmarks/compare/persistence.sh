@@ -34,4 +34,4 @@ await is_synchronous
 settle 3 'actorphysics { groups = [ { id = 1, name = config, machine = config, members = [1, 2, 3] } ], config.group = 1 }'
 start_nodes 3
 pg postgres --version
-"$benchmarks" persistence "$nodes" "Host=127.0.0.1;Port=$port;Username=benchmark;Database=postgres" "$seconds"
+"$benchmarks" persistence "$nodes" "Host=127.0.0.1;Port=$port;Username=benchmark;Database=postgres" "$seconds" || { tail -n 10 n?.log >&2; exit 1; }

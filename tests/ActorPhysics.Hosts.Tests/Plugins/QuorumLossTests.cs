@@ -16,17 +16,22 @@ public sealed class QuorumLossTests
 
         await cluster.KillAsync(2);
         Task<SaveSnapshotFailure> save = saver.CallAsync<SaveSnapshotFailure>(self => self.SaveSnapshot("state"));
+        Task<PersistenceHealthCheckResult> health = HealthAsync(system);
 
         // More failures than Akka's default circuit breaker takes.
         Task[] calls = [writer.PersistAsync("uncertain"), .. Enumerable.Range(0, 12).Select(number => Entity.StartAsync(system, $"other-{number}"))];
         await Assert.AllAsync(calls, call => Assert.ThrowsAsync<QuorumUnavailableException>(() => call));
         Assert.Contains("No quorum", (await save).Cause.Message, StringComparison.Ordinal);
+        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await health).Status);
 
         await cluster.StartAsync(2);
         List<object> settled = (await WriteAsync(system, "writer", "after")).Recovered.Events;
         Assert.Contains("before", settled);
         Assert.Equal([.. settled, "after"], (await WriteAsync(system, "writer", "last")).Recovered.Events.Take(settled.Count + 1));
+        await HostCluster.UntilAsync(async () => (await HealthAsync(system)).Status == PersistenceHealthStatus.Healthy);
     }
+
+    private static Task<PersistenceHealthCheckResult> HealthAsync(ActorSystem system) => Persistence.Instance.Apply(system).CheckJournalHealthAsync(null);
 
     // An election or a busy machine can outlast the short timeout. Like a supervisor, this starts the actor again.
     private static async Task<Entity> WriteAsync(ActorSystem system, string id, string text)
