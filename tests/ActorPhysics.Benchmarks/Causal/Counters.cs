@@ -58,12 +58,13 @@ internal sealed class DistributedDataCounters(TestCluster nodes) : ICounters
         {
             // The kit always starts ActorPhysics. A group of one member replicates nothing.
             NodeConfig = node => $$"""
-                akka.loglevel = OFF
+                akka.loglevel = ERROR
                 actorphysics.groups = [ { id = 1, name = idle, members = [ 1 ] } ]
                 akka.cluster.distributed-data {
                   durable {
                     keys = [ "*" ]
-                    lmdb { dir = {{JsonSerializer.Serialize(Path.Combine(folder, $"n{node}"))}}, map-size = 1024 MiB }
+                    store-actor-class = "{{typeof(LmdbStore).AssemblyQualifiedName}}"
+                    lmdb.dir = {{JsonSerializer.Serialize(Path.Combine(folder, $"n{node}"))}}
                   }
                   {{tuning}}
                 }
