@@ -13,6 +13,8 @@
 - { name: Transactions, href: transactions.md }
 - { name: Streams, href: streams.md }
 - { name: State larger than memory, href: disk-storage.md }
+- { name: Replicated types, href: crdts.md }
+- { name: Escrow, href: escrow.md }
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In Akka.NET, href: akka.md }
@@ -59,6 +61,7 @@
     - href: design/causal.md
     - href: design/checking.md
     - href: design/disk-storage.md
+    - href: design/escrow.md
     - href: design/exploration.md
     - href: design/identity.md
     - href: design/journal.md
