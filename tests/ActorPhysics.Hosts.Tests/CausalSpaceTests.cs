@@ -8,6 +8,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Crdts;
+using Akka.Event;
 using static ActorPhysics.Hosts.Tests.HostCluster;
 
 namespace ActorPhysics.Hosts.Tests;
@@ -111,6 +112,43 @@ public sealed class CausalSpaceTests
         await UntilAsync(async () => await TryGrowAsync() is null);
 
         Task<Exception?> TryGrowAsync() => Record.ExceptionAsync(() => carts.UpdateAsync(CrdtUpdate.Increment("likes")).AsTask());
+    }
+
+    [Fact]
+    public async Task A_page_fits_the_frame_that_bounds_commands()
+    {
+        const int FrameBytes = 128_000;
+        string settings = $"limits.max-command-bytes = {FrameBytes / 2}, spaces = [{{ name = {Space}, mode = causal, replicas = 1 }}]";
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, settings).StartAsync();
+        var carts = new CausalSpaceClient(await cluster.ConnectAsync(), Space);
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(key => carts.UpdateAsync(CrdtUpdate.Put($"key-{key}", new byte[60_000])).AsTask()));
+
+        CrdtValue page = (await carts.ReadAsync(CrdtQuery.Scan())).Result;
+
+        Assert.True(page.HasMore);
+        Assert.InRange(page.Fields.Sum(each => each.Value.Bytes.Length), 1, FrameBytes);
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("akka.cluster.downing-provider-class = \"Akka.Cluster.NoDowning, Akka.Cluster\"", 0)]
+    public async Task A_replica_that_a_resolver_would_shut_down_gets_a_warning(string settings, int warnings)
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Akka, nodes: 1) { Overrides = _ => settings }.StartAsync();
+        using var inbox = global::Akka.Actor.Inbox.Create(cluster.SystemOf(1));
+        cluster.SystemOf(1).EventStream.Subscribe<Warning>(inbox.Receiver);
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await UntilAsync(async () => (await new ControlClient(client).CreateSpaceAsync(SpaceSettings.Causal(Space, replicas: 1))).IsSo);
+        await LikesAsync(new CausalSpaceClient(client, Space));
+
+        inbox.Send(inbox.Receiver, "end");
+        int found = 0;
+        while (await inbox.ReceiveAsync(TimeSpan.FromMinutes(1)) is Warning warning)
+        {
+            found += warning.ToString().Contains($"'{Space}', but Akka.Cluster's split-brain resolver", StringComparison.Ordinal) ? 1 : 0;
+        }
+
+        Assert.Equal(warnings, found);
     }
 
     private static async Task<long> LikesAsync(CausalSpaceClient space) => (await space.ReadAsync(new CrdtQuery("likes"))).Result.Number;

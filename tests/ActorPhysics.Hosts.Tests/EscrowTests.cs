@@ -59,6 +59,33 @@ public sealed class EscrowTests
         Assert.Equal(90, highest.StateOf((await sales.ReadAsync(new CrdtQuery("price"))).Result));
     }
 
+    [Fact]
+    public async Task A_damaged_disk_does_not_vouch_for_its_earlier_runs()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2, "quota.max-state-bytes = 1 MiB") { Overrides = _ => Settings }.StartAsync();
+        EscrowClient holder = await HolderAsync(cluster, 2);
+        await holder.SupplyAsync(30);
+        await holder.TopUpAsync();
+        var sales = new CausalSpaceClient(await cluster.ConnectAsync(2), "sales") { Node = new NodeId(2) };
+        await sales.UpdateAsync(CrdtUpdate.Enable("replicated"), replicas: 2);
+
+        // A quarter of the quota brings a checkpoint, which then holds a sale that nobody else has.
+        await cluster.KillAsync(1);
+        Assert.Equal(SpendOutcome.Spent, await holder.SpendAsync("a", 3));
+        await sales.UpdateAsync(CrdtUpdate.Put("filler", new byte[300_000]));
+        await HostCluster.UntilAsync(() => Task.FromResult(Checkpoints().Length > 0));
+        await cluster.KillAsync(2);
+        await Task.WhenAll(Checkpoints().Select(file => File.WriteAllTextAsync(file, "damaged")));
+
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
+        await HostCluster.UntilAsync(async () => (await sales.ReadAsync(new CrdtQuery("replicated"))).Result.Flag);
+        EscrowClient restarted = await HolderAsync(cluster, 2);
+        await restarted.RecoverAsync();
+        Assert.Equal(20, (await restarted.ReadLedgerAsync()).Available);
+
+        string[] Checkpoints() => Directory.GetFiles(Path.Combine(cluster.DataOf(2), "snapshots"), "*.snapshot");
+    }
+
     private static async Task<EscrowClient> HolderAsync(HostCluster cluster, int node, TimeSpan? ledgerTimeout = null) =>
         new(await cluster.ConnectAsync(), new GroupId(1), "sales", "seats", new NodeId((ulong)node)) { Reserve = 10, LedgerTimeout = ledgerTimeout };
 

@@ -62,6 +62,8 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public NodeAddress AddressOf(int node) => new("127.0.0.1", _ports[node - 1]);
 
+    public global::Akka.Actor.ActorSystem SystemOf(int node) => _akka![node];
+
     /// <summary>A node's data folder, or its database.</summary>
     public string DataOf(int node) => _akka?.DatabaseOf(node) ?? Path.Combine(Folder, $"n{node}");
 

@@ -57,6 +57,19 @@ internal static class SystemChecks
         }
     }
 
+    /// <summary>A node can be given a causal replica at any time, so this is not part of <see cref="Run"/>.</summary>
+    public static void WarnIfDowningEndsCausalReplica(ActorSystem system, string space)
+    {
+        if (system.Settings.HasCluster && Cluster.Get(system).Settings.DowningProviderType != typeof(NoDowning))
+        {
+            system.Log.Warning(
+                "This node hosts a replica of causal space '{0}', but Akka.Cluster's split-brain resolver shuts down a node that stays cut off. To keep serving, set "
+                    + "akka.cluster.downing-provider-class = \"Akka.Cluster.NoDowning, Akka.Cluster\" on all members; singletons and shards then no longer fail over "
+                    + "by themselves (docs/causal-spaces.md)",
+                space);
+        }
+    }
+
     internal static string? TransportRisk(Config config, DotNettySslSetup? tls)
     {
         string host = config.GetString($"{Tcp}.hostname") is { Length: > 0 } given ? given : "0.0.0.0";

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Nodes;
@@ -32,6 +33,11 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 
     public void Open(NodeCore node, HostedCausalReplica replica)
     {
+        if (_causal.Count == 0)
+        {
+            SystemChecks.WarnIfDowningEndsCausalReplica(Context.System, replica.Name);
+        }
+
         CausalStream stream = _causal[replica.Stream] = _causal.GetValueOrDefault(replica.Stream) ?? new CausalStream(replica.Name, replica.Stream);
         Props props = Props.Create(() => new CausalReplicaActor(replica, stream, this)).WithDispatcher(PhysicsDispatcher.Id);
         IActorRef child = Context.ActorOf(props, $"causal-{stream.Name}-{++_children}");

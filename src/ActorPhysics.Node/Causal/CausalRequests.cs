@@ -94,17 +94,18 @@ internal sealed class CausalRequests(NodeCore node)
         {
             node.Router.Respond(token, ResponseOutcome.NoSuchGroup, CausalReports.ProblemOf(node, item)!);
         }
-        else if (asked.Sync is { } sync)
-        {
-            hosted.Accept(token, hasToken: false, replica => replica.Receive(node.Loop.Now, token, requester.Node, CausalCodec.FromMessage(sync)));
-        }
         else if (asked.Export is { } export)
         {
             ReadExport(token, export, driver.Replica);
         }
         else if (driver.Stall is { } stall)
         {
+            // Peers too: their requests would wait for the disk until they fill the connection, which all groups share.
             node.Router.Respond(token, ResponseOutcome.NoSuchGroup, stall);
+        }
+        else if (asked.Sync is { } sync)
+        {
+            hosted.Accept(token, hasToken: false, replica => replica.Receive(node.Loop.Now, token, requester.Node, CausalCodec.FromMessage(sync)));
         }
         else if (asked.Call.Replicas > 0 && QuotaReached(driver) is { } quota && MayGrow(asked.Call))
         {

@@ -66,8 +66,15 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
             else if (EndedBecause is null)
             {
                 var options = new CausalOptions { MaxDeltaBytes = node.Options.Limits.MaxCommandBytes };
-                options = options with { BatchBytes = Math.Min(options.BatchBytes, options.MaxDeltaBytes), MaxStateBytes = Math.Min(options.MaxStateBytes, node.Capacity.MaxStateBytes) };
-                var replica = new CausalReplica(node.Id, item.Member, CausalSpaces.NewIdentity(), Space, history, options);
+                options = options with
+                {
+                    BatchBytes = Math.Min(options.BatchBytes, options.MaxDeltaBytes),
+
+                    // A page and the value that ends it must fit into Akka's frame, of which a command takes up to half.
+                    PageBytes = Math.Min(options.PageBytes, options.MaxDeltaBytes / 2),
+                    MaxStateBytes = Math.Min(options.MaxStateBytes, node.Capacity.MaxStateBytes),
+                };
+                var replica = new CausalReplica(node.Id, node.Registry.Causal[Space.Group].Member, CausalSpaces.NewIdentity(), Space, history, options);
                 (_driver = new CausalDriver(replica, storage, options, loop, node.Ports.Worker, this)).Start();
             }
         }
@@ -191,6 +198,9 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
         if (storage.Damage is { } damage)
         {
             CausalLog.Damaged(node.Logger, Space.Name, Space.Members.Length > 1 ? damage : throw new InvalidDataException($"the only replica is damaged: {damage}"));
+
+            // The log may lack sales, so this disk must no longer vouch for the escrow accounts of its earlier runs.
+            node.Registry.Write(node.Registry.Causal[Space.Group] with { Member = CausalSpaces.NewIdentity() });
         }
 
         if (storage.CheckpointBytes == 0 && node.Importer.ReadCausal(Space) is { } backup)

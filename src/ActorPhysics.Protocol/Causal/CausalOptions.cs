@@ -1,3 +1,5 @@
+using ActorPhysics.Protocol.Crdts;
+
 namespace ActorPhysics.Protocol.Causal;
 
 /// <summary>The bounds of a causal replica. Events are measured by <see cref="CausalEvent.Bytes"/>.</summary>
@@ -9,6 +11,9 @@ internal sealed record CausalOptions
 
     /// <summary>The size of a message and of a journal record, unless one event is larger.</summary>
     public int BatchBytes { get; init; } = 512 * 1024;
+
+    /// <inheritdoc cref="CrdtLimits.PageBytes"/>
+    public int PageBytes { get; init; } = CrdtLimits.PageBytes;
 
     /// <summary>How much may wait for the disk, and how much for other replicas.</summary>
     public int MaxPendingBytes { get; init; } = 32 * 1024 * 1024;

@@ -102,7 +102,7 @@ internal sealed class CausalReplica
         {
             Update(call);
         }
-        else if (History.Store.TryRead(call.Payload.Span, out byte[] answer, out string? refusal))
+        else if (History.Store.TryRead(call.Payload.Span, out byte[] answer, out string? refusal, _options.PageBytes))
         {
             var reply = new CausalEffect.Reply(call.Request, answer, History.Heads());
             WhenDurable(CallBytes + answer.Length, () => Effects.Enqueue(reply));

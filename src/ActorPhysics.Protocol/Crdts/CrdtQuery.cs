@@ -1,6 +1,6 @@
 namespace ActorPhysics.Protocol.Crdts;
 
-/// <summary>Reads one value of a causal space. Sets and maps come in pages of about 1 MiB, in ordinal order.</summary>
+/// <summary>Reads one value of a causal space. Sets and maps come in pages of up to about 1 MiB, in ordinal order.</summary>
 public sealed record CrdtQuery(string Key)
 {
     /// <summary>The path to a field of the map at the key.</summary>

@@ -80,11 +80,11 @@ internal sealed class CrdtStore
         _clock[dot.Origin] = dot.Sequence;
     }
 
-    public bool TryRead(ReadOnlySpan<byte> query, out byte[] answer, [NotNullWhen(false)] out string? refusal)
+    public bool TryRead(ReadOnlySpan<byte> query, out byte[] answer, [NotNullWhen(false)] out string? refusal, int pageBytes = CrdtLimits.PageBytes)
     {
         try
         {
-            answer = Read(CrdtQuery.Decode(query), out refusal).Write(new CrdtWriter()).ToArray();
+            answer = Read(CrdtQuery.Decode(query), out refusal, pageBytes).Write(new CrdtWriter()).ToArray();
         }
         catch (FormatException fault)
         {
@@ -94,9 +94,9 @@ internal sealed class CrdtStore
         return refusal is null;
     }
 
-    public CrdtValue Read(CrdtQuery query, out string? refusal)
+    public CrdtValue Read(CrdtQuery query, out string? refusal, int pageBytes = CrdtLimits.PageBytes)
     {
-        int budgetBytes = CrdtLimits.PageBytes;
+        int budgetBytes = pageBytes;
         if (query.IsScan)
         {
             refusal = null;
