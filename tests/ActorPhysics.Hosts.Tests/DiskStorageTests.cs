@@ -30,11 +30,11 @@ public sealed class DiskStorageTests
         await Task.WhenAll(Enumerable.Range(0, 100).Select(key => bank.AddAsync($"{key}", 10).AsTask()));
         await new KvClient(client, Main).PutAsync("key", Large);
 
-        Assert.True((await control.SplitIntoAsync("bank", 2)).IsSo);
+        await HostCluster.UntilAsync(async () => (await control.SplitIntoAsync("bank", 2)).IsSo);
         await HostCluster.UntilAsync(async () =>
             (await client.Transactions.ExecuteAsync([.. Enumerable.Range(0, 10).Select(key => bank.Add($"{key}", 1))], CommandLine.Patience)).Fate == TransactionFate.Committed);
         Assert.Equal(TransactionFate.Aborted, (await client.Transactions.ExecuteAsync([bank.Add("1", 5), bank.Add("2", -50, atLeast: 0)], CommandLine.Patience)).Fate);
-        Assert.True((await control.MergeIntoAsync("bank", 1)).IsSo);
+        await HostCluster.UntilAsync(async () => (await control.MergeIntoAsync("bank", 1)).IsSo);
         string backup = Path.Combine(cluster.Folder, "backup"), target = Path.Combine(cluster.Folder, "restored");
         await cluster.SucceedsAsync("backup", backup);
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -33,6 +34,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
     private long _gainBytes;
     private LogIndex _countedThrough = engine.Boundaries.SnapshotThrough;
     private long _countedBytes;
+    private KeyRange? _owned = engine.State.Ownership?.Owned;
     private int _owedSnapshots;
     private int _owedEntries;
     private MonotonicTime _steppedAt;
@@ -88,9 +90,12 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
             _countedBytes += engine.Log[_countedThrough].SizeBytes + EntryOverheadBytes;
         }
 
-        if (_countedBytes >= Math.Min(disk.LogBytesPerSnapshot, settings.Options.SnapshotEveryBytes) && HasNewEntries && !engine.Stepper.IsCapturing)
+        // One small entry moves a whole range, and a restart should not do that again.
+        KeyRange? owned = engine.State.Ownership?.Owned;
+        bool isDue = owned != _owned || _countedBytes >= Math.Min(disk.LogBytesPerSnapshot, settings.Options.SnapshotEveryBytes);
+        if (isDue && HasNewEntries && !engine.Stepper.IsCapturing)
         {
-            _countedBytes = 0;
+            (_countedBytes, _owned) = (0, owned);
             engine.Step(new SnapshotRequested(now, isUrgent: true));
         }
     }
