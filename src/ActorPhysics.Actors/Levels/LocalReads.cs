@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -201,7 +202,19 @@ internal sealed class LocalReads
     {
         // A transaction may be acknowledged while it still holds its locks here, so every level waits for them.
         using var answer = new PooledBuffer(maxBytes: Array.MaxLength);
-        QueryOutcome outcome = Engine.State.Query(read.Query, read.Scope, answer, isLinearizable: true);
+        QueryOutcome outcome;
+        try
+        {
+            outcome = Engine.State.Query(read.Query, read.Scope, answer, isLinearizable: true);
+        }
+        catch (InvariantViolationException fault)
+        {
+            // This may run outside the replica's actor. A failing disk must stop the replica, and not the caller.
+            _replica.Break(fault);
+            _host.Refuse(read.Request, ResponseOutcome.Unavailable, fault.Message);
+            return true;
+        }
+
         if (outcome == QueryOutcome.KeyLocked && !isLate)
         {
             _hasLocked = true;

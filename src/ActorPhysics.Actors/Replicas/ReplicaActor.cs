@@ -243,7 +243,17 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     internal bool TryOfferCommand(RequestToken request, in CommandView command, out Rejection? rejection)
     {
         rejection = null;
-        bool isTaken = !IsStopped && _engine.TryOfferCommand(request, command, out rejection);
+        bool isTaken = false;
+        try
+        {
+            isTaken = !IsStopped && _engine.TryOfferCommand(request, command, out rejection);
+        }
+        catch (InvariantViolationException fault) when (fault.Invariant == Stores.StateDatabase.Usable)
+        {
+            // The command is not at fault, and the next leader can take it.
+            Break(fault);
+        }
+
         if (isTaken || rejection is not null)
         {
             // A rejection may have woken the group.

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Actors.StateMachines.Transactions;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
@@ -59,7 +60,7 @@ public sealed partial class ReplicatedState
 
             return null;
         }
-        catch (Exception fault)
+        catch (Exception fault) when (fault is not InvariantViolationException { Invariant: StateDatabase.Usable })
         {
             return CommandValidation.Shorten($"A check of the transaction failed: {fault.GetType().Name}: {fault.Message}");
         }

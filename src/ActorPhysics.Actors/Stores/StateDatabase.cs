@@ -13,8 +13,8 @@ namespace ActorPhysics.Actors.Stores;
 internal sealed class StateDatabase : IDisposable
 {
     public const int TableCount = 3;
+    public const string Usable = "StoreUsable";
 
-    private const string Usable = "StoreUsable";
     private const long UsualBatchBytes = 128 * 1024;
 
     private readonly NodeStore _node;
