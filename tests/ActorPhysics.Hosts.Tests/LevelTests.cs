@@ -104,10 +104,10 @@ public sealed class LevelTests
         var space = new KvSpaceClient(client, "names");
         await space.PutAsync("x", "before"u8.ToArray());
         await cluster.SucceedsAsync("split", "names", "1", "--at", "m");
-        await cluster.SucceedsAsync("put", "x", "after", "--space", "names", "--level", "causal", "--session", file);
+        await cluster.SucceedsAsync("put", "x", "-v", "--space", "names", "--level", "causal", "--session", file);
 
         session.Merge(CausalToken.Parse((await File.ReadAllTextAsync(file)).Trim()));
-        Assert.Equal("after", TextOf(await space.GetAsync("x", ReadLevel.Causal)));
+        Assert.Equal("-v", TextOf(await space.GetAsync("x", ReadLevel.Causal)));
         Assert.Single((await space.RangeAsync(level: ReadLevel.Quorum)).Items);
 
         // A transaction is acknowledged before its locks are released.

@@ -16,7 +16,7 @@ internal sealed class KeyCommands
 {
     private readonly DataArgument _key = new("key") { Description = "The key: 1 to 1024 bytes of UTF-8." };
     private readonly Option<bool> _json = JsonText.Option();
-    private readonly Option<bool> _verbose = new("--verbose", "-v") { Description = "Print the reply's level, frontier, lag and certificate size to standard error." };
+    private readonly Option<bool> _verbose = new("--verbose") { Description = "Print the reply's level, frontier, lag and certificate size to standard error." };
     private readonly SessionOptions _session = new();
     private readonly ClusterAccess _access = new();
     private readonly Command _command;
@@ -61,6 +61,9 @@ internal sealed class KeyCommands
     {
         var level = new ReadLevelOption();
         var raw = new Option<bool>("--raw") { Description = "Do not print a newline after the value.", Arity = ArgumentArity.Zero };
+
+        // Writes have no short form, because they take "-v" as a key or a value.
+        _verbose.Aliases.Add("-v");
         level.AddTo(_command);
         _command.Add(raw);
         _command.Add(_causal.Fields);
