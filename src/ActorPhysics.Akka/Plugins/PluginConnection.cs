@@ -48,6 +48,8 @@ internal sealed class PluginConnection
     /// <summary>Used only by the journal actor. It is kept here to outlive that actor's restarts.</summary>
     public WriterClaims Claims { get; } = new();
 
+    public SnapshotLoads Loads { get; } = new();
+
     /// <summary>The limit of the node in this actor system. That of a remote cluster shows only in its refusals.</summary>
     public int MaxCommandBytes => _node?.Settings.MaxCommandBytes ?? int.MaxValue;
 

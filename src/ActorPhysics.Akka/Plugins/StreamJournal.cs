@@ -38,11 +38,20 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
             return InOrderAsync(persistenceId, async streams => (await streams.DescribeAsync(persistenceId, cancellationToken).ConfigureAwait(false)).LastSequence);
         }
 
-        WriterClaim claim = _connection.Claims.Add(Context.Watch(Request<ReplayMessages>().PersistentActor), persistenceId);
+        ReplayMessages replay = Request<ReplayMessages>();
+        WriterClaim claim = _connection.Claims.Add(Context.Watch(replay.PersistentActor), persistenceId);
+        SnapshotSelectionCriteria? newer = _connection.Loads.Take(replay.PersistentActor);
         return InOrderAsync(persistenceId, async streams =>
         {
             StreamInfo fenced = await streams.FenceAsync(persistenceId, pin: true, cancellationToken).ConfigureAwait(false);
             claim.Epoch = fenced.Epoch;
+            if (fenced.DeletedThrough >= replay.FromSequenceNr && newer is not null
+                && await new SnapshotBlobs(streams, persistenceId, cancellationToken).LoadAsync(newer).ConfigureAwait(false) is not null)
+            {
+                throw new InvalidOperationException(
+                    $"Another incarnation of '{persistenceId}' saved a snapshot and deleted the events through {fenced.DeletedThrough} during this recovery. It is fenced now: recover again.");
+            }
+
             return fenced.LastSequence;
         });
     }

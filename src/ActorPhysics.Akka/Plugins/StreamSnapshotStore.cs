@@ -32,10 +32,15 @@ internal sealed class StreamSnapshotStore : SnapshotStore
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) => _connection.CheckHealthAsync(cancellationToken);
 
-    protected override async Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        await InOrderAsync(persistenceId, blobs => blobs.LoadAsync(criteria), cancellationToken).ConfigureAwait(false) is { } found
+    protected override async Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
+    {
+        IActorRef asker = Sender;
+        SelectedSnapshot? selected = await InOrderAsync(persistenceId, blobs => blobs.LoadAsync(criteria), cancellationToken).ConfigureAwait(false) is { } found
             ? new SelectedSnapshot(found.Metadata, _codec.Deserialize(found.Snapshot))
             : null;
+        _connection.Loads.Note(asker, criteria, selected?.Metadata.SequenceNr ?? 0);
+        return selected;
+    }
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {

@@ -13,6 +13,8 @@ internal sealed class Entity(IActorRef actor, Recovered recovered)
 {
     public Recovered Recovered { get; } = recovered;
 
+    public IActorRef Actor => actor;
+
     public static async Task<Entity> StartAsync(ActorSystem system, string id, Recovery? recovery = null, string plugin = "actorphysics")
     {
         var done = new TaskCompletionSource<Recovered>(TaskCreationOptions.RunContinuationsAsynchronously);
