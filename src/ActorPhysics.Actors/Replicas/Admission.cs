@@ -111,6 +111,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         {
             return command.Kind == CommandKind.HandOut ? CheckHandOut()
                 : command.Kind == CommandKind.TakeIn ? CheckTakeIn(command)
+                : command.Kind == CommandKind.TrackWrites ? CheckTracking()
                 : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command)
                 : null;
         }
@@ -146,6 +147,19 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         return needed > engine.State.MachineVersion && MembersWithState.Select(VersionOn).Any(version => version < needed && (version != 0 || engine.State.IsVersioned))
             ? WaitFor(needed)
             : null;
+    }
+
+    /// <summary>Release 0.1.0, whose messages report no version, halts on this kind of command.</summary>
+    private Rejection? CheckTracking()
+    {
+        string nodes = string.Join(", ", MembersWithState.Where(member => _peers.ContainsKey(member.Replica) && VersionOn(member) == 0).Select(member => member.Node));
+        if (nodes.Length == 0)
+        {
+            return null;
+        }
+
+        WakeGroup();
+        return new Rejection($"snapshot isolation needs a newer release on {nodes}", IsTemporary: true);
     }
 
     private Rejection? CheckVersion(in CommandView command) =>

@@ -84,6 +84,18 @@ public sealed class MachineVersionTests
         }
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, true)]
+    public void Writes_are_not_tracked_while_a_member_runs_a_release_without_reports(int peerVersion, bool isAdmitted)
+    {
+        var world = new ReplicaWorld(voters: 2);
+        world.ElectWithPeer(new HostReport { MachineVersion = peerVersion });
+
+        Assert.Equal(isAdmitted, world.Actor.TryOfferCommand(new RequestToken(1, 1), new CommandView { Kind = CommandKind.TrackWrites }, out Rejection? rejection));
+        Assert.Equal(isAdmitted, rejection is null);
+    }
+
     private static void Raise(ShardReplica replica, byte version) => replica.Apply(CommandKind.RaiseVersion, [version, 0, 0, 0]);
 
     private static ShardReplica Replica(int version, KeyRange? range)
