@@ -28,6 +28,7 @@ public sealed class SnapshotIsolationTests
         // An election may abort any transaction, so each case is tried until it is undisturbed.
         await HostCluster.UntilAsync(async () => await RaceAsync(0, 1) is (true, true));
         await HostCluster.UntilAsync(async () => await RaceAsync(0, 0) is (true, false));
+        await HostCluster.UntilAsync(() => ReadsUnusedShardsAtItsMomentAsync(cluster));
 
         using var stop = new CancellationTokenSource();
         Task load = Task.WhenAll(Enumerable.Range(0, 4).Select(seed => LoadAsync(new Random(seed), stop.Token)));
@@ -41,6 +42,32 @@ public sealed class SnapshotIsolationTests
         IsolationReport report = IsolationChecker.Check(BuildHistory());
         Assert.True(report.Judge(IsolationLevel.SnapshotIsolation) == Verdict.Holds, string.Join('\n', report.Anomalies.Select(found => found.Draw(report.History))));
         Assert.Equal(Verdict.Violated, report.Judge(IsolationLevel.Serializable));
+    }
+
+    private async Task<bool> ReadsUnusedShardsAtItsMomentAsync(HostCluster cluster)
+    {
+        string space = $"fresh{++_events}";
+        await cluster.SucceedsAsync("spaces", "create", space, "--shards", "2");
+        string[] keys = [.. Enumerable.Range(0, 8).Select(key => $"k{key}")];
+        Task WriteAllAsync(byte value) => Task.WhenAll(keys.Select(async key => await new KvSpaceClient(_client, space).PutAsync(key, new[] { value })));
+
+        await WriteAllAsync(1);
+        Transaction transaction = _client.Transactions.Begin(TransactionIsolation.Snapshot);
+        try
+        {
+            foreach (string key in keys)
+            {
+                ReadOnlyMemory<byte> answer = await transaction.ReadAsync(space, Encoding.UTF8.GetBytes(key), KvQueries.Get(key));
+                Assert.Equal(1, KvResult.Read(answer.Span)!.Value.GetValueOrDefault().Span[0]);
+                await (key == keys[0] ? WriteAllAsync(2) : Task.CompletedTask);
+            }
+
+            return true;
+        }
+        catch (SnapshotLostException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Two transactions read the same two lists; then each appends to one.</summary>

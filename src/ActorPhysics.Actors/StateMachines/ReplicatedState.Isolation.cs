@@ -10,12 +10,21 @@ public sealed partial class ReplicatedState
 {
     private CommandStatus TrackWrites(ReadOnlySpan<byte> key, IBufferWriter<byte> result)
     {
-        if (_keys is not null && !_keys.AdmitsKey(key, result))
+        if (_keys is not null && !key.IsEmpty && !_keys.AdmitsKey(key, result))
         {
             return CommandStatus.WrongShard;
         }
 
         _parts.Writes.Track(Time);
+        try
+        {
+            _past.TryKeep(Time);
+        }
+        catch (Exception fault) when (fault is not Core.InvariantViolationException)
+        {
+            // The copies are not replicated state. The transaction's read tries again and reports the failure.
+        }
+
         new TransactionAnswer(PartState.Unknown, Time) { Time = _parts.Writes.Since }.WriteTo(result);
         return CommandStatus.Applied;
     }

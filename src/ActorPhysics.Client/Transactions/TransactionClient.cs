@@ -8,6 +8,7 @@ public sealed class TransactionClient
 {
     private readonly ITransactionCarrier _carrier;
     private readonly PartRequests _requests;
+    private readonly SnapshotWarmup _warmup;
 
     /// <param name="carrier">Brings commands to groups.</param>
     public TransactionClient(ITransactionCarrier carrier)
@@ -15,7 +16,8 @@ public sealed class TransactionClient
     {
     }
 
-    internal TransactionClient(ITransactionCarrier carrier, ClientRuntime runtime) => (_carrier, _requests) = (carrier, new PartRequests(carrier, runtime));
+    internal TransactionClient(ITransactionCarrier carrier, ClientRuntime runtime) =>
+        (_carrier, _requests, _warmup) = (carrier, new PartRequests(carrier, runtime), new SnapshotWarmup(carrier));
 
     /// <summary>Runs the steps as one transaction. Without contention it takes one round trip to each group, in parallel.</summary>
     /// <param name="steps">At least one. Commands about one key take effect in this order.</param>
@@ -33,7 +35,7 @@ public sealed class TransactionClient
     public Transaction Begin(TransactionIsolation isolation) => isolation switch
     {
         TransactionIsolation.Serializable => new(_carrier, this, _requests.Now, snapshot: null),
-        TransactionIsolation.Snapshot => new(_carrier, this, _requests.Now, new TransactionSnapshot(_carrier, _requests)),
+        TransactionIsolation.Snapshot => new(_carrier, this, _requests.Now, new TransactionSnapshot(_carrier, _requests, _warmup)),
         _ => throw new ArgumentOutOfRangeException(nameof(isolation), isolation, "The isolation levels are Serializable and Snapshot."),
     };
 

@@ -11,7 +11,7 @@ namespace ActorPhysics.Client.Transactions;
 /// <summary>
 /// The moment at which one transaction reads. If a group cannot serve it, the snapshot moves to a later moment at which all earlier reads have the same answers.
 /// </summary>
-internal sealed class TransactionSnapshot(ITransactionCarrier carrier, PartRequests requests)
+internal sealed class TransactionSnapshot(ITransactionCarrier carrier, PartRequests requests, SnapshotWarmup warmup)
 {
     private readonly List<(PartAnchor Anchor, byte[] Query, byte[] Digest)> _reads = [];
     private readonly Dictionary<GroupId, TransactionAnswer> _tracking = [];
@@ -22,6 +22,11 @@ internal sealed class TransactionSnapshot(ITransactionCarrier carrier, PartReque
     /// <exception cref="SnapshotLostException">The moment cannot be read, and an earlier answer has changed since.</exception>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(PartAnchor anchor, ReadOnlyMemory<byte> query, CancellationToken cancellation)
     {
+        if (anchor.Space.Length > 0)
+        {
+            await warmup.RunAsync(anchor.Space, cancellation).ConfigureAwait(false);
+        }
+
         var deadline = new TimeLimit(carrier.Clock, carrier.RequestTimeout);
         TransactionAnswer group = await TrackAsync(anchor, deadline, cancellation).ConfigureAwait(false);
         if (_reads.Count == 0)

@@ -62,6 +62,7 @@ public enum CommandKind : uint
 
     /// <summary>
     /// The owner of the key in the payload records write times for a while, for snapshot isolation. The result is a TransactionAnswer whose time says since when.
+    /// Any group accepts an empty payload.
     /// </summary>
     TrackWrites = 18,
 }
