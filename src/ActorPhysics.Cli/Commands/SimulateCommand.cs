@@ -56,9 +56,10 @@ internal static class SimulateCommand
             }
 
             bool diagnoses = parsed.GetValue(diagnose);
-            if (diagnoses && (parsed.GetValue(spaces) || parsed.GetValue(streams) || (parsed.GetValue(scenario) ?? parsed.GetValue(trace) ?? parsed.GetValue(shrink)) is not null))
+            if (diagnoses && (parsed.GetValue(spaces) || parsed.GetValue(streams) || parsed.GetValue(causal) || parsed.GetValue(levels)
+                || (parsed.GetValue(scenario) ?? parsed.GetValue(trace) ?? parsed.GetValue(shrink)) is not null))
             {
-                throw new ArgumentException("--diagnose cannot be combined with --spaces, --streams, --scenario, --trace or --shrink");
+                throw new ArgumentException("--diagnose cannot be combined with --spaces, --streams, --causal, --levels, --scenario, --trace or --shrink");
             }
 
             if (mutants.PlanOf(parsed, Math.Max(1, parsed.GetValue(threads))) is { } plan)
