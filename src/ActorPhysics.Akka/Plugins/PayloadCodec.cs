@@ -5,7 +5,6 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
 using Google.Protobuf;
-using StreamEvent = ActorPhysics.Client.Streams.StreamEvent;
 
 namespace ActorPhysics.Akka.Plugins;
 
