@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Cli.Mutants;
-using ActorPhysics.Client.Connections;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;

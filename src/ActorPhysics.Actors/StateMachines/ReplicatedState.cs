@@ -14,7 +14,6 @@ using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -438,26 +437,6 @@ public sealed partial class ReplicatedState
     }
 
     private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts.Version, _parts.Writes, TakeEffects);
-
-    private CommandStatus ObeyOutboxOrder(in ApplyContext context, in CommandView command, AppliedBatch results)
-    {
-        if (!OutboxCodec.TryDecode(command.Payload, out OutboxOrder? order))
-        {
-            results.Results.Write("The order cannot be read."u8);
-            return CommandStatus.Refused;
-        }
-
-        results.Results.Write(OutboxCodec.EncodeAnswer(_parts.Outbox.Obey(order, context)));
-        return CommandStatus.Applied;
-    }
-
-    /// <summary>What a command that took effect asked of the outside world is owed from now on, and belongs to the command's key.</summary>
-    private void TakeEffects(in ApplyContext context, ReadOnlySpan<byte> command)
-    {
-        ReadOnlySpan<byte> key = default;
-        bool hasKey = _keys is not null && (_machine is not IPartitionedStateMachine partitioned || partitioned.TryGetKey(command, out key));
-        _parts.Outbox.TakeEmitted(context, hasKey ? new SpaceKey([.. key]) : null);
-    }
 
     private CommandStatus RunMachine(in ApplyContext context, ReadOnlySpan<byte> command, AppliedBatch results)
     {

@@ -12,7 +12,7 @@ internal sealed class CausalControl(ActorPhysicsClient client, string space, Con
     {
         // A config replica of an older release would refuse the command that the others apply.
         var survey = new CausalSurvey(client, space);
-        (await client.SurveyAsync(survey.Timeout, run.Cancellation).ConfigureAwait(false)).FindAll(node => node.Status is not null).ForEach(node => survey.Ask(node.Address));
+        (await client.SurveyAsync(survey.Timeout, run.Cancellation).ConfigureAwait(false)).FindAll(node => node.Status is not null).ForEach(node => survey.Include(node.Address));
         if (await survey.FindAsync(answer => answer.IsOld, run.Cancellation).ConfigureAwait(false) is { } old)
         {
             return new ControlResult(ControlOutcome.Refused, $"{old.Address} runs a release without causal spaces: upgrade all nodes first");

@@ -33,7 +33,7 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
     public List<CausalAnswer> Answers { get; } = [];
 
     /// <summary>Asks a node, unless it was asked already.</summary>
-    public void Ask(NodeAddress node)
+    public void Include(NodeAddress node)
     {
         if (_asked.Add(node))
         {
@@ -46,7 +46,7 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
     {
         foreach (NodeAddress node in client.Options.Nodes)
         {
-            Ask(node);
+            Include(node);
         }
 
         while (!Answers.Exists(isWanted) && _open.Count > 0)
@@ -58,7 +58,7 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
             {
                 if (!Answers.Exists(answer => answer.Reply?.Node == member) && NodeAddress.TryParse(text, out NodeAddress? address))
                 {
-                    Ask(address.Value);
+                    Include(address.Value);
                 }
             }
         }

@@ -1,4 +1,3 @@
-using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;

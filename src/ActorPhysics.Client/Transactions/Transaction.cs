@@ -1,4 +1,3 @@
-using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;

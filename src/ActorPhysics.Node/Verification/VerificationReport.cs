@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.ControlPlane;
 
 namespace ActorPhysics.Hosting.Verification;
 
@@ -46,7 +47,7 @@ internal sealed record VerificationReport(IReadOnlyList<GroupVerdict> Groups, IR
         GroupVerdict[] groups =
         [
             .. journals.Select(group => group.Key).Union(states.Select(group => group.Key)).Order()
-                .SelectMany(group => group.Value >> 62 == 1 ? [VerifyChecksums(group, [.. journals[group]], [.. states[group]])] : Verify(group, journals[group], [.. states[group]])),
+                .SelectMany(group => CausalSpaceRecord.IsCausal(group) ? [VerifyChecksums(group, [.. journals[group]], [.. states[group]])] : Verify(group, journals[group], [.. states[group]])),
         ];
         return new VerificationReport(groups, [.. groups.Select(group => group.First).OfType<Contradiction>(), .. data.Damage]);
     }

@@ -42,7 +42,7 @@ public sealed class CrdtRegistry
 /// <summary>An application's replicated type, as the store sees it. Derive from <c>Crdt&lt;TState, TUpdate&gt;</c>.</summary>
 public abstract class CustomCrdt
 {
-    internal CustomCrdt(string name) => Name = name;
+    protected CustomCrdt(string name) => Name = name;
 
     /// <summary>Stored with every value, so it must never change.</summary>
     public string Name { get; }

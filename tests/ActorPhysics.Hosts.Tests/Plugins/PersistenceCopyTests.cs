@@ -34,16 +34,16 @@ public sealed class PersistenceCopyTests(RemoteFixture fixture) : IClassFixture<
         var interrupted = new PersistenceCopy(tool, PluginsOf(from), PluginsOf(to)) { Parallelism = 1, Progress = new Interrupter(interruption) };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => interrupted.CopyAsync(interruption.Token));
         var copy = new PersistenceCopy(tool, PluginsOf(from), PluginsOf(to)) { IgnoreManifests = true };
-        Assert.Equal(2, (await copy.VerifyAsync()).Problems.Count);
-        Assert.Empty((await copy.CopyAsync()).Problems);
+        Assert.Equal(2, (await copy.VerifyAsync(CancellationToken.None)).Problems.Count);
+        Assert.Empty((await copy.CopyAsync(CancellationToken.None)).Problems);
 
         // The copy has not fenced the writer. These events fill more than a page, and a page more than a command.
         object[] more = [.. Enumerable.Range(0, 300).Select(number => $"{number}".PadRight(2500))];
         Assert.Empty(await busy.TryPersistAsync([.. more.Chunk(100)]));
         await busy.DeleteAsync(1);
         await busy.CallAsync<DeleteSnapshotSuccess>(self => self.DeleteSnapshot(2));
-        Assert.Equal("3 persistence ids, 301 events, 2 snapshots, 0 problems", $"{await copy.FinishAsync()}");
-        Assert.Equal(to == "sql" ? ["busy"] : [], (await new PersistenceCopy(tool, PluginsOf(from), PluginsOf(to)).VerifyAsync()).Problems.Keys);
+        Assert.Equal("3 persistence ids, 301 events, 2 snapshots, 0 problems", $"{await copy.FinishAsync(CancellationToken.None)}");
+        Assert.Equal(to == "sql" ? ["busy"] : [], (await new PersistenceCopy(tool, PluginsOf(from), PluginsOf(to)).VerifyAsync(CancellationToken.None)).Problems.Keys);
 
         Entity moved = await Start("busy", to);
         Recovered state = (await Start("compacted", to)).Recovered;
@@ -54,8 +54,8 @@ public sealed class PersistenceCopyTests(RemoteFixture fixture) : IClassFixture<
 
         await moved.PersistAsync("one history");
         await busy.PersistAsync("another");
-        Assert.Equal(["busy"], (await copy.VerifyAsync()).Problems.Keys);
-        Assert.Contains("not from the source", (await copy.FinishAsync()).Problems["busy"], StringComparison.Ordinal);
+        Assert.Equal(["busy"], (await copy.VerifyAsync(CancellationToken.None)).Problems.Keys);
+        Assert.Contains("not from the source", (await copy.FinishAsync(CancellationToken.None)).Problems["busy"], StringComparison.Ordinal);
     }
 
     private static PersistencePlugins PluginsOf(string name) => name == "sql" ? PersistencePlugins.Sql : PersistencePlugins.ActorPhysics;

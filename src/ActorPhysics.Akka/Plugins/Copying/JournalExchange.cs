@@ -13,7 +13,9 @@ internal sealed class JournalExchange(IActorRef journal, Func<IActorRef, object>
     {
         cancellation.ThrowIfCancellationRequested();
         var done = new TaskCompletionSource<List<object>>(TaskCreationOptions.RunContinuationsAsynchronously);
+#pragma warning disable AK1008 // A static method, called from outside any actor.
         IActorRef exchange = system.ActorOf(Props.Create<JournalExchange>(journal, request, isLast, done).WithDeploy(Deploy.Local));
+#pragma warning restore AK1008
         try
         {
             return await done.Task.WaitAsync(timeout, cancellation).ConfigureAwait(false);
