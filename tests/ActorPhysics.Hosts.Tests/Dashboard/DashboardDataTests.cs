@@ -26,7 +26,7 @@ public sealed class DashboardDataTests
         var kv = new KvClient(client, new GroupId(1));
         JsonNode view = null!;
 
-        await HostCluster.UntilAsync(async () => (await new ControlClient(client).SpacesAsync()).Count(space => space.Stage == SpaceStage.Serving) == 2);
+        await HostCluster.UntilAsync(async () => (await new ControlClient(client).SpacesAsync(cancellation: CancellationToken.None)).Count(space => space.Stage == SpaceStage.Serving) == 2);
         await UntilAsync(() => Group("lone/sh1")?["leader"] is not null && CausalMembers() == 3
             && ((string[])["writes", "reads", "latencyMs"]).All(figure => (double?)Group("main")?[figure] > 0));
         await cluster.KillAsync(((string)Group("lone/sh1")!["leader"]!)[^1] - '0');
@@ -42,9 +42,9 @@ public sealed class DashboardDataTests
         Task UntilAsync(Func<bool> condition) => Eventually.HoldsAsync(
             async () =>
             {
-                await kv.AddAsync("count", 1);
-                await kv.GetAsync("count");
-                view = JsonNode.Parse(await http.GetStringAsync($"{app.Urls.Single()}/actorphysics/cluster.json"))!;
+                await kv.AddAsync("count", 1, cancellation: CancellationToken.None);
+                await kv.GetAsync("count", cancellation: CancellationToken.None);
+                view = JsonNode.Parse(await http.GetStringAsync($"{app.Urls.Single()}/actorphysics/cluster.json", CancellationToken.None))!;
                 return condition();
             },
             () => view.ToJsonString());

@@ -49,8 +49,8 @@ internal sealed class ShopApplication : IAsyncDisposable
     public async Task<Coordinate> EmitAsync(string key, ClientTlsOptions? tls = null)
     {
         await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(
-            new ClientOptions { Nodes = [_address], RequestTimeout = CommandLine.Patience, ConnectTimeout = CommandLine.Patience, Tls = tls });
-        return (await client.WriteAsync(new GroupId(1), JsonSerializer.SerializeToUtf8Bytes(key))).Coordinate;
+            new ClientOptions { Nodes = [_address], RequestTimeout = CommandLine.Patience, ConnectTimeout = CommandLine.Patience, Tls = tls }, cancellation: CancellationToken.None);
+        return (await client.WriteAsync(new GroupId(1), JsonSerializer.SerializeToUtf8Bytes(key), cancellation: CancellationToken.None)).Coordinate;
     }
 
     public async ValueTask DisposeAsync()
