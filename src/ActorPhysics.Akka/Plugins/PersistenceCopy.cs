@@ -27,13 +27,14 @@ public sealed record CopyReport(int PersistenceIds, long Events, long Snapshots,
 
 /// <summary>
 /// Copies events, tags, deletions and snapshots between two sets of Akka.Persistence plugins. The source is only read. A failure of either store ends a pass
-/// with its exception, and the next pass resumes from what the target holds. Nothing else may write the copied ids in the target.
+/// with its exception, and the next pass resumes from what the target holds. An id with other data in the target is reported and left alone.
 /// </summary>
 public sealed class PersistenceCopy
 {
     private readonly PluginAccess _source;
     private readonly PluginAccess _target;
     private readonly PayloadCodec _codec;
+    private readonly SourceHashes _seen = new();
 
     /// <param name="system">A system with both sets of plugins and the application's serializers.</param>
     /// <exception cref="Configuration.PhysicsConfigurationException">A query is missing, or an event adapter would change the events.</exception>
@@ -59,18 +60,30 @@ public sealed class PersistenceCopy
     /// <summary>Accepts a target that drops the manifests of event adapters, as Akka.Persistence.Sql does.</summary>
     public bool IgnoreManifests { get; init; }
 
+    /// <summary>Vouches that no application has written to the target, so that what an earlier instance copied and the source has since dropped may be deleted or replaced.</summary>
+    public bool TargetIsUnused { get; init; }
+
     /// <summary>Is told each persistence id that a pass has finished.</summary>
     public IProgress<string>? Progress { get; init; }
 
     /// <summary>Copies what the target lacks. The application may go on writing to the source.</summary>
-    public Task<CopyReport> CopyAsync(CancellationToken cancellation = default) => PassAsync(entity => entity.CopyAsync(), cancellation);
+    public Task<CopyReport> CopyAsync(CancellationToken cancellation = default) => PassAsync(entity => entity.CopyAsync(TargetIsUnused), cancellation);
 
     /// <summary>Compares the highest sequence number, the counts and a SHA-256 hash of each of the source's persistence ids. It changes nothing.</summary>
     public Task<CopyReport> VerifyAsync(CancellationToken cancellation = default) => PassAsync(entity => entity.VerifyAsync(IgnoreManifests), cancellation);
 
     /// <summary>The last pass, once the writers are stopped: copies the rest and verifies everything. Switch over only if it has succeeded.</summary>
-    public async Task<CopyReport> FinishAsync(CancellationToken cancellation = default) =>
-        await CopyAsync(cancellation).ConfigureAwait(false) is { Succeeded: false } failed ? failed : await VerifyAsync(cancellation).ConfigureAwait(false);
+    public async Task<CopyReport> FinishAsync(CancellationToken cancellation = default)
+    {
+        CopyReport report = await CopyAsync(cancellation).ConfigureAwait(false) is { Succeeded: false } failed ? failed : await VerifyAsync(cancellation).ConfigureAwait(false);
+        if (report.Succeeded)
+        {
+            // The application may now depend on anything in the target.
+            _seen.Clear();
+        }
+
+        return report;
+    }
 
     private async Task<CopyReport> PassAsync(Func<EntityCopy, Task<(long Events, long Snapshots)>> step, CancellationToken cancellation)
     {
@@ -82,7 +95,7 @@ public sealed class PersistenceCopy
         {
             try
             {
-                (long Events, long Snapshots) done = await step(new EntityCopy(_source, _target, _codec, id, token)).ConfigureAwait(false);
+                (long Events, long Snapshots) done = await step(new EntityCopy(_source, _target, _codec, _seen, id, token)).ConfigureAwait(false);
                 Interlocked.Add(ref events, done.Events);
                 Interlocked.Add(ref snapshots, done.Snapshots);
             }

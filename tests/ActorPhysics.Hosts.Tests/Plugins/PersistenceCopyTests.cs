@@ -56,6 +56,17 @@ public sealed class PersistenceCopyTests(RemoteFixture fixture) : IClassFixture<
         await busy.PersistAsync("another");
         Assert.Equal(["busy"], (await copy.VerifyAsync(CancellationToken.None)).Problems.Keys);
         Assert.Contains("not from the source", (await copy.FinishAsync(CancellationToken.None)).Problems["busy"], StringComparison.Ordinal);
+
+        // The source now lacks an event and a snapshot of the target, and has another version of a second snapshot.
+        await busy.DeleteAsync(303);
+        await compacted.CallAsync<DeleteSnapshotSuccess>(self => self.DeleteSnapshot(2));
+        await (await Start("eventless", to)).SaveAsync("newer");
+        var rerun = new PersistenceCopy(tool, PluginsOf(from), PluginsOf(to));
+        Assert.Equal(["busy", "compacted", "eventless"], (await rerun.CopyAsync(CancellationToken.None)).Problems.Keys);
+        Assert.Equal("one history", (await Start("busy", to)).Recovered.Events[^1]);
+        Assert.Equal("xy", (await Start("compacted", to)).Recovered.Snapshot?.Snapshot);
+        Assert.Equal("newer", (await Start("eventless", to)).Recovered.Snapshot?.Snapshot);
+        Assert.Empty((await new PersistenceCopy(tool, PluginsOf(from), PluginsOf(to)) { TargetIsUnused = true }.FinishAsync(CancellationToken.None)).Problems);
     }
 
     private static PersistencePlugins PluginsOf(string name) => name == "sql" ? PersistencePlugins.Sql : PersistencePlugins.ActorPhysics;
