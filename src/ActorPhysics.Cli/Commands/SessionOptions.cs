@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Requests;
@@ -9,6 +10,7 @@ namespace ActorPhysics.Cli.Commands;
 internal sealed class SessionOptions
 {
     private const int MaxFileBytes = 64 * 1024;
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Option<string?> _token = new("--token") { Description = "Continue the causal session that printed this token." };
     private readonly Option<string?> _file = new("--session") { Description = "Keep the causal session's token in this file, which is created if it is missing." };
@@ -35,7 +37,8 @@ internal sealed class SessionOptions
         }
 
         CausalToken token = text is null ? CausalToken.Empty : CausalToken.Parse(text);
-        return new CausalSession(file is null ? token : token.Merge(Read(file)));
+        using FileStream? stream = file is null ? null : OpenLocked(file);
+        return new CausalSession(stream is null ? token : token.Merge(Read(stream)));
     }
 
     /// <summary>Stores the token in the session's file or, without one, prints it.</summary>
@@ -45,8 +48,13 @@ internal sealed class SessionOptions
         if (session is not null && parsed.GetValue(_file) is { } file)
         {
             // Overwritten in place and never emptied: a torn token is refused, whereas an empty file would start a new session.
-            byte[] text = Encoding.ASCII.GetBytes($"{session.Token.Merge(Read(file))}\n");
-            using var stream = new FileStream(file, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+            using FileStream stream = OpenLocked(file);
+            byte[] text = Encoding.ASCII.GetBytes($"{session.Token.Merge(Read(stream))}\n");
+            if (stream.CanSeek)
+            {
+                stream.Position = 0;
+            }
+
             stream.Write(text);
             if (stream.CanSeek && stream.Length > text.Length)
             {
@@ -60,13 +68,31 @@ internal sealed class SessionOptions
     }
 
     // Opened for writing, so that a bad path fails before the command has any effect.
-    private static CausalToken Read(string file)
+    private static FileStream OpenLocked(string file)
     {
-        using var reader = new StreamReader(File.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite));
+        // ERROR_SHARING_VIOLATION, or the platform's EWOULDBLOCK.
+        int heldByAnother = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
+        long started = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return File.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            }
+            catch (IOException failure) when (failure.HResult == heldByAnother && Stopwatch.GetElapsedTime(started) < LockTimeout)
+            {
+                Thread.Sleep(5);
+            }
+        }
+    }
+
+    private static CausalToken Read(FileStream file)
+    {
+        using var reader = new StreamReader(file, leaveOpen: true);
         char[] buffer = new char[MaxFileBytes];
         string text = new string(buffer, 0, reader.ReadBlock(buffer)).Trim();
         return text.Length == 0 ? CausalToken.Empty
             : CausalToken.TryParse(text, out CausalToken? token, out string? reason) ? token
-            : throw new FormatException($"{file}: {reason}");
+            : throw new FormatException($"{file.Name}: {reason}");
     }
 }
