@@ -109,6 +109,9 @@ public sealed class LevelTests
         session.Merge(CausalToken.Parse((await File.ReadAllTextAsync(file)).Trim()));
         Assert.Equal("-v", TextOf(await space.GetAsync("x", ReadLevel.Causal)));
         Assert.Single((await space.RangeAsync(level: ReadLevel.Quorum)).Items);
+        var listed = await cluster.RunAsync("list", "--space", "names", "--level", "quorum", "--verbose");
+        Assert.Equal("x", listed.Output.Trim());
+        Assert.Equal(2, listed.Errors.Split('\n').Count(line => line.StartsWith($"level {ReadLevel.Quorum.Level}, frontier ", StringComparison.Ordinal)));
 
         // A transaction is acknowledged before its locks are released.
         TransactionStep[] steps = [Put("a"), Put("x")];

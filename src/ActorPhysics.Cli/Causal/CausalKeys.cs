@@ -102,14 +102,18 @@ internal sealed class CausalKeys(ClusterAccess access, Option<bool> json, Option
             $"{outcome!.ToLowerInvariant()} at {node} as {DagDrawing.NameOf(reply.Result.Heads[0])}, durable on {replicas} {(replicas == 1 ? "replica" : "replicas")}"));
     }
 
-    /// <param name="outcome">Null if the key does not exist.</param>
-    private int Report(ParseResult parsed, Reply<CallReply> reply, NodeId node, JsonObject shape, string? outcome, Action print)
+    public void Describe(ParseResult parsed, Reply<CallReply> reply, NodeId node)
     {
         if (verbose is not null && parsed.GetValue(verbose))
         {
             Console.Error.WriteLine($"level {reply.Level}, at {node}, frontier [{string.Join(", ", reply.Result.Heads.Select(DagDrawing.NameOf))}]");
         }
+    }
 
+    /// <param name="outcome">Null if the key does not exist.</param>
+    private int Report(ParseResult parsed, Reply<CallReply> reply, NodeId node, JsonObject shape, string? outcome, Action print)
+    {
+        Describe(parsed, reply, node);
         if (parsed.GetValue(json))
         {
             (shape["outcome"], shape["level"], shape["node"], shape["token"]) = (outcome ?? "NotFound", reply.Level.ToString(), node.Value, reply.Token?.ToString());

@@ -7,9 +7,11 @@ using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Causal;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -19,16 +21,20 @@ internal sealed class ListCommand
     private readonly DataArgument _prefix = new("prefix") { Description = "List only keys that start with this text.", Arity = ArgumentArity.ZeroOrOne };
     private readonly Option<long?> _limit = new("--limit") { Description = "The maximum number of keys. Default: all." };
     private readonly Option<bool> _json = JsonText.Option("Print a JSON array of keys with their values.");
+    private readonly Option<bool> _verbose = new("--verbose") { Description = "Print each reply's level, frontier, lag and certificate size to standard error.", Arity = ArgumentArity.Zero };
     private readonly ReadLevelOption _level = new();
     private readonly SessionOptions _session = new();
     private readonly ClusterAccess _access = new();
+    private readonly CausalKeys _causal;
+
+    private ListCommand() => _causal = new CausalKeys(_access, _json, _verbose);
 
     public static Command Create()
     {
         var list = new ListCommand();
         var command = new Command("list", "List keys in order, one per line. Example: actorphysics list invoice- --space orders")
         {
-            list._prefix, list._limit, list._json,
+            list._prefix, list._limit, list._json, list._verbose,
         };
         list._level.AddTo(command);
         list._session.AddTo(command);
@@ -49,7 +55,7 @@ internal sealed class ListCommand
         CausalSession? session = _session.Open(parsed, parsed.GetValue(_level));
         await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
         ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
-        CausalSpaceClient? causal = await new CausalKeys(_access, _json).FindAsync(client, parsed, _level, cancellation).ConfigureAwait(false);
+        CausalSpaceClient? causal = await _causal.FindAsync(client, parsed, _level, cancellation).ConfigureAwait(false);
         using var output = new BufferedStream(Console.OpenStandardOutput());
         using Utf8JsonWriter? json = parsed.GetValue(_json) ? new Utf8JsonWriter(output, new JsonWriterOptions { Indented = true }) : null;
         json?.WriteStartArray();
@@ -93,11 +99,18 @@ internal sealed class ListCommand
         if (parsed.GetValue(_access.Space) is { } space)
         {
             KvSpacePage page = await new KvSpaceClient(client, space).RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false);
+            foreach (ShardAnswer part in page.Parts)
+            {
+                Describe(parsed, part.Reply);
+            }
+
             return ([.. page.Items.Select(Row.Of)], page.Continuation);
         }
 
         var group = new KvClient(client, _access.GroupOf(parsed));
-        KvResult range = (await group.RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false)).Result;
+        Reply<KvResult> reply = await group.RangeAsync(from, "", prefix, limit, level, cancellation: cancellation).ConfigureAwait(false);
+        Describe(parsed, reply);
+        KvResult range = reply.Result;
         return ([.. range.Items.Select(Row.Of)], range.More ? range.Items[^1].Key + "\0" : null);
     }
 
@@ -105,7 +118,9 @@ internal sealed class ListCommand
         CausalSpaceClient space, ParseResult parsed, string after, int limit, CancellationToken cancellation)
     {
         CrdtQuery scan = CrdtQuery.Scan(parsed.GetValue(_prefix) ?? "") with { After = after, Limit = limit };
-        CrdtValue page = (await space.ReadAsync(scan, cancellation: cancellation).ConfigureAwait(false)).Result;
+        (Reply<CallReply> reply, NodeId node) = await space.CallAsync(scan.Encode(), replicas: 0, timeout: null, cancellation).ConfigureAwait(false);
+        _causal.Describe(parsed, reply, node);
+        CrdtValue page = CrdtValue.Decode(reply.Result.Result.Span);
         List<Row> rows = [];
         foreach ((string key, CrdtValue first) in page.Fields)
         {
@@ -114,6 +129,14 @@ internal sealed class ListCommand
         }
 
         return ([.. rows], page.HasMore ? rows[^1].Key : null);
+    }
+
+    private void Describe<T>(ParseResult parsed, in Reply<T> reply)
+    {
+        if (parsed.GetValue(_verbose))
+        {
+            Console.Error.WriteLine(ReplyText.Of(reply));
+        }
     }
 
     private sealed record Row(string Key, Func<JsonObject> ToJson)
