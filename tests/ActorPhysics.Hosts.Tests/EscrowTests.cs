@@ -17,6 +17,24 @@ public sealed class EscrowTests
         }
         """;
 
+    [Fact]
+    public async Task A_space_over_its_quota_returns_rights_but_refuses_spends()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2) { Overrides = _ => $"{Settings}\nactorphysics.quota.max-state-bytes = 1 MiB" }.StartAsync();
+        EscrowClient holder = await HolderAsync(cluster, 1);
+        await holder.SupplyAsync(30);
+        Assert.Equal(10, (await holder.TopUpAsync()).Held);
+        var sales = new CausalSpaceClient(await cluster.ConnectAsync(), "sales") { Node = new NodeId(1) };
+        await sales.UpdateAsync(CrdtUpdate.Put("a", new byte[500_000]));
+        await sales.UpdateAsync(CrdtUpdate.Put("b", new byte[600_000]));
+        await HostCluster.UntilAsync(async () => await Record.ExceptionAsync(() => sales.UpdateAsync(CrdtUpdate.Increment("likes")).AsTask()) is RequestRefusedException);
+
+        Assert.Contains("Quota reached", (await Assert.ThrowsAsync<RequestRefusedException>(() => holder.SpendAsync("order"))).Message, StringComparison.Ordinal);
+        await holder.RecoverAsync();
+        await holder.ReleaseAsync();
+        Assert.Equal(30, (await holder.ReadLedgerAsync()).Available);
+    }
+
     [Theory]
     [BothHosts]
     public async Task A_holder_spends_alone_and_its_rights_stay_frozen_until_it_vouches_for_its_log(Host host)

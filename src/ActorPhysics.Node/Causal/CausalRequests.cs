@@ -74,7 +74,8 @@ internal sealed class CausalRequests(NodeCore node)
     {
         try
         {
-            return CrdtUpdate.Decode(call.Payload.Span).Operation is not (CrdtOperation.Delete or CrdtOperation.Remove);
+            // Returning escrow rights takes these three operations, which add at most one account per pool and run.
+            return CrdtUpdate.Decode(call.Payload.Span) is { MayGrow: true, Operation: not (CrdtOperation.Open or CrdtOperation.Credit or CrdtOperation.Release) };
         }
         catch (FormatException)
         {
