@@ -87,6 +87,7 @@ public sealed class VerifyCommandTests : IDisposable
     [Theory]
     [InlineData("DELETE FROM journal WHERE ordering = (SELECT ordering FROM journal WHERE manifest = 'append.1' ORDER BY ordering DESC LIMIT 1 OFFSET 1)", "journal of r2 is damaged")]
     [InlineData("DELETE FROM snapshot WHERE manifest = 'part.1'", "snapshot of r2 is damaged")]
+    [InlineData("DELETE FROM journal", "journal is missing")]
     public async Task A_lost_row_of_an_Akka_database_is_found(string sql, string expected)
     {
         Unpack("akka-3");
@@ -98,6 +99,16 @@ public sealed class VerifyCommandTests : IDisposable
         }
 
         Assert.Contains(expected, (await VerifyAsync(1)).ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_copy_that_is_too_damaged_to_recognize_is_not_skipped()
+    {
+        Unpack("write-ahead-3");
+        Directory.Delete(Path.Combine(_folder, "node-2", "journal"), recursive: true);
+        await File.WriteAllTextAsync(Path.Combine(_folder, "node-4.db"), "");
+        await File.WriteAllTextAsync(Path.Combine(_folder, "sunday.backup"), "overwritten");
+        Assert.Equal("node-2 node-4.db sunday.backup", string.Join(' ', (await VerifyAsync(1))["contradictions"]!.AsArray().Select(found => Path.GetFileName((string)found!["source"]!))));
     }
 
     [Fact]

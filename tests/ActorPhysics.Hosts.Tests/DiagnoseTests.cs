@@ -27,6 +27,7 @@ public sealed class DiagnoseTests
         await HostCluster.UntilAsync(async () => (await HealthAsync()).Level == HealthLevel.Healthy);
 
         AssertContains(await cluster.SucceedsAsync("describe", "main"), "'counter'", "2 of 3 voters", "Differs on", "7 are kept", "16. Progress Guarantees");
+        AssertContains(await cluster.SucceedsAsync("describe", "g1"), "Group 1 'main'");
 
         // The nodes find the difference by themselves.
         await client.WriteAsync(new GroupId(1), new byte[1]);

@@ -45,16 +45,24 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
     private void AddTo(StoredData data)
     {
         string[] snapshotTables = TablesWith("snapshot");
-        foreach ((string table, string id, JournalStreamId stream) in ReplicasIn(TablesWith("message")))
+        string[] journalTables = TablesWith("message");
+        HashSet<JournalStreamId> journaled = [];
+        foreach ((string table, string id, JournalStreamId stream) in ReplicasIn(journalTables))
         {
+            journaled.Add(stream);
             data.Journals.Add(new StoredJournal(path, stream, take => ReadJournal(table, id, take), snapshotTables.Length > 0));
         }
 
         foreach ((string table, string id, JournalStreamId stream) in ReplicasIn(snapshotTables))
         {
+            int before = data.States.Count;
             byte[] catalogue = Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number DESC", id).Select(row => (byte[])row[0]).First();
             data.States.AddRange(SnapshotCatalogue.Of(Protos.SnapshotCatalogue.Parser.ParseFrom(catalogue)).Snapshots.Where(entry => entry.IsComplete)
                 .Select(entry => ReadSnapshot(table, $"{id}/{entry.Edition}", new SnapshotName(stream.Group, stream.Replica, entry.Position), entry)));
+            if (data.States.Count > before && journalTables.Length > 0 && !journaled.Contains(stream))
+            {
+                data.NoteSnapshotWithoutJournal(path, stream);
+            }
         }
 
         if (Rows("PRAGMA quick_check(1)").Select(row => row.GetString(0)).First() is var result and not "ok")

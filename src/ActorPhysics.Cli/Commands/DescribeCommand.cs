@@ -28,8 +28,9 @@ internal static class DescribeCommand
             NodeStatus[] answers = await AskAsync(client, only: default, cancellation);
             GroupView[] all = [.. GroupView.AllOf(answers).OrderBy(group => group.Id)];
             GroupView[] shards = [.. all.Where(group => SpaceOf(group) == name && group.Newest.Group.Ownership is not { Owned: null })];
-            GroupView? named = all.FirstOrDefault(group => name == $"{group.Id.Value}") ?? all.FirstOrDefault(group => name == group.Name);
             Card[] causal = [.. answers.SelectMany(status => (status.Evidence?.Causal ?? []).Select(space => new Card(status.Node, space.Group, space.Name, space.Design)))];
+            GroupView? named = all.FirstOrDefault(group => name == $"{group.Id.Value}") ?? all.FirstOrDefault(group => name == group.Name)
+                ?? all.FirstOrDefault(group => shards is [] && !causal.Any(card => card.Name == name) && name == group.Id.ToString());
             GroupView? chosen = named ?? shards.FirstOrDefault();
             Card[] cards = chosen is null ? [.. causal.Where(card => card.Name == name || name == $"{card.Group.Value}")] : await CardsOfAsync(client, chosen, cancellation);
             if (cards.Length == 0)

@@ -50,13 +50,30 @@ internal static class VerifyCommand
         if (!Directory.Exists(path))
         {
             // Pipes and sockets have no length, and opening them could block.
-            return data.TryAddSnapshot(path, path) || (new FileInfo(path).Length > 0 && (data.TryAddBackup(path) || TryAddDatabase(data, path)));
+            return data.TryAddSnapshot(path, path) || (new FileInfo(path).Length > 0 && (data.TryAddBackup(path) || TryAddDatabase(data, path))) || TryAddUnreadable(data, path);
         }
 
         return data.TryAddFolder(path) || (depth > 0 && Directory.EnumerateFileSystemEntries(path)
             .Where(entry => Path.GetFileName(entry) != "lost+found")
             .Order(StringComparer.Ordinal)
             .Aggregate(false, (found, entry) => TryAdd(data, entry, depth - 1) || found));
+    }
+
+    /// <summary>Only its name tells such a file from the unrelated ones in a folder.</summary>
+    private static bool TryAddUnreadable(StoredData data, string path)
+    {
+        string? damage = Path.GetExtension(path) switch
+        {
+            ".backup" => "It is named like a backup, and does not start like one.",
+            ".db" when new FileInfo(path).Length == 0 => "The database is empty.",
+            _ => null,
+        };
+        if (damage is not null)
+        {
+            data.Damage.Add(new Contradiction(null, path, damage));
+        }
+
+        return damage is not null;
     }
 
     private static bool TryAddDatabase(StoredData data, string path)
@@ -87,6 +104,11 @@ internal static class VerifyCommand
             {
                 Console.WriteLine($"  {count} unverifiable: {reason}");
             }
+        }
+
+        foreach ((ulong group, int count) in report.Groups.CountBy(verdict => verdict.Group.Value).Where(each => each.Value > 1))
+        {
+            Console.WriteLine($"group {group} has {count} incarnations, which are not compared with each other: it was recovered or restored, or the copies are of different clusters");
         }
 
         foreach (Contradiction found in report.Contradictions)

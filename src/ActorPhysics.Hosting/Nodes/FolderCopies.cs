@@ -20,12 +20,19 @@ internal static class FolderCopies
         string journal = Path.Combine(folder, NodeStorage.JournalFolder);
         string snapshots = Path.Combine(folder, NodeStorage.SnapshotFolder);
         bool isNode = IsJournal(journal);
-        if (!isNode && !IsJournal(folder))
+        if (isNode || IsJournal(folder))
+        {
+            AddJournal(data, folder, isNode ? journal : folder, hasSnapshots: isNode);
+        }
+        else if (Directory.Exists(Path.Combine(folder, NodeStorage.BirthFolder)))
+        {
+            data.Damage.Add(new Contradiction(null, folder, "It is a node's data folder, and its journal is missing."));
+        }
+        else
         {
             return false;
         }
 
-        AddJournal(data, folder, isNode ? journal : folder, hasSnapshots: isNode);
         foreach (string file in Directory.Exists(snapshots) ? Directory.GetFiles(snapshots) : [])
         {
             data.TryAddSnapshot(file, folder);

@@ -15,7 +15,7 @@ internal sealed class NodeStorage : IDisposable
     public const string JournalFolder = "journal";
     public const string SnapshotFolder = "snapshots";
     public const string StoreFolder = "store";
-    private const string BirthFolder = "births";
+    public const string BirthFolder = "births";
     private const string HostingFolder = "hosting";
     private const string ManifestFolder = "manifest";
 

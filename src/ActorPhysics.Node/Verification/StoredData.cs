@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Journal;
 
@@ -43,6 +44,15 @@ internal sealed class StoredData : IDisposable
     public List<Contradiction> Damage { get; } = [];
 
     public void OnDispose(Action close) => _closers.Push(close);
+
+    /// <summary>A group's replica always has records. A causal replica is not held to that.</summary>
+    public void NoteSnapshotWithoutJournal(string source, JournalStreamId stream)
+    {
+        if (!CausalSpaceRecord.IsCausal(stream.Group))
+        {
+            Damage.Add(new Contradiction(null, source, $"{stream.Replica} of {stream.Group} has a snapshot, and its journal is missing."));
+        }
+    }
 
     /// <summary>Adds the file if it is a backup.</summary>
     public bool TryAddBackup(string path)
