@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Line;
@@ -76,7 +77,9 @@ internal sealed class QuorumPoll
             return new RequestRefusal(ResponseOutcome.Unavailable, "the replica cannot vouch for its log");
         }
 
-        LogPosition durable = engine.Log.PositionAt(LogIndex.Max(engine.Boundaries.Durable, engine.Boundaries.Committed));
+        // A crash-stop group acknowledges entries before they are durable.
+        LogIndex acknowledged = replica.Configurations.Newest.FailureModel.Acknowledgement == AcknowledgementMeaning.Durable ? engine.Boundaries.Durable : engine.Log.End;
+        LogPosition durable = engine.Log.PositionAt(LogIndex.Max(acknowledged, engine.Boundaries.Committed));
         LogPosition heard = engine.Stepper.LatestCommit?.Frontier ?? default;
         var position = new ReplicaPosition(replica.Replica, replica.Configurations.Newest.Incarnation, TokenRules.LineageOf(replica), heard > durable ? heard : durable);
         engine.Ports.Replies.Served(request, QueryOutcome.Answered, position.Encode(), ConsistencyLevel.None, frontier: default, knownLagEntries: 0, proof: default);

@@ -9,6 +9,13 @@ namespace ActorPhysics.Simulation.Tests.Runs;
 
 public sealed class LevelRunTests
 {
+    [Fact]
+    public void A_quorum_read_sees_what_a_crash_stop_group_acknowledged_before_it_was_durable()
+    {
+        SimulationResult result = SimulationRun.Execute(Swarm.WithLevels(Swarm.Draw(7100046)), KeyValueWorkload.Instance);
+        Assert.True(result.IsClean, result.Diagnosis?.ToString());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
