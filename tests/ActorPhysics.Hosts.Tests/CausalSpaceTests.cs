@@ -50,8 +50,12 @@ public sealed class CausalSpaceTests
         await Assert.ThrowsAnyAsync<RequestException>(() => following.ReadAsync(new CrdtQuery("likes"), TimeSpan.FromMilliseconds(300)).AsTask());
         await carts.UpdateAsync(CrdtUpdate.Put("large", new byte[100_000]));
         await carts.UpdateAsync(CrdtUpdate.Increment("likes", 100), replicas: 2);
-        CausalSpaceStatus waiting = await carts.StatusAsync();
-        Assert.Contains("n3 (unreachable from", waiting.ToString(), StringComparison.Ordinal);
+        CausalSpaceStatus waiting = null!;
+        await UntilAsync(async () =>
+        {
+            waiting = await carts.StatusAsync();
+            return waiting.Replicas[0].Origin != 0 && waiting.ToString().Contains("n3 (unreachable from", StringComparison.Ordinal);
+        });
         Assert.Equal((0, 3), (waiting.Replicas[0].StableEvents, waiting.Replicas[0].RetainedEvents));
         Assert.True((await control.RemoveCausalMemberAsync(Space, Third, force: true)).IsSo);
         await UntilAsync(async () => (await carts.StatusAsync()).Replicas.All(replica => replica is { StableEvents: 3, RetainedEvents: 1 }));
@@ -64,7 +68,7 @@ public sealed class CausalSpaceTests
         // What it lacks is trimmed, so it gets the state; the others get the update that only it had.
         Assert.True((await control.AddCausalMemberAsync(Space, Third)).IsSo);
         Assert.Equal(111, await LikesAsync(following));
-        await UntilAsync(async () => await LikesAsync(alone) == 111);
+        await UntilAsync(async () => await LikesAsync(alone) == 111 && await LikesAsync(carts) == 111);
 
         await cluster.WipeAsync(3);
         await cluster.StartAsync(3);

@@ -43,13 +43,15 @@ public sealed class DamagedStoreTests
 
         cluster.Overrides = _ => "actorphysics.snapshots.every-log-bytes = 64 MiB";
         await cluster.StartAsync(1);
+        string reason = "";
         await HostCluster.UntilAsync(async () =>
         {
             await Record.ExceptionAsync(() => request(client));
-            return await ReplicaAsync(client) is { StoppedBecause.Length: > 0 };
+            reason = (await ReplicaAsync(client))?.StoppedBecause ?? "";
+            return reason.Length > 0;
         });
 
-        Assert.Contains("the state on disk has failed", (await ReplicaAsync(client))?.StoppedBecause, StringComparison.Ordinal);
+        Assert.Contains("the state on disk has failed", reason, StringComparison.Ordinal);
     }
 
     private static async Task<ReplicaStatus?> ReplicaAsync(ActorPhysicsClient client) => (await client.StatusAsync())

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Control;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -133,8 +134,20 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     /// <param name="seeds">The nodes that the client is told of; all when none is named.</param>
     public async Task<ActorPhysicsClient> ConnectAsync(params int[] seeds)
     {
-        _clients.Add(await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [.. (seeds is [] ? All : seeds).Select(AddressOf)], RequestTimeout = CommandLine.Patience }));
+        _clients.Add(await ActorPhysicsClient.ConnectAsync(new ClientOptions
+        {
+            Nodes = [.. (seeds is [] ? All : seeds).Select(AddressOf)],
+            RequestTimeout = CommandLine.Patience,
+            ConnectTimeout = TimeSpan.FromSeconds(10),
+        }));
         return _clients[^1];
+    }
+
+    /// <summary>Waits until the config group can place replicas on every node.</summary>
+    public async Task UntilRegisteredAsync()
+    {
+        var control = new ControlClient(await ConnectAsync());
+        await UntilAsync(async () => (await control.NodesAsync()).Count(each => each.Node.TakesReplicas) == nodes);
     }
 
     /// <summary>Runs <c>actorphysics</c> against the cluster.</summary>

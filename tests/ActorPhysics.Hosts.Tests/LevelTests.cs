@@ -98,6 +98,7 @@ public sealed class LevelTests
     private static async Task FollowsASplitAsync(HostCluster cluster)
     {
         string file = Path.Combine(cluster.Folder, "session");
+        await cluster.UntilRegisteredAsync();
         await cluster.SucceedsAsync("spaces", "create", "names", "--ordered");
         var session = new CausalSession();
         await using ActorPhysicsClient client = (await cluster.ConnectAsync()).WithSession(session);

@@ -22,6 +22,7 @@ public sealed class SnapshotIsolationTests
     public async Task The_checker_finds_write_skew_and_nothing_worse_through_a_split_and_a_lost_node(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host).StartAsync();
+        await cluster.UntilRegisteredAsync();
         await cluster.SucceedsAsync("spaces", "create", "lists", "--shards", "2");
         _client = await cluster.ConnectAsync();
 
