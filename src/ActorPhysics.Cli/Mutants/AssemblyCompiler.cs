@@ -33,7 +33,7 @@ internal sealed class AssemblyCompiler(Checkout checkout)
             await File.WriteAllLinesAsync(response, options, cancellation);
 
             // Not through the compiler server: all builds on the machine share it, and a stuck one never answers.
-            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, [ "-noconfig", "@" + response], Patience, cancellation);
+            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, ["-noconfig", "@" + response], Patience, cancellation);
             if (compiler.ExitCode != 0)
             {
                 throw new MutantException($"{project} does not compile: {compiler.Output.Trim()} {compiler.Errors.Trim()}");

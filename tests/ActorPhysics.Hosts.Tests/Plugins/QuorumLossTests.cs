@@ -16,13 +16,14 @@ public sealed class QuorumLossTests
 
         await cluster.KillAsync(2);
         Task<SaveSnapshotFailure> save = saver.CallAsync<SaveSnapshotFailure>(self => self.SaveSnapshot("state"));
-        Task<PersistenceHealthCheckResult> health = HealthAsync(system);
 
         // More failures than Akka's default circuit breaker takes.
         Task[] calls = [writer.PersistAsync("uncertain"), .. Enumerable.Range(0, 12).Select(number => Entity.StartAsync(system, $"other-{number}"))];
         await Assert.AllAsync(calls, call => Assert.ThrowsAsync<QuorumUnavailableException>(() => call));
         Assert.Contains("No quorum", (await save).Cause.Message, StringComparison.Ordinal);
-        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await health).Status);
+
+        // Of two voters none can be elected without the leader, so it serves the check's read alone until it steps down.
+        await HostCluster.UntilAsync(async () => (await HealthAsync(system)).Status == PersistenceHealthStatus.Unhealthy);
 
         await cluster.StartAsync(2);
         List<object> settled = (await WriteAsync(system, "writer", "after")).Recovered.Events;
