@@ -16,40 +16,43 @@ internal static class BenchAppendCommand
     public static Command Create()
     {
         var access = new StreamAccess("append", "Append events to new streams, which stay in the space. After each tenth, time the replay of a stream of 100 events.", namesStream: false);
-        var events = new Option<int>("--events") { Description = "How many events, one to an append.", DefaultValueFactory = _ => 100_000 };
+        var events = new Option<int>("--events") { Description = "How many events.", DefaultValueFactory = _ => 100_000 };
         var count = new Option<int>("--streams") { Description = "Over how many streams.", DefaultValueFactory = _ => 1000 };
         var bytes = new Option<int>("--bytes") { Description = "The size of an event's random data.", DefaultValueFactory = _ => 200 };
         var clients = new Option<int>("--clients") { Description = "How many appends are under way at once.", DefaultValueFactory = _ => 1000 };
-        return access.Runs(RunAsync, events, count, bytes, clients);
+        var batch = new Option<int>("--batch") { Description = "How many events an append has.", DefaultValueFactory = _ => 1 };
+        return access.Runs(RunAsync, events, count, bytes, clients, batch);
 
         async Task<int> RunAsync(ParseResult parsed, StreamClient streams, CancellationToken cancellation)
         {
             int Within(Option<int> option, int min, int max) =>
                 parsed.GetValue(option) is var value && value >= min && value <= max ? value : throw new ArgumentException($"{option.Name} must be between {min} and {max}");
             (long total, int names, int size) = (Within(events, Stages, int.MaxValue), Within(count, 1, int.MaxValue), Within(bytes, 0, 1 << 20));
+            int each = Within(batch, 1, (int)Math.Min(1000, total / Stages));
+            long appends = total / each;
             var parallel = new ParallelOptions { MaxDegreeOfParallelism = Within(clients, 1, 10_000), CancellationToken = cancellation };
             string run = $"bench-{Random.Shared.Next():x8}";
-            await Parallel.ForAsync(0, ReplayedEvents, parallel, (_, token) => AppendAsync(streams, run, size, token)).ConfigureAwait(false);
+            await Parallel.ForAsync(0, ReplayedEvents, parallel, (_, token) => AppendAsync(streams, run, size, events: 1, token)).ConfigureAwait(false);
             for (int stage = 0; stage < Stages; stage++)
             {
-                (long from, long to, long began) = (total * stage / Stages, total * (stage + 1) / Stages, Stopwatch.GetTimestamp());
-                await Parallel.ForAsync(from, to, parallel, (number, token) => AppendAsync(streams, $"{run}-{number % names}", size, token)).ConfigureAwait(false);
-                double rate = (to - from) / Stopwatch.GetElapsedTime(began).TotalSeconds;
+                (long from, long to, long began) = (appends * stage / Stages, appends * (stage + 1) / Stages, Stopwatch.GetTimestamp());
+                await Parallel.ForAsync(from, to, parallel, (number, token) => AppendAsync(streams, $"{run}-{number % names}", size, each, token)).ConfigureAwait(false);
+                double rate = (to - from) * each / Stopwatch.GetElapsedTime(began).TotalSeconds;
                 double replayMs = await MedianReplayMsAsync(streams, run, cancellation).ConfigureAwait(false);
                 Console.WriteLine(access.IsJson(parsed)
-                    ? new JsonObject { ["events"] = to, ["eventsPerSecond"] = rate, ["replayP50Ms"] = replayMs }.ToJsonString()
-                    : $"{to:N0} events: {rate:N0} appends/s, replay p50 {replayMs:N2} ms");
+                    ? new JsonObject { ["events"] = to * each, ["eventsPerSecond"] = rate, ["replayP50Ms"] = replayMs }.ToJsonString()
+                    : $"{to * each:N0} events: {rate:N0} events/s, replay p50 {replayMs:N2} ms");
             }
 
             return ExitCodes.Done;
         }
     }
 
-    private static ValueTask AppendAsync(StreamClient streams, string stream, int size, CancellationToken cancellation)
+    private static ValueTask AppendAsync(StreamClient streams, string stream, int size, int events, CancellationToken cancellation)
     {
-        byte[] data = new byte[size];
+        byte[] data = new byte[size * events];
         Random.Shared.NextBytes(data);
-        return new ValueTask(streams.AppendAsync(stream, data, cancellation: cancellation));
+        return new ValueTask(streams.AppendAsync(stream, [.. Enumerable.Range(0, events).Select(i => new NewEvent(data.AsMemory(i * size, size)))], cancellation: cancellation));
     }
 
     private static async Task<double> MedianReplayMsAsync(StreamClient streams, string stream, CancellationToken cancellation)
