@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Requests;
@@ -70,19 +69,22 @@ internal sealed class SessionOptions
     // Opened for writing, so that a bad path fails before the command has any effect.
     private static FileStream OpenLocked(string file)
     {
+        FileStream? stream = null;
+        SpinWait.SpinUntil(() => (stream = TryOpenLocked(file)) is not null, LockTimeout);
+        return stream ?? throw new IOException($"Another command has held the session file '{file}' for {LockTimeout.TotalSeconds:N0} s.");
+    }
+
+    private static FileStream? TryOpenLocked(string file)
+    {
         // ERROR_SHARING_VIOLATION, or the platform's EWOULDBLOCK.
         int heldByAnother = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
-        long started = Stopwatch.GetTimestamp();
-        while (true)
+        try
         {
-            try
-            {
-                return File.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-            }
-            catch (IOException failure) when (failure.HResult == heldByAnother && Stopwatch.GetElapsedTime(started) < LockTimeout)
-            {
-                Thread.Sleep(5);
-            }
+            return File.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        }
+        catch (IOException failure) when (failure.HResult == heldByAnother)
+        {
+            return null;
         }
     }
 
