@@ -23,9 +23,13 @@ public sealed class StateStore
     private readonly IStoreTable? _table;
     private readonly IDisposable? _lease;
 
-    // Everything that is not on disk. A null value hides a key that is.
+    // Changes that are not on disk. A null value hides a key that is.
     private CowTree<byte[]?> _recent;
     private long _recentBytes;
+
+    // New keys on their way to the disk, beneath _recent. They are written by themselves, so that keys which change again and again stay in memory.
+    private CowTree<byte[]?>? _added;
+    private long _addedBytes;
 
     /// <summary>An empty store in memory.</summary>
     public StateStore() => _recent = new();
@@ -36,7 +40,7 @@ public sealed class StateStore
     private StateStore(StateStore origin)
     {
         _disk = origin._disk?.Freeze(out _lease);
-        (_recent, Count, SizeBytes) = (origin._recent.Fork(), origin.Count, origin.SizeBytes);
+        (_recent, Count, SizeBytes) = (origin.AllChanges().Fork(), origin.Count, origin.SizeBytes);
     }
 
     public long Count { get; private set; }
@@ -87,7 +91,7 @@ public sealed class StateStore
     }
 
     /// <summary>The cursor is valid until the store changes, and no longer than the call into the machine.</summary>
-    public StoreCursor Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to = default) => new(this, _recent, _disk, from, to);
+    public StoreCursor Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to = default) => new(this, AllChanges(), _disk, from, to);
 
     /// <summary>An independent copy, in constant time. Changes to the copy stay in memory.</summary>
     public StateStore Fork() => new(this);
@@ -126,11 +130,32 @@ public sealed class StateStore
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyBytes, nameof(key));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, MaxValueBytes, nameof(value));
-        byte[]? former = _recent.Exchange(key, value, out byte[]? recent) ? recent : _disk?.Get(key);
+        bool wasRecent = _recent.Exchange(key, value, out byte[]? recent);
+        byte[]? former = wasRecent ? recent : FindOlder(key);
         Count += former is null ? 1 : 0;
         SizeBytes += value.Length + (former is null ? key.Length : -former.Length);
-        OnChanged(key.Length + value.Length);
+        OnChanged(value.Length + (wasRecent ? -(former?.Length ?? 0) : key.Length + ChangeOverheadBytes));
         return former is null;
+    }
+
+    /// <summary>As <see cref="PutOwned"/>, for a key that the caller knows to be absent and within the limits. It reads nothing from disk.</summary>
+    internal void AddOwned(ReadOnlySpan<byte> key, byte[] value)
+    {
+        if (_table is null || _recent.TryGet(key, out _))
+        {
+            PutOwned(key, value);
+            return;
+        }
+
+        (_added ??= new()).Set(key, value);
+        Count++;
+        Revision++;
+        SizeBytes += key.Length + value.Length;
+        _addedBytes += key.Length + value.Length + ChangeOverheadBytes;
+        if (_addedBytes >= _table.BatchBytes)
+        {
+            WriteAdded();
+        }
     }
 
     /// <summary>Removes the matching keys of a range, and returns a fork from before that.</summary>
@@ -151,6 +176,7 @@ public sealed class StateStore
     /// <summary>Passes the recent changes to the table on disk.</summary>
     internal void WriteBatch()
     {
+        WriteAdded();
         if (_table is not null && _recent.Count > 0)
         {
             _table.Write(_recent);
@@ -161,7 +187,37 @@ public sealed class StateStore
     /// <summary>Ends a fork before the garbage collector does.</summary>
     internal void Release() => _lease?.Dispose();
 
-    private byte[]? Find(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : _disk?.Get(key);
+    private byte[]? Find(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
+
+    private byte[]? FindOlder(ReadOnlySpan<byte> key) => _added is not null && _added.TryGet(key, out byte[]? added) ? added : _disk?.Get(key);
+
+    private void WriteAdded()
+    {
+        if (_added is not null)
+        {
+            _table!.Write(_added);
+            (_added, _addedBytes) = (null, 0);
+        }
+    }
+
+    /// <summary>Moves the added keys among the recent changes, for a reader that needs all of them in one tree.</summary>
+    private CowTree<byte[]?> AllChanges()
+    {
+        if (_added is not null)
+        {
+            for (CowTreeCursor<byte[]?> added = _added.Scan(default); added.MoveNext();)
+            {
+                if (!_recent.TryGet(added.Key, out _))
+                {
+                    _recent.Set(added.Key, added.Value);
+                }
+            }
+
+            (_recentBytes, _added, _addedBytes) = (_recentBytes + _addedBytes, null, 0);
+        }
+
+        return _recent;
+    }
 
     private void Remove(ReadOnlySpan<byte> key, int valueBytes)
     {
@@ -176,13 +232,13 @@ public sealed class StateStore
 
         Count--;
         SizeBytes -= key.Length + valueBytes;
-        OnChanged(key.Length);
+        OnChanged(key.Length + ChangeOverheadBytes);
     }
 
     private void OnChanged(int bytes)
     {
         Revision++;
-        _recentBytes += bytes + ChangeOverheadBytes;
+        _recentBytes += bytes;
         if (_recentBytes >= _table?.BatchBytes)
         {
             WriteBatch();

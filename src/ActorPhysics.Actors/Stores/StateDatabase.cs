@@ -15,7 +15,7 @@ internal sealed class StateDatabase : IDisposable
     public const int TableCount = 3;
     public const string Usable = "StoreUsable";
 
-    private const long UsualBatchBytes = 128 * 1024;
+    private const long UsualBatchBytes = 512 * 1024;
 
     private readonly NodeStore _node;
     private readonly GroupId _group;

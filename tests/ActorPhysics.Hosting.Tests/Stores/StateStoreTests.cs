@@ -20,18 +20,27 @@ public sealed class StateStoreTests
         using var replica = new DiskReplica();
         var random = new Random(1);
         List<(StateStore Store, Model Model)> all = [(storage == StateStorage.Disk ? replica.Store : new StateStore(), Model.Empty.WithComparers(StringComparer.Ordinal))];
-        for (int step = 0; step < 4000; step++)
+        for (int step = 0; step < 8000; step++)
         {
             int which = random.Next(2) * random.Next(all.Count);
             (StateStore store, Model model) = all[which];
             (byte[] key, byte[] other) = (Bytes(), Bytes());
             (string from, string to) = (Convert.ToHexString(key), Convert.ToHexString(other));
             KeyValuePair<string, string>[] range = [.. model.Where(entry => string.CompareOrdinal(entry.Key, from) >= 0 && (to == "" || string.CompareOrdinal(entry.Key, to) < 0))];
-            Assert.Equal(range, EntriesOf(store.Scan(key, other)));
+            if (step % 100 < 50)
+            {
+                // A scan merges the added keys into the other changes, so there are stretches without one.
+                Assert.Equal(range, EntriesOf(store.Scan(key, other)));
+            }
+
             Assert.Equal(model.GetValueOrDefault(from), store.TryGet(key, out ReadOnlyMemory<byte> value) ? Convert.ToHexString(value.Span) : null);
             Assert.Equal((model.Count, model.Sum(entry => entry.Key.Length + entry.Value.Length) / 2L), (store.Count, store.SizeBytes));
             switch (random.Next(100))
             {
+                case < 50 when !model.ContainsKey(from):
+                    store.AddOwned(key, other);
+                    model = model.Add(from, to);
+                    break;
                 case < 70:
                     store.Put(key, other);
                     model = model.SetItem(from, to);

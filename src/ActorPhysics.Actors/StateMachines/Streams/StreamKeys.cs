@@ -20,7 +20,12 @@ internal static class StreamKeys
 
     public static byte[] Head(ReadOnlySpan<byte> stream) => [.. Heads, .. stream];
 
-    public static byte[] Event(ReadOnlySpan<byte> stream, long sequence) => Key('e', stream, Number(sequence));
+    public static byte[] Event(ReadOnlySpan<byte> stream, long sequence)
+    {
+        Span<byte> number = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(number, sequence);
+        return Key('e', stream, number);
+    }
 
     public static byte[] Consumer(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> name) => Key('c', stream, name);
 

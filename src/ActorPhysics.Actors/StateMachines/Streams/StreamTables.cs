@@ -80,16 +80,25 @@ internal sealed class StreamTables
 
     public void Add(ReadOnlySpan<byte> stream, StreamHead head, EventRecord record)
     {
+        // Sequence numbers and clocks only rise, so these keys are new, unless the event has a tag twice.
         byte[] sequence = StreamKeys.Number(record.Sequence);
-        Store.PutOwned(StreamKeys.Event(stream, record.Sequence), record.ToByteArray());
+        Store.AddOwned(StreamKeys.Event(stream, record.Sequence), record.ToByteArray());
         for (int feed = 0; feed <= record.Tags.Count; feed++)
         {
-            Store.PutOwned(StreamKeys.FeedEntry(FeedOf(record, feed), record, stream), sequence);
+            byte[] entry = StreamKeys.FeedEntry(FeedOf(record, feed), record, stream);
+            if (feed <= 1)
+            {
+                Store.AddOwned(entry, sequence);
+            }
+            else
+            {
+                Store.PutOwned(entry, sequence);
+            }
         }
 
         if (head.LastSequence == 0)
         {
-            Store.PutOwned(StreamKeys.FeedEntry(StreamKeys.NameFeed, record, stream), sequence);
+            Store.AddOwned(StreamKeys.FeedEntry(StreamKeys.NameFeed, record, stream), sequence);
         }
 
         head.LastSequence = record.Sequence;
