@@ -27,7 +27,11 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     // The base class calls the plugin's methods while it handles a request, but does not say which actor asked.
     private object? _request;
 
-    private sealed record EncodedWrite(int Index, string PersistenceId, NewEvent[] Events, long Bytes);
+    private sealed record EncodedWrite(string PersistenceId, NewEvent[] Events, long Bytes)
+    {
+        /// <summary>Why the write is certainly not stored.</summary>
+        public Exception? Rejection { get; set; }
+    }
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) => _connection.CheckHealthAsync(cancellationToken);
 
@@ -80,27 +84,18 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     {
         // One failing event adapter would end the enumeration of messages, so the request's writes are adapted one by one.
         WriteMessages request = Request<WriteMessages>();
-        AtomicWrite[] writes = [.. request.Messages.OfType<AtomicWrite>()];
-        var rejections = new Exception?[writes.Length];
-        var accepted = new List<EncodedWrite>(writes.Length);
-        for (int index = 0; index < writes.Length; index++)
+        List<EncodedWrite> writes = [];
+        foreach (IPersistentEnvelope message in request.Messages)
         {
-            try
+            if (message is AtomicWrite write)
             {
-                accepted.Add(Encode(index, writes[index]));
-            }
-            catch (Exception rejection)
-            {
-                rejections[index] = rejection;
+                writes.Add(Encode(write));
             }
         }
 
-        await Task.WhenAll(accepted.GroupBy(write => write.PersistenceId).Select(group =>
-        {
-            WriterClaim? claim = _connection.Claims.Find(request.PersistentActor, group.Key);
-            return _queue.RunAsync(group.Key, () => AppendAsync(group.ToArray(), claim?.Epoch, rejections, cancellationToken));
-        })).ConfigureAwait(false);
-        return Array.TrueForAll(rejections, rejection => rejection is null) ? null : ImmutableList.Create(rejections);
+        Task stored = writes is [{ Rejection: null } only] ? StoreAsync(request.PersistentActor, [only], cancellationToken) : StoreByIdAsync(request.PersistentActor, writes, cancellationToken);
+        await stored.ConfigureAwait(false);
+        return writes.TrueForAll(write => write.Rejection is null) ? null : writes.Select(write => write.Rejection).ToImmutableList();
     }
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
@@ -134,29 +129,47 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
         return message is Terminated;
     }
 
-    private static IEnumerable<IPersistentRepresentation> EventsOf(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
-
     private T Request<T>() => _request is T request ? request : throw new InvalidOperationException($"Akka.Persistence called the journal outside of {typeof(T).Name}.");
 
     private Task<T> InOrderAsync<T>(string persistenceId, Func<StreamClient, Task<T>> call) => _queue.RunAsync(persistenceId, () => _connection.CallAsync(call));
 
-    private EncodedWrite Encode(int index, AtomicWrite write)
+    private EncodedWrite Encode(AtomicWrite write)
     {
-        // Only copied events come with a timestamp, and adapting them drops it.
-        long now = DateTime.UtcNow.Ticks;
-        NewEvent[] events =
-        [
-            .. EventsOf(PreparePersistentBatch([write]).Single()).Zip(EventsOf(write), (adapted, given) => _codec.Encode(adapted, given.Timestamp > 0 ? given.Timestamp : now)),
-        ];
-        long bytes = events.Sum(each => each.Data.Length + (each.Tags?.Sum(tag => (long)tag.Length) ?? 0));
-        string? problem = bytes > _connection.MaxCommandBytes
-            ? $"{bytes} bytes are too large: the limit is {_connection.MaxCommandBytes} (actorphysics.limits.max-command-bytes, at most half of akka.remote.dot-netty.tcp.maximum-frame-size)"
-            : StreamClient.ValidateAppend(write.PersistenceId, events);
-        return problem is null ? new EncodedWrite(index, write.PersistenceId, events, bytes) : throw new NotSupportedException($"The journal cannot store this write: {problem}");
+        var given = (IImmutableList<IPersistentRepresentation>)write.Payload;
+        var events = new NewEvent[given.Count];
+        long now = DateTime.UtcNow.Ticks, bytes = 0;
+        try
+        {
+            for (int i = 0; i < events.Length; i++)
+            {
+                // Only copied events come with a timestamp, and adapting them drops it.
+                IPersistentRepresentation each = given[i];
+                events[i] = _codec.Encode(AdaptToJournal(each), each.Timestamp > 0 ? each.Timestamp : now);
+                bytes += events[i].Data.Length + (events[i].Tags?.Sum(tag => (long)tag.Length) ?? 0);
+            }
+
+            string? problem = bytes > _connection.MaxCommandBytes
+                ? $"{bytes} bytes are too large: the limit is {_connection.MaxCommandBytes} (actorphysics.limits.max-command-bytes, at most half of akka.remote.dot-netty.tcp.maximum-frame-size)"
+                : StreamClient.ValidateAppend(write.PersistenceId, events);
+            return problem is null ? new EncodedWrite(write.PersistenceId, events, bytes) : throw new NotSupportedException($"The journal cannot store this write: {problem}");
+        }
+        catch (Exception rejection)
+        {
+            return new EncodedWrite(write.PersistenceId, [], 0) { Rejection = rejection };
+        }
+    }
+
+    private Task<Done[]> StoreByIdAsync(IActorRef actor, List<EncodedWrite> writes, CancellationToken cancellation) =>
+        Task.WhenAll(writes.Where(write => write.Rejection is null).GroupBy(write => write.PersistenceId).Select(group => StoreAsync(actor, [.. group], cancellation)));
+
+    private Task<Done> StoreAsync(IActorRef actor, EncodedWrite[] writes, CancellationToken cancellation)
+    {
+        WriterClaim? claim = _connection.Claims.Find(actor, writes[0].PersistenceId);
+        return _queue.RunAsync(writes[0].PersistenceId, () => AppendAsync(writes, claim?.Epoch, cancellation));
     }
 
     /// <summary>Appends writes of one persistence id in order, halving a batch until it fits into a command. A failure leaves the later writes unsent.</summary>
-    private async Task<Done> AppendAsync(ArraySegment<EncodedWrite> writes, long? epoch, Exception?[] rejections, CancellationToken cancellation)
+    private async Task<Done> AppendAsync(ArraySegment<EncodedWrite> writes, long? epoch, CancellationToken cancellation)
     {
         string persistenceId = writes[0].PersistenceId;
         if (writes.Count == 1 || writes.Sum(write => write.Bytes) <= BatchBytes)
@@ -175,13 +188,13 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
             {
                 if (writes.Count == 1)
                 {
-                    rejections[writes[0].Index] = refusal;
+                    writes[0].Rejection = refusal;
                     return Done.Instance;
                 }
             }
         }
 
-        await AppendAsync(writes[..(writes.Count / 2)], epoch, rejections, cancellation).ConfigureAwait(false);
-        return await AppendAsync(writes[(writes.Count / 2)..], epoch, rejections, cancellation).ConfigureAwait(false);
+        await AppendAsync(writes[..(writes.Count / 2)], epoch, cancellation).ConfigureAwait(false);
+        return await AppendAsync(writes[(writes.Count / 2)..], epoch, cancellation).ConfigureAwait(false);
     }
 }
