@@ -32,9 +32,12 @@ internal sealed class RequestClock : IAsyncDisposable
     public MonotonicTime Now => default(MonotonicTime) + _core.Options.Clock.GetElapsedTime(_start);
 
     /// <summary>Something is due then. Call under the gate.</summary>
-    public void WakeBy(MonotonicTime due)
+    public void WakeBy(MonotonicTime due) => WakeBy(due, Now);
+
+    public ValueTask DisposeAsync() => _timer.DisposeAsync();
+
+    private void WakeBy(MonotonicTime due, MonotonicTime now)
     {
-        MonotonicTime now = Now;
         due = MonotonicTime.Min(due, now + LongestSleep);
         if (due < _wakesAt)
         {
@@ -42,8 +45,6 @@ internal sealed class RequestClock : IAsyncDisposable
             _timer.Change(due.Since(now), Timeout.InfiniteTimeSpan);
         }
     }
-
-    public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
     private void Tick()
     {
@@ -81,7 +82,7 @@ internal sealed class RequestClock : IAsyncDisposable
 
             if (request.Deadline > now)
             {
-                WakeBy(request.Deadline);
+                WakeBy(request.Deadline, now);
                 continue;
             }
 
@@ -103,7 +104,7 @@ internal sealed class RequestClock : IAsyncDisposable
             }
             else
             {
-                WakeBy(request.NotBefore);
+                WakeBy(request.NotBefore, now);
             }
 
             request = next;
