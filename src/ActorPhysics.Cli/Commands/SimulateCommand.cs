@@ -30,6 +30,7 @@ internal static class SimulateCommand
         var spaces = new Option<bool>("--spaces") { Description = "Simulate sharded spaces of many groups: shards are split, merged and moved, clients route by key." };
         var streams = new Option<bool>("--streams") { Description = "Simulate a sharded space of streams with competing writers, consumers and feed readers." };
         var entities = new Option<int>("--entities") { Description = "With --streams: the number of streams that two writers compete for.", DefaultValueFactory = _ => 4 };
+        var takeover = new Option<bool>("--takeover") { Description = "With --streams: short runs of one partition, in which a second process takes over entities." };
         var levels = new Option<bool>("--levels") { Description = "Add causal sessions, bounded and quorum reads and weak writes to runs of groups or spaces." };
         var trace = new Option<string?>("--trace") { Description = "With --seed or --scenario: write a readable trace to this file." };
         var shiviz = new Option<bool>("--shiviz") { Description = "Write the trace in the log format of ShiViz, with vector clocks." };
@@ -39,7 +40,7 @@ internal static class SimulateCommand
         var mutants = new MutantOptions();
         var command = new Command("simulate", "Simulate whole groups under faults. Example: actorphysics simulate --minutes 5")
         {
-            seed, seeds, minutes, scenario, threads, measured, spaces, levels, streams, entities, trace, shiviz, shrink, json,
+            seed, seeds, minutes, scenario, threads, measured, spaces, levels, streams, entities, takeover, trace, shiviz, shrink, json,
         };
         command.Options.Add(diagnose);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
@@ -89,7 +90,13 @@ internal static class SimulateCommand
             }
 
             int entityCount = parsed.GetValue(entities) is >= 1 and <= 10_000 and var count ? count : throw new ArgumentException("--entities must be between 1 and 10000");
-            Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
+            if (parsed.GetValue(takeover) && !parsed.GetValue(streams))
+            {
+                throw new ArgumentException("--takeover needs --streams");
+            }
+
+            Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(takeover) ? seed => SpaceSwarm.DrawTakeover(seed, entityCount)
+                : parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
                 : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels)
                 : null;
             if (drawSpace is not null && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
@@ -124,6 +131,7 @@ internal static class SimulateCommand
                 : diagnoses ? seed => SimulatedDiagnosis.Run(draw(seed))
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
             string kind = parsed.GetValue(streams) ? $" --streams --entities {entityCount}" : parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
+            kind += parsed.GetValue(takeover) ? " --takeover" : "";
             kind += withLevels ? " --levels" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });

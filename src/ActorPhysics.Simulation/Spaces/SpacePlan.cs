@@ -28,6 +28,9 @@ public sealed record SpacePlan(
     /// <summary>Above 0, the space runs the <c>stream</c> machine, for so many persistent entities.</summary>
     public int StreamEntities { get; init; }
 
+    /// <summary>When a second process takes over some of the entities, once. Null: two processes compete for all of them throughout.</summary>
+    internal TimeSpan? TakeoverAt { get; init; }
+
     public int Nodes => World.Group.Nodes;
 }
 

@@ -16,6 +16,7 @@ public static class SpaceSwarm
     private const ulong Purpose = 6;
     private const ulong ControlPurpose = 8;
     private const ulong StreamsPurpose = 23;
+    private const ulong TakeoverPurpose = 25;
 
     /// <summary>Half of the spaces are run by the shipped config group, the others by the stand-in, which asks for what that never would.</summary>
     public static SpacePlan Draw(ulong seed)
@@ -51,6 +52,28 @@ public static class SpaceSwarm
                     MaximumUncommittedBytes = options.MaximumUncommittedBytes * entities,
                 },
                 LivenessLimit = plan.World.LivenessLimit + TimeSpan.FromSeconds(60),
+            },
+        };
+    }
+
+    /// <summary>One partition of the nodes, while a second process takes over entities that the first still runs. Short enough for many seeds with many entities.</summary>
+    public static SpacePlan DrawTakeover(ulong seed, int entities)
+    {
+        SeededRandom random = SeededRandom.For(seed, TakeoverPurpose);
+        SpacePlan plan = DrawStreams(seed, entities);
+        TimeSpan election = plan.World.Options.ElectionTimeoutMaximum, at = election * 2, length = random.Between(election / 2, election * 2);
+        int all = (1 << plan.Nodes) - 1, side = random.OneIn(2) ? 0 : 1 + random.Below(all - 1);
+        return plan with
+        {
+            TakeoverAt = at,
+            Changes = [],
+            World = plan.World with
+            {
+                Faults = [new Partition(at, side, all & ~side, BothWays: !random.OneIn(4), length, Noticed: random.OneIn(2))],
+                FaultPhase = at + length,
+                CalmPhase = TimeSpan.Zero,
+                Clients = plan.World.Clients with { MisdirectedPercent = 0 },
+                Options = plan.World.Options with { SnapshotEveryBytes = 100_000_000 },
             },
         };
     }

@@ -94,6 +94,15 @@ public sealed class SpaceRunTests
         Assert.All(kinds, kind => Assert.True(happened.GetValueOrDefault(kind) > 0, $"no {kind} happened in any of the runs"));
     }
 
+    [Fact]
+    [Trait("Seed", "4.4")]
+    public void Entities_that_are_taken_over_in_a_partition_have_no_interleaved_writers()
+    {
+        SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 8).Select(seed => SpaceSwarm.DrawTakeover((ulong)seed, entities: 120)));
+
+        Assert.All(["Partition", "Append", "FencedAppend"], kind => Assert.True(happened.GetValueOrDefault(kind) > 0, $"no {kind} happened in any of the runs"));
+    }
+
     private static IEnumerable<SpacePlan> Plans(bool isControlled)
     {
         for (ulong seed = 1; ; seed++)

@@ -47,6 +47,12 @@ internal sealed class StreamWorkload
 
     public void Start()
     {
+        if (_run.Plan.TakeoverAt is { } at)
+        {
+            StartTakeover(at);
+            return;
+        }
+
         Start("a", tag: null);
         Start("b", Tag);
     }
@@ -79,6 +85,64 @@ internal sealed class StreamWorkload
         }
     }
 
+    /// <summary>
+    /// Every entity recovers in the first process, and writes as the cluster splits. The second process starts a third of them again, and both incarnations
+    /// write. Entities act in cohorts, so that commands are batched as under load.
+    /// </summary>
+    private void StartTakeover(TimeSpan at)
+    {
+        const int CohortSize = 100;
+        ClientProcess first = new("a", _run.Clients, _run.Plan.World.Clients, _random.Fork()), second = new("b", _run.Clients, _run.Plan.World.Clients, _random.Fork());
+        StreamClient earlier = new(first.Client, SpaceRun.SpaceName), later = new(second.Client, SpaceRun.SpaceName);
+        TimeSpan Near(TimeSpan moment) => moment - TimeSpan.FromMilliseconds(20) + _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(30));
+        foreach (string[] cohort in Entities.Chunk(CohortSize))
+        {
+            TimeSpan noticed = _random.Between(at, _run.Plan.World.FaultPhase);
+            TimeSpan start = Near(at * 0.75), split = Near(at), takeover = Near(noticed), lateWrite = Near(noticed);
+            for (int i = 0; i < cohort.Length; i++)
+            {
+                bool isTakenOver = i % 3 == 0;
+                _writers.Add(RunIncarnationAsync(earlier, cohort[i], start, isTakenOver ? [split, lateWrite] : [split]));
+                if (isTakenOver)
+                {
+                    _writers.Add(RunIncarnationAsync(later, cohort[i], takeover, [takeover]));
+                }
+            }
+        }
+
+        _writers.Add(RepeatAsync(() => !_run.MayBegin, () => ProduceAsync(later)));
+        var feed = new Feed(_checker.NewReader(stream: null), Tag: null);
+        _readers.Add(RepeatAsync(() => HaveWritersEnded, () => ReadFeedAsync(later, feed, isLive: false)));
+        first.Watch(Task.WhenAll(_writers));
+        second.Watch(_readers[0]);
+    }
+
+    /// <summary>Recovers once and persists at each of the moments. The first failure ends it.</summary>
+    private async Task RunIncarnationAsync(StreamClient streams, string entity, TimeSpan start, TimeSpan[] moments)
+    {
+        try
+        {
+            await DelayAsync(start).ConfigureAwait(false);
+            StreamInfo fence = await streams.FenceAsync(entity, pin: true).ConfigureAwait(false);
+            _checker.Fenced(entity, fence);
+            long last = fence.LastSequence;
+            if (last > 0)
+            {
+                await ReadAsync(_checker.NewReader(entity), streams.ReadAsync(entity, from: 1)).ConfigureAwait(false);
+            }
+
+            foreach (TimeSpan moment in moments)
+            {
+                await DelayAsync(moment - _run.Events.Now.SinceBeginning).ConfigureAwait(false);
+                last = await AppendAsync(streams, entity, last, new AppendOptions { Epoch = fence.Epoch, Pin = true }).ConfigureAwait(false);
+            }
+        }
+        catch (RequestException failure) when (failure is not ReplyUnreadableException)
+        {
+            _run.Trace?.Note($"{entity} stops: {failure.Message}");
+        }
+    }
+
     /// <summary>Starts a round again and again, as a supervisor would, until one succeeds that began as the last.</summary>
     private async Task RepeatAsync(Func<bool> isLast, Func<Task> round)
     {
@@ -98,10 +162,12 @@ internal sealed class StreamWorkload
         }
     }
 
-    private Task PauseAsync(double paces)
+    private Task PauseAsync(double paces) => DelayAsync(_random.Between(TimeSpan.Zero, _run.MayBegin ? _pace * paces * 2 : _pace));
+
+    private Task DelayAsync(TimeSpan delay)
     {
         var over = new TaskCompletionSource();
-        _run.After(_random.Between(TimeSpan.Zero, _run.MayBegin ? _pace * paces * 2 : _pace), over.SetResult);
+        _run.After(delay > TimeSpan.Zero ? delay : TimeSpan.Zero, over.SetResult);
         return over.Task;
     }
 
