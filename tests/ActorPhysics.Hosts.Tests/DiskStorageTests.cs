@@ -17,6 +17,7 @@ public sealed class DiskStorageTests
 
     [Theory]
     [BothHosts]
+    [InlineData(Host.SeveralLoops)]
     public async Task A_space_on_disk_is_split_written_in_a_transaction_merged_backed_up_and_read_at_a_moment(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, "group-defaults.storage = disk, snapshots.every-log-bytes = 1 KiB").StartAsync();

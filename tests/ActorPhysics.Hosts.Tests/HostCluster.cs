@@ -18,6 +18,9 @@ public enum Host
 {
     Standalone,
     Akka,
+
+    /// <summary>Standalone, with three event loops on each node.</summary>
+    SeveralLoops,
 }
 
 /// <summary>Runs a theory once for each <see cref="Host"/>.</summary>
@@ -101,6 +104,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
         string text = SettingsWith($$"""
             cluster { id = specs, nodes = [ {{string.Join(", ", All.Select(each => $"{{ id = {each}, name = node-{each}, address = \"{AddressOf(each)}\" }}"))}} ] }
             node { id = {{node}}, data-dir = {{JsonSerializer.Serialize(Path.Combine(Folder, $"n{node}"))}} }
+            node.loops = {{(host == Host.SeveralLoops ? "3" : TestLoops.Count)}}
             journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
             """);
         _standalone.Add(node, new Node(NodeOptions.FromText($"{text}\n{Overrides(node)}", $"n{node}"), machines, NullLoggerFactory.Instance, effects: effects));

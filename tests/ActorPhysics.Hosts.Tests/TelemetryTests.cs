@@ -26,6 +26,7 @@ public sealed class TelemetryTests
 {
     [Theory]
     [BothHosts]
+    [InlineData(Host.SeveralLoops)]
     public async Task Metrics_and_a_trace_follow_a_write_to_its_effect(Host host)
     {
         var spans = new ConcurrentQueue<Activity>();

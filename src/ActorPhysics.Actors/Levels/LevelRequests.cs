@@ -26,6 +26,9 @@ internal sealed class LevelRequests(LevelHost host)
     private MonotonicTime _nextSweep;
     private int _renewals;
 
+    /// <summary>Whether <see cref="TryTake"/> would neither take nor remember the request.</summary>
+    public static bool Ignores(in ClientRequest request) => request.Token.IsEmpty && request.Kind != RequestKind.WeakWrite && !IsLocalRead(request, out _);
+
     /// <summary>Takes a request, which is then answered through the host. False if it is for the replica's log or another level.</summary>
     /// <param name="refusal">Set if the request's token is refused. The caller then answers.</param>
     public bool TryTake(ReplicaActor replica, in ClientRequest request, RequestToken id, out RequestRefusal? refusal)
@@ -45,8 +48,7 @@ internal sealed class LevelRequests(LevelHost host)
             return true;
         }
 
-        if (request.Kind == RequestKind.Read && ReadOperation.TryRead(request.Operation, out ReadOperation read)
-            && read.Level is ConsistencyLevel.Causal or ConsistencyLevel.BoundedStaleness or ConsistencyLevel.QuorumRead)
+        if (IsLocalRead(request, out ReadOperation read))
         {
             ReadsOf(replica).Add(id, read, token, request.PatienceMs);
             return true;
@@ -67,6 +69,9 @@ internal sealed class LevelRequests(LevelHost host)
     /// <summary>The token for the answer to a request that went to <see cref="ReplicaRequests"/>; empty outside a session.</summary>
     public ReadOnlySpan<byte> TokenFor(RequestToken id) =>
         _inSession.Count > 0 && _inSession.TryGetValue(id, out ReplicaActor? replica) ? TokenRules.Issue(host.Cluster, replica).Bytes : default;
+
+    /// <summary>Whether <see cref="TokenFor"/> would read a replica's state.</summary>
+    public bool IsInSession(RequestToken id) => _inSession.Count > 0 && _inSession.ContainsKey(id);
 
     /// <summary>Such a request has ended.</summary>
     public void Forget(RequestToken id)
@@ -95,6 +100,13 @@ internal sealed class LevelRequests(LevelHost host)
             _renewals++;
             host.After(TimeSpan.Zero, ReadsOf(replica).Proof.Renew);
         }
+    }
+
+    private static bool IsLocalRead(scoped in ClientRequest request, out ReadOperation read)
+    {
+        read = default;
+        return request.Kind == RequestKind.Read && ReadOperation.TryRead(request.Operation, out read)
+            && read.Level is ConsistencyLevel.Causal or ConsistencyLevel.BoundedStaleness or ConsistencyLevel.QuorumRead;
     }
 
     // A replica that fails does not answer its requests.

@@ -8,18 +8,17 @@ using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Effects;
-using ActorPhysics.Protocol.Line.Messages;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>Runs replicas on the node's event loop, with their data in its folder.</summary>
+/// <summary>Runs replicas on the node's event loops, with their data in its folder.</summary>
 /// <param name="journalFailed">Called on the loop when the shared journal can make nothing durable any more.</param>
-internal sealed class DiskReplicas(NodeStorage storage, ITransport<LineMessage> transport, Action<JournalFaultException> journalFailed) : IReplicaFactory
+internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Action<JournalFaultException> journalFailed) : IReplicaFactory
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(1);
 
     private readonly NodeStorage _storage = storage;
-    private readonly ITransport<LineMessage> _transport = transport;
+    private readonly TcpNetwork _transport = transport;
     private readonly Action<JournalFaultException> _journalFailed = journalFailed;
 
     // Replicas whose first run is not yet marked on disk.
@@ -100,7 +99,16 @@ internal sealed class DiskReplicas(NodeStorage storage, ITransport<LineMessage> 
 
         public override void Open()
         {
-            Attach(_recovered!, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Node.Router);
+            // The config actor follows every step of its replica, so that one stays with it.
+            if (Id != Node.Options.Config.Group && Node.Loops?.Assign(Id) is { } loop)
+            {
+                Attach(_recovered!, loop, host._storage.Journal, host._storage.Snapshots, host._transport.TransportOf(loop), new QueuedReplies(Node.Router, loop));
+            }
+            else
+            {
+                Attach(_recovered!, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Node.Router);
+            }
+
             _recovered = null;
         }
 

@@ -89,7 +89,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         NodeLog.Stopping(_logger, _options.OwnNode.Name);
         if (_loop is { } loop)
         {
-            await loop.InvokeAsync(() => LeadershipHandover.RunAsync(Core)).Unwrap().ConfigureAwait(false);
+            await InvokeAsync(loop, () => LeadershipHandover.RunAsync(Core)).Unwrap().ConfigureAwait(false);
         }
 
         await ReleaseAsync().ConfigureAwait(false);
@@ -129,7 +129,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         AskAsync(node, group, kind, operation, patience);
 
     /// <summary>Runs something on the node's loop.</summary>
-    internal Task<T> OnLoopAsync<T>(Func<T> work) => (_loop ?? throw NotStarted()).InvokeAsync(work);
+    internal Task<T> OnLoopAsync<T>(Func<T> work) => InvokeAsync(_loop ?? throw NotStarted(), work);
 
     /// <summary>What the node's replicas are at.</summary>
     public Task<NodeStatus> GetStatusAsync() => OnLoopAsync(() => Core.Status.Read());
@@ -151,6 +151,12 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     private static InvalidOperationException NotStarted() => new("the node has not started");
 
+    private Task<T> InvokeAsync<T>(EventLoop loop, Func<T> work) => loop.InvokeAsync(() =>
+    {
+        Core.Loops?.Pause();
+        return work();
+    });
+
     private void Build()
     {
         LocalNode local = NodeCore.NewRun(_options);
@@ -160,7 +166,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _worker = new BackgroundWorker($"{_options.OwnNode.Name}/snapshots");
         var network = new TcpNetwork(endpoint.Peers);
         var replicas = new DiskReplicas(_storage, network, OnJournalFailed);
-        var ports = new NodePorts(_loop, _loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
+        IEventLoop loop = _options.Node.Loops > 1 ? new NodeLoop(_loop, _options.OwnNode.Name, _options.Node.Loops) : _loop;
+        var ports = new NodePorts(loop, loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
         {
             DataFolder = _options.Node.DataDir,
             StoreFolder = Path.Combine(_options.Node.DataDir, NodeStorage.StoreFolder),
@@ -174,8 +181,9 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         manifest.Save();
 
         int groups = _core.Replicas.All.Count;
+        _core.Loops?.Start();
         _loop.Start();
-        Address = _loop.InvokeAsync(() =>
+        Address = OnLoopAsync(() =>
         {
             _core.Start(_storage.TakenAt);
             return endpoint.Listen(_options.ListenAddress, _core.Router);
@@ -191,6 +199,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             await loop.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        _core?.Loops?.Stop();
         _worker?.Dispose();
         _storage?.Dispose();
         _core?.Dispose();

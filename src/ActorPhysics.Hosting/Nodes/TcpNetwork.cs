@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Frames;
@@ -16,16 +17,20 @@ internal sealed class TcpNetwork(PeerConnections peers) : INodeNetwork, ITranspo
     private readonly Dictionary<NodeId, PeerRequester> _requesters = [];
     private readonly ClientResponseBatchReader _responses = new();
     private NodeCore _core = null!;
+    private GroupLoopNetwork? _groupLoops;
 
     /// <summary>Passes what arrives to the node. Call it before the first peer is added.</summary>
     public void DeliverTo(NodeCore core)
     {
         _core = core;
-        peers.Handle(FrameKind.LineMessages, core.Inbox);
+        _groupLoops = core.Loops is { } loops ? new GroupLoopNetwork(core, loops, peers) : null;
+        peers.Handle(FrameKind.LineMessages, _groupLoops ?? (IPeerFrameHandler)core.Inbox);
         peers.Handle(FrameKind.ClientRequests, new FrameHandler(OnRequests));
         peers.Handle(FrameKind.ClientResponses, new FrameHandler(OnResponses));
         peers.Subscribe(this);
     }
+
+    public ITransport<LineMessage> TransportOf(GroupLoop loop) => _groupLoops!.TransportOf(loop);
 
     public bool IsConnected(NodeId node) => peers.IsConnected(node);
 
@@ -51,20 +56,32 @@ internal sealed class TcpNetwork(PeerConnections peers) : INodeNetwork, ITranspo
         bool isAddress = HostPort.TryParse(address, out HostPort parsed);
         if (isAddress)
         {
-            new SeedCall(new CallParts(peers, _core.Options.OwnNode.Name, _core.Logger), RequestKind.NodeReport, report, answer).Begin(node, TcpEndpoint.EndPointOf(parsed), timeout);
+            new SeedCall(new CallParts(peers, _core.Options.OwnNode.Name, _core.Logger), RequestKind.NodeReport, report, OnAnswer).Begin(node, TcpEndpoint.EndPointOf(parsed), timeout);
         }
 
         return isAddress;
+
+        void OnAnswer(PeerAnswer result)
+        {
+            _core.Loops?.Pause();
+            answer(result);
+        }
     }
 
     public void Encode(in LineMessage message, FrameWriter frames) => LineMessageCodec.Write(frames, message);
 
     public void Encode(in ClientRequest message, FrameWriter frames) => new ClientRequestBatch(frames).Add(message);
 
-    public void PeerConnected(NodeId node, ProcessRun run) => _core.OnPeerConnected(node);
+    public void PeerConnected(NodeId node, ProcessRun run)
+    {
+        _core.Loops?.Pause();
+        _core.OnPeerConnected(node);
+    }
 
     public void PeerDisconnected(NodeId node, string reason)
     {
+        _core.Loops?.Pause();
+
         // A later run of the peer must not get responses to this run's requests.
         if (_requesters.Remove(node, out PeerRequester? requester))
         {
@@ -93,6 +110,7 @@ internal sealed class TcpNetwork(PeerConnections peers) : INodeNetwork, ITranspo
 
     private string? OnResponses(NodeId from, ReadOnlySpan<byte> body)
     {
+        _core.Loops?.Pause();
         _responses.Start(body.ToArray());
         while (_responses.TryNext(out ClientResponse response))
         {

@@ -52,6 +52,10 @@ public sealed record NodeSettings
     /// <summary>The folder of this node's journal and snapshots, relative to the current directory. No other process may use it.</summary>
     public required string DataDir { get; init; }
 
+    /// <summary>How many event loops run this node's groups. With more than one, the sockets have a further thread. Standalone host only.</summary>
+    [Within("1", "256")]
+    public int Loops { get; init; } = 1;
+
     /// <summary>How long an event loop looks for more work before it sleeps; null leaves it to the number of processors.</summary>
     [Within("0 ms", "10 ms")]
     public required TimeSpan? LoopSpin { get; init; }

@@ -305,7 +305,7 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable
         return ran > 0;
     }
 
-    private void RunGuarded(ILoopWork work)
+    internal void RunGuarded(ILoopWork work)
     {
         try
         {

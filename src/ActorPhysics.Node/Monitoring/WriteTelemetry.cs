@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Text;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
@@ -52,7 +51,8 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
         }
     }
 
-    public void Refused(RequestToken token, Refusal refusal)
+    public void Refused<TReason>(RequestToken token, TReason refusal)
+        where TReason : struct, Enum
     {
         if (_open.Remove(token, out OpenWrite write) && write.Span is { } span)
         {

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;
@@ -33,6 +34,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>Null while the replica is being recovered, and when that failed.</summary>
     public ReplicaActor? Actor { get; protected set; }
+
+    /// <summary>Null if the replica runs on the node's own thread.</summary>
+    public GroupLoop? GroupLoop { get; private set; }
 
     /// <summary>Commands applied since the node started.</summary>
     public long Commands { get; set; }
@@ -79,12 +83,15 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
             NodeLog.Recovery(Node.Logger, notice);
         }
 
+        GroupLoop = loop as GroupLoop;
+        var observer = new ReplicaObserver(Node, this);
+        QueuedObserver? queued = GroupLoop is null ? null : new QueuedObserver(observer, this, GroupLoop);
         var name = new ActorName($"{Node.Options.OwnNode.Name}/{Name}{(Origin.Charter is null ? "" : $"/{Id}")}");
-        ActorSettings actor = ActorSettings.WithDefaults(name, loop, new Supervisor(this)) with
+        ActorSettings actor = ActorSettings.WithDefaults(name, loop, new Supervisor(queued ?? (ISupervisionListener)this)) with
         {
             Mailbox = new MailboxBounds(Node.Options.Limits.MailboxCapacity, PeerReserve: 4096, SignalReserve: 1024),
         };
-        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, new ReplicaObserver(Node, this), Node.Clock) { Latency = Node.Evidence.Journal };
+        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, queued ?? (IReplicaObserver)observer, Node.Clock) { Latency = Node.Evidence.Journal };
         Replies = replies;
         Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
         Digests = Node.Audit.Watch(Actor);

@@ -104,6 +104,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public IEventLoop Loop => Ports.Loop;
 
+    /// <summary>Null if all replicas run on the thread of <see cref="Loop"/>.</summary>
+    public NodeLoop? Loops => Ports.Loop as NodeLoop;
+
     public ILogger Logger => Ports.Logger;
 
     public ReplicaRegistry Registry => Ports.Registry;

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>What a host supplies to the <see cref="NodeCore"/>: scheduling, transport and storage.</summary>
-/// <param name="Loop">The core lives on it. Other loops of the node share its thread.</param>
+/// <param name="Loop">The core lives on it. Other loops of the node share its thread, or are paused while it works.</param>
 /// <param name="ConfigLoop">The config actor's loop.</param>
 /// <param name="Worker">Runs blocking work.</param>
 internal sealed record NodePorts(

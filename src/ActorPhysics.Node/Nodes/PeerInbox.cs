@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Line;
@@ -10,10 +11,12 @@ using ActorPhysics.Wire.Line;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Decodes the consensus messages of peers and delivers them. A message is delivered only if its sender's replica lives on the node that sent it.</summary>
-internal sealed class PeerInbox(ReplicaManager replicas, NodeMetrics metrics) : IPeerFrameHandler
+/// <param name="loop">The only loop whose replicas it may use; null for all.</param>
+internal sealed class PeerInbox(ReplicaManager replicas, NodeMetrics metrics, GroupLoop? loop = null) : IPeerFrameHandler
 {
     private readonly List<Unverified<LineMessage>> _decoded = [];
-    private readonly Func<GroupId, ConfigurationTrail?> _configurationsOf = group => replicas.ActorOf(group)?.Configurations;
+    private readonly Func<GroupId, ConfigurationTrail?> _configurationsOf =
+        group => replicas.Find(group) is { } hosted && (loop is null || hosted.GroupLoop == loop) ? hosted.Actor?.Configurations : null;
 
     public string? FrameArrived(NodeId from, ReadOnlySpan<byte> body)
     {

@@ -18,6 +18,9 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
 
     private readonly SortedDictionary<GroupId, HostedGroup> _groups = [];
 
+    // The same groups, for the lookup that every message needs.
+    private readonly Dictionary<GroupId, HostedGroup> _byId = [];
+
     // Pending orders by group. Only hosting orders have a value.
     private readonly Dictionary<GroupId, PendingHost?> _pending = [];
 
@@ -42,7 +45,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
 
     public static HostingAnswer AnswerAfter(Exception? fault) => fault is null ? HostingAnswer.Done : new HostingAnswer(ResponseOutcome.Unavailable, fault.Message);
 
-    public HostedGroup? Find(GroupId group) => _groups.TryGetValue(group, out HostedGroup? hosted) ? hosted : null;
+    public HostedGroup? Find(GroupId group) => _byId.TryGetValue(group, out HostedGroup? hosted) ? hosted : null;
 
     public ReplicaActor? ActorOf(GroupId group) => Find(group)?.Actor;
 
@@ -59,6 +62,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     public void Add(HostedGroup group)
     {
         _groups.Add(group.Id, group);
+        _byId.Add(group.Id, group);
         group.Open();
     }
 
@@ -75,6 +79,8 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     public HostedGroup? Remove(GroupId group)
     {
         _groups.Remove(group, out HostedGroup? removed);
+        _byId.Remove(group);
+        removed?.GroupLoop?.Groups.Remove(group);
         removed?.Stop();
         removed?.Outbox?.Stop();
         return removed;

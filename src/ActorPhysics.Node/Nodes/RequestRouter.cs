@@ -1,9 +1,11 @@
 using System.Text;
+using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -12,10 +14,14 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>Routes the requests of clients and nodes to the replicas or to the node itself, and their replies back. Used on the loop.</summary>
+/// <summary>
+/// Routes the requests of clients and nodes to the replicas or to the node itself, and their replies back. Used on the node's loop; only <c>Respond</c> may
+/// also be called on a group loop.
+/// </summary>
 internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestReplies
 {
-    private const uint OverloadedRetryMs = 25;
+    public const uint OverloadedRetryMs = 25;
+
     private const uint NoLeaderRetryMs = 50;
 
     private readonly Dictionary<ulong, Requester> _requesters = [];
@@ -39,7 +45,55 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
             Respond(token, ResponseOutcome.NotAuthorized, denial);
         }
-        else if (AdminRequests.Handles(request.Kind))
+        else if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop } group)
+        {
+            Forward(group, loop, request, token, isNode: requester.Node != default);
+        }
+        else
+        {
+            node.Loops?.Pause();
+            Dispatch(requester, request, token);
+        }
+    }
+
+    private static bool NeedsOnlyReplica(in ClientRequest request) => request.Kind is RequestKind.Command or RequestKind.Read && LevelRequests.Ignores(request);
+
+    /// <summary>Has the replica's own loop offer it the request.</summary>
+    private void Forward(HostedGroup group, GroupLoop loop, in ClientRequest request, RequestToken token, bool isNode)
+    {
+        RequestKind kind = request.Kind;
+        if (kind == RequestKind.Command)
+        {
+            node.Writes.Begin(token, request, group.Traffic);
+        }
+        else
+        {
+            group.Traffic.Reads++;
+        }
+
+        loop.Send(OfferOnLoop, request.Operation);
+
+        void OfferOnLoop(ReadOnlySpan<byte> operation)
+        {
+            RequestRefusal? refusal = group.Actor is { IsStopped: false } replica
+                ? _requests.Offer(replica, new ClientRequest { Group = group.Id, Kind = kind, Operation = operation }, token, isNode)
+                : new RequestRefusal(ResponseOutcome.Unavailable, group.StoppedBecause ?? "the replica is stopped");
+            if (refusal is not null)
+            {
+                RefuseForwarded(loop, token, refusal);
+            }
+        }
+    }
+
+    private void RefuseForwarded(GroupLoop loop, RequestToken token, RequestRefusal refusal) => loop.Output.Add(_ =>
+    {
+        node.Writes.Refused(token, refusal.Outcome);
+        Refuse(token, refusal);
+    });
+
+    private void Dispatch(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        if (AdminRequests.Handles(request.Kind))
         {
             node.Admin.Accept(requester, request, token);
         }
@@ -105,6 +159,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     /// <summary>Ends a request with a response that has no coordinate.</summary>
     public void Respond(RequestToken request, ResponseOutcome outcome, string detail, LeaderHint leader = default, uint retryAfterMs = 0, ReadOnlySpan<byte> result = default)
     {
+        if (GroupLoop.Current is { } loop)
+        {
+            new QueuedReplies(this, loop).Respond(request, outcome, detail, leader, retryAfterMs, result);
+            return;
+        }
+
         Requester? requester = Complete(request);
         requester?.Respond(new ClientResponse
         {
@@ -120,14 +180,23 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     }
 
     /// <summary>Ends a request with a response whose request id is not set yet.</summary>
-    public void Respond(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof) =>
+    public void Respond(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof)
+    {
+        if (GroupLoop.Current is { } loop)
+        {
+            new QueuedReplies(this, loop).Respond(request, response, proof);
+            return;
+        }
+
         Complete(request)?.Respond(response with { RequestId = new RequestId(request.Request) }, proof);
+    }
 
     private void Answer(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof)
     {
-        if (node.Levels.TokenFor(request) is { IsEmpty: false } token)
+        if (node.Levels.IsInSession(request))
         {
-            Respond(request, response with { Token = token }, proof);
+            node.Loops?.Pause();
+            Respond(request, response with { Token = node.Levels.TokenFor(request) }, proof);
         }
         else
         {

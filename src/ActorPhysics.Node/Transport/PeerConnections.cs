@@ -111,6 +111,9 @@ public sealed class PeerConnections
             ? connection.TrySend(message, encoder)
             : SendResult.Closed;
 
+    /// <summary>Closes the connection with a peer, which is then dialled or awaited again.</summary>
+    internal void Disconnect(NodeId node, CloseReason reason) => _peers.GetValueOrDefault(node)?.Connection?.Close(reason);
+
     /// <summary>The name that <paramref name="node"/>'s certificate must prove; empty without TLS.</summary>
     internal string ExpectedNameOf(NodeId node) => Credentials?.Options.NameOf(node, Local.Cluster) ?? "";
 

@@ -65,6 +65,42 @@ public static class LineMessageCodec
         return body;
     }
 
+    /// <summary>Appends what <see cref="ToBody"/> returns.</summary>
+    internal static void Append(Buffers.PooledBuffer output, LineMessage message)
+    {
+        if (ReplicationCodec.Encodes(message))
+        {
+            ProtoEncoding.AppendField<ReplicationCodec, LineMessage>(output, MessagesField, message);
+        }
+        else
+        {
+            output.Write(ToBody(message));
+        }
+    }
+
+    /// <summary>Passes over the next field of a frame's body. False at its end, or if it is malformed.</summary>
+    /// <param name="group">The group with which the message begins; <c>default</c> if only decoding can tell.</param>
+    internal static bool TrySkipMessage(ref ProtoReader body, out GroupId group)
+    {
+        group = default;
+        if (!body.Next(out int field))
+        {
+            return false;
+        }
+
+        if (field == MessagesField)
+        {
+            ProtoReader message = body.Message();
+            group = message.Next(out int first) && first == Protos.LineMessage.GroupFieldNumber ? new GroupId(message.UInt64()) : default;
+        }
+        else
+        {
+            body.Skip();
+        }
+
+        return !body.Failed;
+    }
+
     /// <summary>Reads the messages of a frame's body.</summary>
     /// <param name="configurationsOf">The configurations of a group hosted here; messages of other groups concern nobody.</param>
     /// <returns>False when the body is malformed: close the connection.</returns>

@@ -10,6 +10,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
 
@@ -61,7 +62,7 @@ internal sealed class TestCluster : IAsyncDisposable
         return $$"""
             actorphysics {
               cluster { id = {{cluster}}, nodes = [ {{string.Join(", ", nodes)}} ] }
-              node { id = {{number}}, data-dir = {{JsonSerializer.Serialize(FolderOf(number))}} }
+              node { id = {{number}}, loops = {{TestLoops.Count}}, data-dir = {{JsonSerializer.Serialize(FolderOf(number))}} }
               journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
               {{_settings}}
             }

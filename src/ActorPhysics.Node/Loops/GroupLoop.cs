@@ -1,0 +1,186 @@
+using System.Collections.Concurrent;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Hosting.Loops;
+
+/// <summary>A thread that runs some of a node's replicas. It has no sockets, and exchanges queued calls with the <see cref="NodeLoop"/>.</summary>
+internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
+{
+    // A pause waits for the end of an iteration.
+    private const int MaxTurns = 64;
+    private const long MaxInputBytes = 8 * 1024 * 1024;
+
+    [ThreadStatic]
+    private static GroupLoop? s_current;
+
+    private readonly NodeLoop _node;
+    private readonly EventLoop _sockets;
+    private readonly Thread _thread;
+    private readonly CallQueue _input;
+    private readonly ConcurrentQueue<ILoopWork> _posted = new();
+    private readonly Queue<ILoopWork> _afterOutput = new();
+    private readonly RunQueue _runnables = new();
+    private readonly TimerQueue _timers = new();
+    private MonotonicTime _alarmAt = MonotonicTime.Never;
+    private TimerHandle _alarm;
+    private bool _isStarted;
+
+    public GroupLoop(NodeLoop node, EventLoop sockets, string name)
+    {
+        (_node, _sockets) = (node, sockets);
+        _input = new CallQueue(Gate.Wake);
+        Output = new CallQueue(() => sockets.Post(this));
+        _thread = new Thread(RunThread) { Name = name, IsBackground = true };
+    }
+
+    /// <summary>The loop whose thread this is; null on any other thread.</summary>
+    public static GroupLoop? Current => s_current;
+
+    public MonotonicTime Now { get; private set; } = MonotonicClock.Read();
+
+    /// <summary>Also true for the node loop during a pause.</summary>
+    public bool IsCurrent => s_current == this || (_node.IsCurrent && _node.IsPaused);
+
+    public LoopGate Gate { get; } = new();
+
+    /// <summary>Calls for the node loop. They run without a pause, unless they begin one.</summary>
+    public CallQueue Output { get; }
+
+    /// <summary>The groups that run here. Changed during pauses.</summary>
+    public HashSet<GroupId> Groups { get; } = [];
+
+    public void Start()
+    {
+        _isStarted = true;
+        _thread.Start();
+    }
+
+    /// <summary>Waits for the end of the iteration. Queued work is dropped.</summary>
+    public void Stop()
+    {
+        Gate.Close();
+        if (_thread.IsAlive)
+        {
+            _thread.Join();
+        }
+    }
+
+    public void Post(ILoopWork work)
+    {
+        _posted.Enqueue(work);
+        Gate.Wake();
+    }
+
+    public void PostAfterOutput(ILoopWork work) => Owned(_afterOutput).Enqueue(work);
+
+    public void Schedule(IRunnable runnable) => Owned(_runnables).Schedule(runnable);
+
+    public TimerHandle SetTimer(MonotonicTime due, ITimerTarget target, ulong tag) => Owned(_timers).Set(due, target, tag);
+
+    public bool CancelTimer(TimerHandle timer) => Owned(_timers).Cancel(timer);
+
+    /// <summary>Queues a call for this loop. On the node loop, which waits if this one is far behind.</summary>
+    public void Send(QueuedCall call, ReadOnlySpan<byte> bytes = default)
+    {
+        _input.Add(call, bytes);
+        _node.FlushLater();
+        if (_input.Bytes > MaxInputBytes)
+        {
+            _node.Pause();
+        }
+    }
+
+    /// <summary>Runs <paramref name="action"/> on the node loop during a pause. On this loop.</summary>
+    public void RunOnNode(Action action) => Output.Add(_ =>
+    {
+        _node.Pause();
+        action();
+    });
+
+    public void PublishInput() => _input.Publish();
+
+    /// <summary>Delivers the queued input, so that nothing done in the pause overtakes it.</summary>
+    public void OnPaused(MonotonicTime now)
+    {
+        Now = now;
+        _input.Publish();
+        _input.Run(_sockets);
+        Output.Publish();
+    }
+
+    /// <summary>Ends an iteration or a pause.</summary>
+    public void FinishWork()
+    {
+        if (_timers.NextDue < _alarmAt)
+        {
+            RequestAlarm(_timers.NextDue);
+        }
+
+        Output.Publish();
+        if (_runnables.Count > 0 || _afterOutput.Count > 0)
+        {
+            Gate.Wake();
+        }
+    }
+
+    void ILoopWork.RunOnLoop()
+    {
+        Output.Run(_sockets);
+        if (_node.IsPaused)
+        {
+            // A pause that one of those calls began could not deliver this loop's later output.
+            Output.Run(_sockets);
+        }
+    }
+
+    // Timers fire by way of the node loop. After a stall, replicas thus get their peers' messages before they time them out.
+    void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
+    {
+        MonotonicTime receivedUntil = _sockets.Now;
+        Send(_ =>
+        {
+            (Now, _alarmAt) = (MonotonicClock.Read(), MonotonicTime.Never);
+            _timers.FireDue(receivedUntil, _sockets);
+        });
+    }
+
+    private void RequestAlarm(MonotonicTime due)
+    {
+        _alarmAt = due;
+        Output.Add(_ =>
+        {
+            _sockets.CancelTimer(_alarm);
+            _alarm = _sockets.SetTimer(due, this, tag: 0);
+        });
+    }
+
+    private void RunThread()
+    {
+        s_current = this;
+        while (Gate.AwaitIteration())
+        {
+            Now = MonotonicClock.Read();
+            for (int left = _posted.Count; left > 0 && _posted.TryDequeue(out ILoopWork? work); left--)
+            {
+                _sockets.RunGuarded(work);
+            }
+
+            _input.Run(_sockets);
+            _runnables.RunTurns(MaxTurns, _sockets);
+            Output.Publish();
+            for (int left = _afterOutput.Count; left > 0; left--)
+            {
+                _sockets.RunGuarded(_afterOutput.Dequeue());
+            }
+
+            _runnables.RunTurns(MaxTurns, _sockets);
+            FinishWork();
+        }
+    }
+
+    private T Owned<T>(T state) =>
+        IsCurrent || !_isStarted ? state : throw new InvalidOperationException($"The group loop {_thread.Name} was used from another thread without a pause.");
+}

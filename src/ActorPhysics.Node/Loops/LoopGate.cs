@@ -1,0 +1,88 @@
+namespace ActorPhysics.Hosting.Loops;
+
+/// <summary>
+/// Lets a group loop sleep until it has work, and lets the node loop pause it between iterations. Neither starves the other: a loop with work gets an
+/// iteration between any two pauses, and a pause waits for one iteration at most.
+/// </summary>
+internal sealed class LoopGate
+{
+    private readonly object _monitor = new();
+    private volatile bool _hasWork = true;
+    private bool _isRunning;
+    private bool _isPaused;
+    private bool _isOwedIteration;
+    private bool _isClosed;
+
+    /// <summary>Ends the group loop's iteration and waits for its next. False once the gate is closed.</summary>
+    public bool AwaitIteration()
+    {
+        lock (_monitor)
+        {
+            _isRunning = false;
+            Monitor.PulseAll(_monitor);
+            while (!_isClosed && !_isOwedIteration && (_isPaused || !_hasWork))
+            {
+                Monitor.Wait(_monitor);
+            }
+
+            (_hasWork, _isOwedIteration, _isRunning) = (false, false, !_isClosed);
+            Interlocked.MemoryBarrier();
+            return _isRunning;
+        }
+    }
+
+    /// <summary>Call it after queueing work, from any thread.</summary>
+    public void Wake()
+    {
+        // Pairs with the barrier above: either this thread sees the flag cleared, or the iteration sees the work.
+        Interlocked.MemoryBarrier();
+        if (!_hasWork)
+        {
+            lock (_monitor)
+            {
+                _hasWork = true;
+                Monitor.PulseAll(_monitor);
+            }
+        }
+    }
+
+    public void RequestPause()
+    {
+        lock (_monitor)
+        {
+            _isPaused = true;
+        }
+    }
+
+    public void AwaitPause()
+    {
+        lock (_monitor)
+        {
+            while (_isRunning || (_isOwedIteration && !_isClosed))
+            {
+                Monitor.Wait(_monitor);
+            }
+        }
+    }
+
+    public void Resume()
+    {
+        lock (_monitor)
+        {
+            (_isPaused, _isOwedIteration) = (false, _hasWork);
+            if (_hasWork)
+            {
+                Monitor.PulseAll(_monitor);
+            }
+        }
+    }
+
+    public void Close()
+    {
+        lock (_monitor)
+        {
+            _isClosed = true;
+            Monitor.PulseAll(_monitor);
+        }
+    }
+}

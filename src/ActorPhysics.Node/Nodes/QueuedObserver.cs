@@ -1,0 +1,62 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>Carries a replica's events from its group loop to the node, which handles them during a pause.</summary>
+internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group, GroupLoop loop) : IReplicaObserver, IHaltObserver, ISupervisionListener, ILoopWork
+{
+    // What was applied since the node last heard of it.
+    private (int Entries, int Commands)? _applied;
+    private OutboxState _outbox = OutboxState.Empty;
+
+    public void Applied(int entries, int commands)
+    {
+        ReplicaActor replica = group.Actor!;
+        if (replica.Role == LineRole.Leader && !ReferenceEquals(replica.Outbox, _outbox))
+        {
+            // Only effects are worth a pause of their own.
+            _outbox = replica.Outbox;
+            loop.RunOnNode(RunOnLoop);
+        }
+        else if (_applied is null)
+        {
+            loop.Output.Add(_ => group.Node.Loops!.Defer(this));
+        }
+
+        _applied = (entries + (_applied?.Entries ?? 0), commands + (_applied?.Commands ?? 0));
+    }
+
+    public void RunOnLoop()
+    {
+        if (_applied is { } applied)
+        {
+            _applied = null;
+            observer.Applied(applied.Entries, applied.Commands);
+        }
+    }
+
+    public void RoleChanged(GroupConfiguration configuration, RoleChanged change) => loop.RunOnNode(() => observer.RoleChanged(configuration, change));
+
+    public void ConfigurationChanged(GroupConfiguration configuration) => loop.RunOnNode(() => observer.ConfigurationChanged(configuration));
+
+    public void SnapshotFailed(Exception fault) => loop.RunOnNode(() => observer.SnapshotFailed(fault));
+
+    public void PeerRejected(NodeId node, string reason) => loop.RunOnNode(() => ((IReplicaObserver)observer).PeerRejected(node, reason));
+
+    public string QuarantineCommand(LogIndex entry) => observer.QuarantineCommand(entry);
+
+    public void Halted(string reason) => loop.RunOnNode(() => observer.Halted(reason));
+
+    public void Resumed() => loop.RunOnNode(observer.Resumed);
+
+    public void ActorFailed(ActorFailure failure) => loop.RunOnNode(() => group.ActorFailed(failure));
+}
