@@ -65,6 +65,7 @@
     - href: design/exploration.md
     - href: design/identity.md
     - href: design/journal.md
+    - href: design/log-cache.md
     - href: design/levels.md
     - href: design/line-protocol.md
     - href: design/loops-and-transport.md

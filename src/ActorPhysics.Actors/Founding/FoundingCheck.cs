@@ -63,7 +63,7 @@ internal static class FoundingCheck
 
         for (LogIndex index = replica.Log.End; replica.Log.Holds(index); index = index.Previous)
         {
-            if (replica.Log[index] is BarrierEntry { Authority: var election })
+            if (!replica.Log.NeedsLoad(index) && replica.Log[index] is BarrierEntry { Authority: var election })
             {
                 return Conflict(election.Incarnation, founding) ?? Conflict(election, founding);
             }

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -86,6 +87,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
         _members = recovered.Replica.Configuration;
+        Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _quarantines = new QuarantineRequests(Replica, _engine, host);
         _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
@@ -107,6 +109,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>For reports and digests, on the replica's loop.</summary>
     internal ReplicaEngine Engine => _engine;
+
+    /// <summary>Null if the whole log stays in memory.</summary>
+    internal LogPager? Pager { get; }
 
     internal bool IsDiskFull => !IsStopped && _log.IsDiskFull;
 
@@ -350,6 +355,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         }
 
         _halts.Review();
+        Pager?.Review();
         _engine.LocalReads?.Retry();
         _load?.SetActive(!IsQuiescent && ConsensusRole is not (LineRole.Starting or LineRole.Retired));
         if (_engine.Locks.HasWaiters || !_engine.BlockedReads.IsEmpty)
@@ -371,6 +377,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _load?.SetActive(false);
         _timers.CancelAll();
         _compactor?.Stop();
+        Pager?.Stop();
         if (fault is null)
         {
             // After a fault nobody knows what the stepper's own books are worth; who waits then finds out by himself.
@@ -433,6 +440,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             return default;
         }
     }
+
+    /// <summary>Gives the replica a batch, even an empty one.</summary>
+    internal void Wake() => OpenDoor();
 
     private bool OpenDoor()
     {

@@ -17,17 +17,21 @@ namespace ActorPhysics.Actors.Replicas;
 internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration founding, ConfigEpoch generation, ImmutableArray<NodeId> nodes)
 {
     /// <summary>Whether the journal is empty, or holds only the start of an import that a crash interrupted.</summary>
-    public static bool IsDue(JournalReplay replay) => replay.DeletedThrough == default && replay.Verdict is not JournalVerdict.Corrupt
-        && replay.Records.All(record =>
-            HistoryEventCodec.TryDecode(record.Payload, out HistoryEvent? decoded, out _) && decoded is EpochPromised promise && promise.Run == default);
+    public static bool IsDue(IJournal journal, JournalStreamId stream, out JournalEnd replay)
+    {
+        bool isUnused = true;
+        replay = journal.ReplayEach(stream, record => isUnused = isUnused
+            && HistoryEventCodec.TryDecode(record.Payload, out HistoryEvent? decoded, out _) && decoded is EpochPromised promise && promise.Run == default);
+        return isUnused && replay.DeletedThrough == default && replay.Verdict is not JournalVerdict.Corrupt;
+    }
 
     /// <summary>Instead of an import: the replica starts as one that lost its storage, so it never votes and its group replaces it.</summary>
-    public static void WriteLoss(string reason, JournalReplay replay, IJournal journal) =>
+    public static void WriteLoss(string reason, JournalEnd replay, IJournal journal) =>
         ReplicaRebirth.Append(journal, replay.Stream, replay.Next, new RepairBegun(new JournalDamage(reason, PromiseLost: true), logGivenUp: false));
 
     /// <param name="former">The group's incarnation when it was backed up.</param>
     /// <exception cref="InvalidDataException">The state is damaged, the machine cannot read it, or a space does not fit on the nodes.</exception>
-    public void Write(Stream backup, GroupIncarnation former, JournalReplay replay, IJournal journal, ISnapshotStore snapshots)
+    public void Write(Stream backup, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
     {
         ReplicatedState state = ReplicatedState.Restore(settings.Machine, backup, out _);
         try
@@ -40,7 +44,7 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         }
     }
 
-    private void Write(ReplicatedState state, GroupIncarnation former, JournalReplay replay, IJournal journal, ISnapshotStore snapshots)
+    private void Write(ReplicatedState state, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
     {
         if (state.Applied.Group != founding.Group)
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -29,7 +30,7 @@ public static class ReplicaRebirth
         for (LogIndex index = first; index <= survivor.Log.End; index = index.Next)
         {
             ConfigEpoch configEpoch = survivor.Configurations.EpochOfEntryAt(index);
-            LeaderEpoch leaderEpoch = survivor.Log[index].Position.Epoch;
+            LeaderEpoch leaderEpoch = survivor.Log.PositionAt(index).Epoch;
             if (runs.Count > 0 && runs[^1].ConfigEpoch == configEpoch && runs[^1].LeaderEpoch == leaderEpoch)
             {
                 runs[^1] = runs[^1] with { Last = index };
@@ -52,7 +53,7 @@ public static class ReplicaRebirth
         ArgumentNullException.ThrowIfNull(journal);
         ArgumentNullException.ThrowIfNull(snapshots);
         ReplicaId newcomer = recovery.Configuration.Members[0].Replica;
-        ApplyAll(survivor.Replica, survivor.State);
+        ApplyAll(survivor.Replica, survivor.State, survivor.PageReader);
         survivor.State.BeginIncarnation(recovery.Configuration.Epoch, survivor.Replica.Configurations.Newest.Incarnation);
         SnapshotDescription snapshot = Save(survivor.State, recovery.At, recovery.Configuration, newcomer, snapshots);
 
@@ -82,11 +83,11 @@ public static class ReplicaRebirth
         outcome.Wait();
     }
 
-    private static void ApplyAll(RecoveredReplica survivor, ReplicatedState state)
+    private static void ApplyAll(RecoveredReplica survivor, ReplicatedState state, PageReader? reader)
     {
         var quarantines = new QuarantineIndex(survivor.Log);
         quarantines.Refresh(state.Applied.Index, state.Applied.Index, committed: survivor.Log.End);
-        new LogReplay(survivor.Log, survivor.Configurations, quarantines, state.Applied.Index, survivor.Log.End).ApplyTo(state);
+        new LogReplay(survivor.Log, survivor.Configurations, quarantines, state.Applied.Index, survivor.Log.End, reader).ApplyTo(state);
     }
 
     internal static SnapshotDescription Save(ReplicatedState state, LogPosition at, GroupConfiguration configuration, ReplicaId newcomer, ISnapshotStore snapshots)

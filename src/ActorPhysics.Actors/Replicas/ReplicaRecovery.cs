@@ -1,12 +1,15 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Founding;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Wire.Journal;
 
@@ -19,6 +22,9 @@ public sealed record RecoveredState(RecoveredReplica Replica, ReplicatedState St
 {
     /// <summary>Whether the snapshot under the log is missing, so that the replica's first record will discard the log.</summary>
     internal bool DiscardsLog => Replica.Corrections.Exists(record => record is RepairBegun { LogGivenUp: true });
+
+    /// <summary>Null if the whole log stays in memory.</summary>
+    internal PageReader? PageReader { get; init; }
 }
 
 /// <summary>A replica cannot start from what is on its disk, and no peer could help.</summary>
@@ -47,7 +53,10 @@ public static class ReplicaRecovery
         ArgumentNullException.ThrowIfNull(snapshots);
         var stream = new JournalStreamId(founding.Group, settings.Self);
         var notices = new List<string>();
-        JournalReplay replay = journal.Replay(stream);
+        PageReader? reader = settings.LogCache is not null && journal is IReadableJournal readable ? new PageReader(readable, stream) : null;
+        LogPages? pages = reader is null ? null : new LogPages(settings.LogCache!.PageBytes, QuarantineIndex.IsOrder);
+        var replica = new RecoveredReplica(founding, pages);
+        JournalEnd replay = journal.ReplayEach(stream, record => replica.Fold(new RecordNumber(record.Sequence.Value), Decode(stream, record.Sequence, record.Payload)));
         JournalDamage? damage = DamageOf(replay, notices) ?? AmnesiaOf(replay, founding, ranBefore, notices);
         if (settings.Machine.CheckAtStart(hasData: ranBefore || JoinsData(settings, founding) || replay.Next != JournalSequence.First) is { } warning)
         {
@@ -56,18 +65,12 @@ public static class ReplicaRecovery
 
         if (replay.Next == JournalSequence.First && damage is null)
         {
-            var unborn = RecoveredReplica.Fresh(founding, ranBefore ? default(ReplicaRun).Next : default);
+            var unborn = new RecoveredReplica(founding, pages, ranBefore ? default(ReplicaRun).Next : default);
             FoundingCheck.Apply(unborn, settings, founding);
-            return new RecoveredState(unborn, StateAtBirth(settings, founding), notices);
+            return new RecoveredState(unborn, StateAtBirth(settings, founding), notices) { PageReader = reader };
         }
 
-        RecoveredReplica replica = RecoveredReplica.Fold(
-            founding,
-            new RecordNumber(replay.DeletedThrough.Next.Value),
-            replay.Records.Select(record => Decode(stream, record.Sequence, record.Payload)),
-            new RecordNumber(replay.Next.Value - 1),
-            Guarded(stream, replay),
-            damage);
+        replica.EndFold(new RecordNumber(replay.Next.Value - 1), Guarded(stream, replay), damage);
         FoundingCheck.Apply(replica, settings, founding);
         if (replica.Metadata!.Sessions != settings.Sessions)
         {
@@ -82,7 +85,7 @@ public static class ReplicaRecovery
                 $"{stream}: {found.Reason}; what survives knows no other voter from whom to repair it. If there is none, restore the data folder from a copy, or give the group up");
         }
 
-        return new RecoveredState(replica, state, notices);
+        return new RecoveredState(replica, state, notices) { PageReader = reader };
     }
 
     /// <summary>Whether an empty replica gets data from others: it joins a running group, or its shard takes over keys.</summary>
@@ -93,7 +96,7 @@ public static class ReplicaRecovery
     private static bool IsAlone(ReplicaId self, GroupConfiguration configuration) =>
         configuration.Epoch == ConfigEpoch.Founding && configuration.Quorums.Members.Length == 1 && configuration.Quorums.Members[0] == self;
 
-    private static JournalDamage? DamageOf(JournalReplay replay, List<string> notices)
+    private static JournalDamage? DamageOf(JournalEnd replay, List<string> notices)
     {
         bool promiseLost = replay.Guarded is LatestGuarded.Damaged;
         switch (replay.Verdict)
@@ -112,7 +115,7 @@ public static class ReplicaRecovery
     }
 
     /// <summary>A replica that is known to have run and has no journal: it cannot know what it promised (M13, the same identity with a wiped log).</summary>
-    private static JournalDamage? AmnesiaOf(JournalReplay replay, GroupConfiguration founding, bool ranBefore, List<string> notices)
+    private static JournalDamage? AmnesiaOf(JournalEnd replay, GroupConfiguration founding, bool ranBefore, List<string> notices)
     {
         bool lost = ranBefore && replay.Next == JournalSequence.First && founding.FailureModel is not CrashStop;
         if (!lost)
@@ -129,7 +132,7 @@ public static class ReplicaRecovery
             ? record
             : throw new UnrecoverableReplicaException($"{stream}: record {sequence} cannot be read by this version: {refusal}");
 
-    private static EpochPromised? Guarded(JournalStreamId stream, JournalReplay replay) => replay.Guarded is LatestGuarded.Known known
+    private static EpochPromised? Guarded(JournalStreamId stream, JournalEnd replay) => replay.Guarded is LatestGuarded.Known known
         ? Decode(stream, known.Sequence, known.Payload) as EpochPromised
         : null;
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line;
@@ -26,4 +27,7 @@ public sealed record ReplicaSettings(
 
     /// <summary>Null: no quotas and no early compaction.</summary>
     internal INodeCapacity? Capacity { get; init; }
+
+    /// <summary>Null: the whole log stays in memory.</summary>
+    internal LogCache? LogCache { get; init; }
 }

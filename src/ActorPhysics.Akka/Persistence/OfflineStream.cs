@@ -19,7 +19,7 @@ internal sealed class OfflineStream(IActorRef actor, bool deletesMessages, Cance
     {
         stopping.ThrowIfCancellationRequested();
         string id = Replicas.ReplicaActor.IdOf(settings.Cluster, replica);
-        var history = new StreamHistory(replica);
+        var history = new StreamHistory(replica, new MessageReader(system, settings.Journal, id).Read);
         var recovered = new TaskCompletionSource<IActorRef>(TaskCreationOptions.RunContinuationsAsynchronously);
         IActorRef actor = system.ActorOf(Props.Create(() => new StreamActor(id, settings, history, recovered)).WithDeploy(Deploy.Local));
         IActorRef snapshots = recovered.Task.WaitAsync(stopping).GetAwaiter().GetResult();

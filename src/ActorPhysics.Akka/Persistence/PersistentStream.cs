@@ -24,7 +24,7 @@ internal interface IStreamPersister
 /// messages are numbered without gaps and become durable in that order; a handler runs when its message is durable; the first message that the journal
 /// does not take ends the actor. A journal that is fit takes one message of a number only (<see cref="JournalProbe"/>).
 /// </summary>
-internal sealed class PersistentStream(StreamHistory history, ulong incarnation, IStreamPersister persister, JournalFence fence) : IJournal
+internal sealed class PersistentStream(StreamHistory history, ulong incarnation, IStreamPersister persister, JournalFence fence) : IReadableJournal
 {
     private bool _isReplayed;
 
@@ -36,11 +36,15 @@ internal sealed class PersistentStream(StreamHistory history, ulong incarnation,
     // One message in a row of a table: databases take more, but not gladly.
     public int MaxAppendBytes => 16 * 1024 * 1024;
 
-    public JournalReplay Replay(JournalStreamId stream)
+    public JournalReplay Replay(JournalStreamId stream) => this.ReplayAll(stream);
+
+    public IReadOnlyList<ReplayedRecord> Read(JournalStreamId stream, JournalSequence first, JournalSequence last) => history.Read(first, last);
+
+    public JournalEnd Replay(JournalStreamId stream, Action<ReplayedRecord> visit)
     {
         Invariant.Require(stream == history.Stream && !_isReplayed, "JournalReplayedFirst", stream, static x => $"{x} was replayed, or belongs to another actor");
         _isReplayed = true;
-        return history.Fold();
+        return history.Fold(visit);
     }
 
     public void Append(JournalStreamId stream, JournalSequence first, IReadOnlyList<JournalRecord> records, PersistTicket ticket, IJournalCallback callback)

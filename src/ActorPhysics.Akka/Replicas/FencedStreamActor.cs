@@ -53,7 +53,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
         PersistenceId = IdOf(node.Settings.Cluster, hosted.Stream);
         Loop = new ActorLoop(_self, Context.System.Scheduler, _log);
         Fence = new JournalFence(() => _reader.Tell(new JournalReader.Look(LastSequenceNr, _incarnation)), node.Settings.DeletesTrimmed);
-        _history = new StreamHistory(hosted.Stream);
+        _history = new StreamHistory(hosted.Stream, new MessageReader(Context.System, JournalPluginId, IdOf(node.Settings.Cluster, hosted.Stream)).Read);
     }
 
     public override string PersistenceId { get; }

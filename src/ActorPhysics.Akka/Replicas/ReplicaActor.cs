@@ -74,7 +74,7 @@ internal sealed class ReplicaActor : FencedStreamActor
             }
             else
             {
-                actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException);
+                actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException or JournalUnavailableException);
                 Context.Stop(actor._self);
             }
         }

@@ -47,6 +47,8 @@ internal static class SimulateCommand
         command.Options.Add(causal);
         var escrow = new Option<bool>("--escrow") { Description = "Simulate an escrow ledger and its holders, which crash and return from old copies of their disks." };
         command.Options.Add(escrow);
+        var logCache = new Option<bool>("--log-cache") { Description = "In runs of groups or spaces, keep only a few log entries in memory and read the others from the journal." };
+        command.Options.Add(logCache);
         mutants.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -54,6 +56,12 @@ internal static class SimulateCommand
             if (parsed.GetValue(causal) && command.Options.Except(ofSearch).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } misfit)
             {
                 throw new ArgumentException($"--causal cannot be combined with {misfit.Name}");
+            }
+
+            if (parsed.GetValue(logCache) && command.Options.Except([.. ofSearch, logCache, measured, spaces, levels, trace, shiviz, shrink])
+                .FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } unsupported)
+            {
+                throw new ArgumentException($"--log-cache cannot be combined with {unsupported.Name}");
             }
 
             bool diagnoses = parsed.GetValue(diagnose);
@@ -83,7 +91,8 @@ internal static class SimulateCommand
 
             bool withLevels = parsed.GetValue(levels);
             Func<ulong, SimulationPlan> swarm = parsed.GetValue(measured) ? Swarm.Measured : Swarm.Draw;
-            Func<ulong, SimulationPlan> draw = withLevels ? seed => Swarm.WithLevels(swarm(seed)) : swarm;
+            bool withLogCache = parsed.GetValue(logCache);
+            Func<ulong, SimulationPlan> draw = seed => Extend(swarm(seed), withLevels, withLogCache);
             if (parsed.GetValue(scenario) is { } file)
             {
                 return SingleRun.OfScenario(file, parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(json));
@@ -97,7 +106,7 @@ internal static class SimulateCommand
 
             Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(takeover) ? seed => SpaceSwarm.DrawTakeover(seed, entityCount)
                 : parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
-                : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels)
+                : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels, withLogCache)
                 : null;
             if (drawSpace is not null && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
             {
@@ -133,15 +142,22 @@ internal static class SimulateCommand
             string kind = parsed.GetValue(streams) ? $" --streams --entities {entityCount}" : parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
             kind += parsed.GetValue(takeover) ? " --takeover" : "";
             kind += withLevels ? " --levels" : "";
+            kind += withLogCache ? " --log-cache" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
         return command;
     }
 
-    private static SpacePlan DrawSpace(ulong seed, bool withLevels)
+    private static SpacePlan DrawSpace(ulong seed, bool withLevels, bool withLogCache)
     {
         SpacePlan plan = SpaceSwarm.Draw(seed);
-        return withLevels ? plan with { World = Swarm.WithLevels(plan.World) } : plan;
+        return plan with { World = Extend(plan.World, withLevels, withLogCache) };
+    }
+
+    private static SimulationPlan Extend(SimulationPlan plan, bool withLevels, bool withLogCache)
+    {
+        plan = withLevels ? Swarm.WithLevels(plan) : plan;
+        return withLogCache ? Swarm.WithLogCache(plan) : plan;
     }
 
     private static SeedRange RangeOf(string? seed, string? seeds, double? minutes) => (seed, seeds, minutes) switch

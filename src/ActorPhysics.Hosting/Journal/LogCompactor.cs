@@ -74,13 +74,19 @@ internal sealed class LogCompactor(LogState state, WriteAheadJournalOptions opti
         long size = 0;
         foreach (StreamLog stream in victim.Streams)
         {
-            for (int i = 0; i < stream.Index.Count && size < limit; i++)
+            int found = candidates.Count;
+            int start = stream.Compacted.Segment == victim.Number && stream.TryLocate(stream.Compacted.Through, out int searched) ? searched + 1 : 0;
+            for (int i = start; i < stream.Index.Count && size < limit; i++)
             {
                 RecordLocation location = stream.Index[i];
                 if (location.Segment == victim.Number)
                 {
                     candidates.Add(new Candidate(stream, stream.DeletedThrough.Plus((ulong)i).Next, location));
                     size += location.SizeBytes;
+                }
+                else if (candidates.Count == found)
+                {
+                    stream.Compacted = (victim.Number, stream.DeletedThrough.Plus((ulong)i).Next);
                 }
             }
         }

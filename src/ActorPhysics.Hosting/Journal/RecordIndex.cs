@@ -11,24 +11,19 @@ internal readonly record struct RecordLocation(ulong Segment, uint OffsetBytes, 
 /// <summary>The locations of a stream's live records, by sequence: a queue that can also be looked into and changed in place.</summary>
 internal sealed class RecordIndex
 {
-    private RecordLocation[] _ring = [];
-    private int _head;
+    private readonly RecordLocations _locations = new();
+    private ulong _head;
 
     public int Count { get; private set; }
 
     public RecordLocation this[int position]
     {
-        get => _ring[Slot(position)];
-        set => _ring[Slot(position)] = value;
+        get => _locations[Slot(position)];
+        set => _locations[Slot(position)] = value;
     }
 
     public void Add(RecordLocation location)
     {
-        if (Count == _ring.Length)
-        {
-            Grow();
-        }
-
         Count++;
         this[Count - 1] = location;
     }
@@ -36,7 +31,7 @@ internal sealed class RecordIndex
     public RecordLocation RemoveFirst()
     {
         RecordLocation first = this[0];
-        _head = (_head + 1) & (_ring.Length - 1);
+        _locations.Remove(_head++);
         Count--;
         return first;
     }
@@ -48,33 +43,9 @@ internal sealed class RecordIndex
         return last;
     }
 
-    public RecordLocation[] ToArray()
-    {
-        var all = new RecordLocation[Count];
-        for (int i = 0; i < all.Length; i++)
-        {
-            all[i] = this[i];
-        }
-
-        return all;
-    }
-
-    private int Slot(int position)
+    private ulong Slot(int position)
     {
         Invariant.Require((uint)position < (uint)Count, "JournalIndex", "a record is looked up outside its stream");
-        return (_head + position) & (_ring.Length - 1);
-    }
-
-    private void Grow()
-    {
-        // The size is a power of two, so that a slot is a mask away.
-        var grown = new RecordLocation[Math.Max(16, _ring.Length * 2)];
-        for (int i = 0; i < Count; i++)
-        {
-            grown[i] = this[i];
-        }
-
-        _ring = grown;
-        _head = 0;
+        return _head + (ulong)position;
     }
 }

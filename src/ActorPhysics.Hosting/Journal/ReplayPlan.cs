@@ -1,20 +1,17 @@
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Hosting.Storage;
 
 namespace ActorPhysics.Hosting.Journal;
 
 /// <summary>
-/// A look at one stream, taken on the log thread in its turn; the reading itself happens on the caller's thread while the segments
+/// A look at a range of one stream, taken on the log thread in its turn; the reading itself happens on the caller's thread while the segments
 /// are pinned. So a replica can be replayed while the others go on.
 /// </summary>
-internal sealed class ReplayPlan(StreamLog stream) : ILogWork, IDisposable
+internal sealed class ReplayPlan(StreamLog stream, JournalSequence first, JournalSequence last) : ILogWork, IDisposable
 {
-    private const int RoomBytes = 32 * 1024 * 1024;
-
     private readonly ManualResetEventSlim _isReady = new();
     private readonly Dictionary<ulong, Segment> _segments = [];
-    private RecordLocation[] _locations = [];
+    private readonly RecordIndex _locations = new();
     private JournalSequence _deletedThrough;
     private JournalSequence _lostFrom;
     private string _lostDetail = "";
@@ -22,26 +19,31 @@ internal sealed class ReplayPlan(StreamLog stream) : ILogWork, IDisposable
     private GuardedPayload _guarded;
     private ulong _journal;
     private JournalFault? _fault;
-    private Memory<byte> _room;
-    private long _unreadBytes;
+    private JournalSequence _next;
 
     /// <summary>What made the reading end early, although the log was sound when it was opened.</summary>
     public string? NewLoss { get; private set; }
 
     public void RunOnLogThread(LogWriter writer)
     {
-        writer.Flush();
+        if (last > stream.Last)
+        {
+            writer.Flush();
+        }
+
         LogState state = writer.State;
         _journal = state.Journal;
         _deletedThrough = stream.DeletedThrough;
-        _locations = stream.Index.ToArray();
+        _next = JournalSequence.Max(first, _deletedThrough.Next);
         _lostFrom = stream.LostFrom;
         _lostDetail = stream.LostDetail;
         _tornDetail = state.TornDetail;
         _guarded = stream.Guarded;
         _fault = writer.Fault;
-        foreach (RecordLocation location in _locations)
+        for (JournalSequence sequence = _next; sequence <= last && stream.TryLocate(sequence, out int position); sequence = sequence.Next)
         {
+            RecordLocation location = stream.Index[position];
+            _locations.Add(location);
             if (!_segments.ContainsKey(location.Segment))
             {
                 Segment segment = state.SegmentOf(location.Segment);
@@ -62,7 +64,7 @@ internal sealed class ReplayPlan(StreamLog stream) : ILogWork, IDisposable
     /// <summary>Waits for the log thread, then reads.</summary>
     /// <exception cref="StorageException">The journal is poisoned, or a file cannot be read.</exception>
     /// <exception cref="ObjectDisposedException">The journal is closed.</exception>
-    public JournalReplay Read()
+    public JournalEnd Read(Action<ReplayedRecord> visit)
     {
         _isReady.Wait();
         ObjectDisposedException.ThrowIf(_fault?.Kind == JournalFaultKind.Closed, typeof(WriteAheadJournal));
@@ -71,16 +73,15 @@ internal sealed class ReplayPlan(StreamLog stream) : ILogWork, IDisposable
             throw new StorageException(StorageFaultKind.Poisoned, fault.Detail);
         }
 
-        var records = new List<ReplayedRecord>(_locations.Length);
-        NewLoss = ReadRecords(records);
+        NewLoss = _locations.Count == 0 ? null : ReadRecords(visit);
         JournalVerdict verdict = NewLoss switch
         {
-            { } damage => new JournalVerdict.Corrupt(damage, _deletedThrough.Plus((ulong)records.Count).Next),
+            { } damage => new JournalVerdict.Corrupt(damage, _next),
             null when _lostFrom > JournalSequence.Zero => new JournalVerdict.Corrupt(_lostDetail, _lostFrom),
             null when _tornDetail is { } torn => new JournalVerdict.TornTailCut(torn),
             _ => JournalVerdict.Clean.Instance,
         };
-        return new JournalReplay(stream.Id, records, _deletedThrough, verdict, _guarded.ToReplay());
+        return new JournalEnd(stream.Id, _deletedThrough, _next, verdict, _guarded.ToReplay());
     }
 
     public void Dispose()
@@ -94,14 +95,13 @@ internal sealed class ReplayPlan(StreamLog stream) : ILogWork, IDisposable
         _isReady.Dispose();
     }
 
-    private string? ReadRecords(List<ReplayedRecord> records)
+    private string? ReadRecords(Action<ReplayedRecord> visit)
     {
         var reader = new RecordReader(_journal);
-        JournalSequence expected = _deletedThrough.Next;
-        _unreadBytes = _locations.Sum(location => (long)location.SizeBytes);
-        foreach (RecordLocation location in _locations)
+        while (_locations.Count > 0)
         {
-            Memory<byte> record = RoomFor(location.SizeBytes);
+            RecordLocation location = _locations.RemoveFirst();
+            Memory<byte> record = GC.AllocateUninitializedArray<byte>(location.SizeBytes);
             bool isSound;
             RecordHeader header;
             string? damage;
@@ -115,29 +115,15 @@ internal sealed class ReplayPlan(StreamLog stream) : ILogWork, IDisposable
                     StorageFaultKind.Medium, $"The journal segment '{_segments[location.Segment].Path}' cannot be read: {fault.Message}", fault);
             }
 
-            if (!isSound || header.Stream != stream.Id || header.Sequence != expected)
+            if (!isSound || header.Stream != stream.Id || header.Sequence != _next)
             {
-                return damage ?? $"Segment {location.Segment}, offset {location.OffsetBytes}, holds another record than {expected} of {stream.Id}.";
+                return damage ?? $"Segment {location.Segment}, offset {location.OffsetBytes}, holds another record than {_next} of {stream.Id}.";
             }
 
-            records.Add(new ReplayedRecord(header.Sequence, record[RecordFormat.HeaderBytes..], header.Guarded));
-            expected = expected.Next;
+            visit(new ReplayedRecord(header.Sequence, record[RecordFormat.HeaderBytes..], header.Guarded));
+            _next = _next.Next;
         }
 
         return null;
-    }
-
-    /// <summary>Records lie side by side in large pieces of memory: the log keeps most of them, and lets them go in this order.</summary>
-    private Memory<byte> RoomFor(int bytes)
-    {
-        if (_room.Length < bytes)
-        {
-            _room = LargeMemory.Allocate((int)Math.Min(_unreadBytes, Math.Max(bytes, RoomBytes)));
-        }
-
-        Memory<byte> room = _room[..bytes];
-        _room = _room[bytes..];
-        _unreadBytes -= bytes;
-        return room;
     }
 }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Storage;
 using Microsoft.Data.Sqlite;
@@ -13,7 +14,7 @@ namespace ActorPhysics.Hosting.Journal;
 /// number of the last acknowledged batch is kept beside it, and an end that is missing is noticed.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SqliteJournal : IJournal, IDisposable
+public sealed class SqliteJournal : IReadableJournal, IDisposable
 {
     internal const string FileName = "journal.sqlite";
     private const string LockName = "journal.lock";
@@ -54,18 +55,43 @@ public sealed class SqliteJournal : IJournal, IDisposable
     public static SqliteJournal Open(string folder, ILogger? logger = null) =>
         Open(new PhysicalDisk(), folder, logger ?? NullLogger.Instance);
 
-    public JournalReplay Replay(JournalStreamId stream)
+    public JournalReplay Replay(JournalStreamId stream) => this.ReplayAll(stream);
+
+    JournalEnd IReadableJournal.Replay(JournalStreamId stream, Action<ReplayedRecord> visit)
     {
         SqliteStreamLog log = _state.Streams.GetOrAdd(stream, _state.NewStream);
-        using var reading = new SqliteReading(log);
-        if (!_queue.TryAdd(SqliteCommandItem.Run(reading)))
-        {
-            reading.Abandon(WriteAheadJournal.ClosedFault);
-        }
+        ExceptionDispatchInfo? failure = null;
+        JournalEnd end = Read(store => log.EndReplayAt(store.ReadRecords(stream, log.DeletedThrough, record => failure ??= TryVisit(record))));
+        failure?.Throw();
+        log.OpenFor(end.Next);
+        return end;
 
-        JournalReplay replay = reading.Wait();
-        log.OpenFor(replay.Next);
-        return replay;
+        // On the journal's thread, the visitor's exception would poison the journal.
+        ExceptionDispatchInfo? TryVisit(ReplayedRecord record)
+        {
+            try
+            {
+                visit(record);
+                return null;
+            }
+#pragma warning disable CA1031 // It is thrown again on the caller's thread.
+            catch (Exception fault)
+#pragma warning restore CA1031
+            {
+                return ExceptionDispatchInfo.Capture(fault);
+            }
+        }
+    }
+
+    IReadOnlyList<ReplayedRecord> IReadableJournal.Read(JournalStreamId stream, JournalSequence first, JournalSequence last)
+    {
+        SqliteStreamLog log = Find(stream);
+        return Read(store =>
+        {
+            var records = new List<ReplayedRecord>();
+            store.ReadRecords(stream, JournalSequence.Max(log.DeletedThrough, first.Previous), records.Add, last.Value);
+            return records;
+        });
     }
 
     public void Append(
@@ -147,6 +173,18 @@ public sealed class SqliteJournal : IJournal, IDisposable
 
     /// <summary>Bounds the file, or frees it, for tests of a full disk; takes effect in its turn.</summary>
     internal void LimitPages(long pages) => _queue.TryAdd(SqliteCommandItem.Run(new SqliteLimit(pages)));
+
+    private T Read<T>(Func<SqliteStore, T> read)
+        where T : class
+    {
+        using var reading = new SqliteReading<T>(read);
+        if (!_queue.TryAdd(SqliteCommandItem.Run(reading)))
+        {
+            reading.Abandon(WriteAheadJournal.ClosedFault);
+        }
+
+        return reading.Wait();
+    }
 
     private SqliteStreamLog Find(JournalStreamId stream)
     {

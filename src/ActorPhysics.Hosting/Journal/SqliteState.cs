@@ -24,6 +24,19 @@ internal sealed class SqliteStreamLog(JournalStreamId id) : StreamGate(id)
     public bool IsLost => LostFrom > JournalSequence.Zero;
 
     public SqliteStreamRow Row => new(DeletedThrough, Last, LostFrom);
+
+    /// <summary>Notes a loss if a replay ended before the stream's last record.</summary>
+    public JournalEnd EndReplayAt(JournalSequence next)
+    {
+        if (next <= Last)
+        {
+            (LostFrom, LostDetail) = (next, $"Record {next} is missing or fails its checksum.");
+            (Last, Next) = (next.Previous, next);
+        }
+
+        JournalVerdict verdict = IsLost ? new JournalVerdict.Corrupt(LostDetail, LostFrom) : JournalVerdict.Clean.Instance;
+        return new JournalEnd(Id, DeletedThrough, next, verdict, Guarded.ToReplay());
+    }
 }
 
 /// <summary>The open file, what each stream has in it, and the number of the last batch beside it.</summary>

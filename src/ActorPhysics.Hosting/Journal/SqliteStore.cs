@@ -175,7 +175,7 @@ internal sealed class SqliteStore : IDisposable
     /// <summary>
     /// Reads the records of a stream in order for as long as they are consecutive and sound; returns the sequence that comes next.
     /// </summary>
-    public JournalSequence ReadRecords(JournalStreamId stream, JournalSequence deletedThrough, Action<ReplayedRecord> take)
+    public JournalSequence ReadRecords(JournalStreamId stream, JournalSequence deletedThrough, Action<ReplayedRecord> take, ulong last = ulong.MaxValue)
     {
         using SqliteCommand command = _connection.CreateCommand();
         command.CommandText =
@@ -187,7 +187,7 @@ internal sealed class SqliteStore : IDisposable
         try
         {
             using SqliteDataReader rows = command.ExecuteReader();
-            while (rows.Read())
+            while (next.Value <= last && rows.Read())
             {
                 byte[] payload = (byte[])rows[2];
                 ulong guarded = (ulong)rows.GetInt64(1);

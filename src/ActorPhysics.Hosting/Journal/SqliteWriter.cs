@@ -234,11 +234,12 @@ internal sealed class SqliteWriter(SqliteState state, ILogger logger)
     }
 }
 
-/// <summary>Reads one stream in its turn.</summary>
-internal sealed class SqliteReading(SqliteStreamLog stream) : ISqliteWork, IDisposable
+/// <summary>Reads from the file in its turn.</summary>
+internal sealed class SqliteReading<T>(Func<SqliteStore, T> read) : ISqliteWork, IDisposable
+    where T : class
 {
     private readonly ManualResetEventSlim _isDone = new();
-    private JournalReplay? _replay;
+    private T? _result;
     private JournalFault? _fault;
 
     public void Run(SqliteState state, JournalFault? fault)
@@ -246,7 +247,7 @@ internal sealed class SqliteReading(SqliteStreamLog stream) : ISqliteWork, IDisp
         try
         {
             _fault = fault;
-            _replay = fault is null ? Read(state) : null;
+            _result = fault is null ? read(state.Store) : null;
         }
         finally
         {
@@ -261,31 +262,14 @@ internal sealed class SqliteReading(SqliteStreamLog stream) : ISqliteWork, IDisp
     }
 
     /// <exception cref="StorageException">The journal is poisoned, or the file cannot be read.</exception>
-    public JournalReplay Wait()
+    public T Wait()
     {
         _isDone.Wait();
         ObjectDisposedException.ThrowIf(_fault?.Kind == JournalFaultKind.Closed, typeof(SqliteJournal));
-        return _replay ?? throw new StorageException(StorageFaultKind.Poisoned, _fault?.Detail ?? "The journal's file cannot be read.");
+        return _result ?? throw new StorageException(StorageFaultKind.Poisoned, _fault?.Detail ?? "The journal's file cannot be read.");
     }
 
     public void Dispose() => _isDone.Dispose();
-
-    private JournalReplay Read(SqliteState state)
-    {
-        var records = new List<ReplayedRecord>();
-        JournalSequence next = state.Store.ReadRecords(stream.Id, stream.DeletedThrough, records.Add);
-        if (next <= stream.Last)
-        {
-            // It was sound when the journal was opened.
-            stream.LostFrom = next;
-            stream.LostDetail = $"Record {next} is missing or fails its checksum.";
-            stream.Last = next.Previous;
-            stream.Next = next;
-        }
-
-        JournalVerdict verdict = stream.IsLost ? new JournalVerdict.Corrupt(stream.LostDetail, stream.LostFrom) : JournalVerdict.Clean.Instance;
-        return new JournalReplay(stream.Id, records, stream.DeletedThrough, verdict, stream.Guarded.ToReplay());
-    }
 }
 
 /// <summary>Bounds the size of the file.</summary>

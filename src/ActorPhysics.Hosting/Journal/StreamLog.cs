@@ -39,6 +39,9 @@ internal sealed class StreamLog(JournalStreamId id) : StreamGate(id)
     /// <summary>The newest segment that lists the stream.</summary>
     public ulong NewestSegment { get; set; }
 
+    /// <summary>No record through this one lies in that segment any more, so compaction resumes its search behind it.</summary>
+    public (ulong Segment, JournalSequence Through) Compacted { get; set; }
+
     public bool IsLost => LostFrom > JournalSequence.Zero;
 
     /// <summary>The location of a live record; false when the sequence is not alive.</summary>

@@ -11,7 +11,7 @@ namespace ActorPhysics.Hosting.Journal;
 /// that writes whatever is queued as one batch and fsyncs once for all of it. docs/design/journal.md tells the format and its reasons.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteAheadJournal : IJournal, IDisposable
+public sealed class WriteAheadJournal : IReadableJournal, IDisposable
 {
     internal static readonly JournalFault ClosedFault = new(JournalFaultKind.Closed, "The journal is closed.");
 
@@ -74,12 +74,23 @@ public sealed class WriteAheadJournal : IJournal, IDisposable
     /// <exception cref="StorageException">The journal is in use, or cannot be read.</exception>
     public static IReadOnlyList<JournalReplay> Inspect(string folder) => Inspect(PhysicalDisk.Instance, folder);
 
-    public JournalReplay Replay(JournalStreamId stream)
+    public JournalReplay Replay(JournalStreamId stream) => this.ReplayAll(stream);
+
+    IReadOnlyList<ReplayedRecord> IReadableJournal.Read(JournalStreamId stream, JournalSequence first, JournalSequence last)
+    {
+        var records = new List<ReplayedRecord>();
+        using var plan = new ReplayPlan(Find(stream), first, last);
+        RunOnLogThread(plan);
+        plan.Read(records.Add);
+        return records;
+    }
+
+    JournalEnd IReadableJournal.Replay(JournalStreamId stream, Action<ReplayedRecord> visit)
     {
         StreamLog log = _state.Streams.GetOrAdd(stream, NewStream);
-        using var plan = new ReplayPlan(log);
+        using var plan = new ReplayPlan(log, JournalSequence.First, new JournalSequence(ulong.MaxValue));
         RunOnLogThread(plan);
-        JournalReplay replay = plan.Read();
+        JournalEnd replay = plan.Read(visit);
         if (plan.NewLoss is { } loss)
         {
             using var note = new LossNote(log, replay.Next, loss);

@@ -34,7 +34,7 @@ internal sealed class BackupImporter(NodeOptions options)
 
         string path = options.Cluster.RestoreFrom!;
         using ReplicaStorage storage = group.Node.Ports.Replicas.Open(group.Stream);
-        if (!storage.HasRun && storage.Journal.Replay(group.Stream) is { } replay && ReplicaImport.IsDue(replay))
+        if (!storage.HasRun && ReplicaImport.IsDue(storage.Journal, group.Stream, out JournalEnd replay))
         {
             Import(group, path, storage, replay);
         }
@@ -70,7 +70,7 @@ internal sealed class BackupImporter(NodeOptions options)
     private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
         new($"Group {group.Id.Value} cannot be restored from '{path}': {reason}") { IsCausedBySettings = true };
 
-    private void Import(HostedGroup group, string path, ReplicaStorage storage, JournalReplay replay)
+    private void Import(HostedGroup group, string path, ReplicaStorage storage, JournalEnd replay)
     {
         GroupConfiguration founding = group.Origin.Founding;
 

@@ -19,6 +19,10 @@ public sealed record LimitSettings
     [Within("16", "8388608")]
     public required int MailboxCapacity { get; init; }
 
+    /// <summary>The memory for the log entries of all groups on the node. Older entries are read from the journal when needed.</summary>
+    [Within("16 KiB", "1 TiB")]
+    public long LogCacheBytes { get; init; } = 64 * 1024 * 1024;
+
     /// <summary>Requests of one connection that may be under way.</summary>
     [Within("1", "16777216")]
     public required int MaxPendingRequestsPerConnection { get; init; }

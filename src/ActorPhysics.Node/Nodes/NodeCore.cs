@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Transactions;
@@ -46,6 +47,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         StartupChecks.Run(options, Catalog, ports.Logger);
         Clock = new NodeClock(ports.Time);
         Origins = new GroupOrigins(options, ports.Registry);
+        LogCache = new LogCache(options.Limits.LogCacheBytes, new PooledWorker());
         Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Logger);
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
@@ -116,6 +118,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public IReplicaClock Clock { get; }
 
     public CapacityMonitor Capacity { get; }
+
+    public LogCache LogCache { get; }
 
     public GroupOrigins Origins { get; }
 

@@ -56,7 +56,11 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     /// <summary>Callable from any thread.</summary>
     /// <exception cref="NodeStartException">The group cannot run with this node's settings and machines.</exception>
     public HostedGroup Create(GroupOrigin group, ReplicaId replica) =>
-        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Catalog, replica) with { Capacity = node.Capacity });
+        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Catalog, replica) with
+        {
+            Capacity = node.Capacity,
+            LogCache = node.LogCache,
+        });
 
     /// <summary>Adds a loaded replica, without starting it.</summary>
     public void Add(HostedGroup group)
@@ -295,7 +299,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
             return;
         }
 
-        JournalSequence next = storage.Journal.Replay(replica).Next;
+        JournalSequence next = storage.Journal.ReplayEach(replica, static _ => { }).Next;
         if (next > JournalSequence.First)
         {
             storage.Journal.DeleteThrough(replica, new JournalSequence(next.Value - 1));

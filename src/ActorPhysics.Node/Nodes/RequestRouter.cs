@@ -225,6 +225,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         group.Traffic.Reads += request.Kind == RequestKind.Read ? 1u : 0;
         if (request.Kind == RequestKind.History && ReplicaHistory.DecodeQuery(request.Operation) is { } entry)
         {
+            if (replica.Engine.Log.NeedsLoad(entry))
+            {
+                replica.Pager!.AnswerHistory(token, entry);
+                return null;
+            }
+
             Respond(token, ResponseOutcome.Ok, "", result: replica.EncodeHistory(entry));
             return null;
         }

@@ -173,6 +173,9 @@ public sealed partial class LineReplica : IRoleSwitch
             case ApplyResumed:
                 _applier.Resume();
                 break;
+            case EntriesLoaded:
+                (_role as LeaderRole)?.FeedAll();
+                break;
             case WriteRequested write:
                 OnWrite(write);
                 break;
@@ -421,13 +424,6 @@ public sealed partial class LineReplica : IRoleSwitch
                 _state.SendNow(new MembershipInquiry(_state.EnvelopeTo(member.Replica)));
             }
         }
-    }
-
-    private void OnApplied(LogIndex through)
-    {
-        LogIndex from = _state.Boundaries.Applied;
-        _applier.OnApplied(through);
-        _retainer.OnApplied(from, through);
     }
 
     private void OnWrite(WriteRequested write)

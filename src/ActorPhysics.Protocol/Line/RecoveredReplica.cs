@@ -7,6 +7,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Protocol.Line.State;
 
 namespace ActorPhysics.Protocol.Line;
 
@@ -20,8 +21,11 @@ public sealed class RecoveredReplica
     private readonly GroupConfiguration _founding;
     private LogIndex _neverAppliedFrom;
 
-    private RecoveredReplica(GroupConfiguration founding)
+    /// <summary>Begins a fold. With <paramref name="pages"/>, only the last page of the log stays in memory.</summary>
+    internal RecoveredReplica(GroupConfiguration founding, LogPages? pages = null, ReplicaRun previousRun = default)
     {
+        Log = new HistoryLog(default) { Pages = pages };
+        Run = previousRun;
         _founding = founding;
         Configurations = ConfigurationTrail.Of(founding);
     }
@@ -36,7 +40,7 @@ public sealed class RecoveredReplica
 
     /// <summary>The previous run; <c>default</c> when this replica never ran.</summary>
     public ReplicaRun Run { get; private set; }
-    public HistoryLog Log { get; private set; } = new(default);
+    public HistoryLog Log { get; }
 
     /// <summary>The newest state snapshot the journal knows of: the host opens it, or an older one, before the first step. Null: there is none.</summary>
     public SnapshotDescription? Snapshot { get; private set; }
@@ -71,10 +75,10 @@ public sealed class RecoveredReplica
 
     internal SettingsHash SettingsHash { get; set; }
 
-    internal List<(RecordNumber Record, LogIndex Highest)> EntryRecords { get; } = [];
+    internal EntryRecords EntryRecords { get; } = new();
 
     /// <summary>A replica without a journal: a new one, or one that is known to have run before and remembers nothing.</summary>
-    public static RecoveredReplica Fresh(GroupConfiguration configuration, ReplicaRun previousRun = default) => new(configuration) { Run = previousRun };
+    public static RecoveredReplica Fresh(GroupConfiguration configuration, ReplicaRun previousRun = default) => new(configuration, pages: null, previousRun);
 
     /// <summary>
     /// Folds a journal. When it is damaged, <paramref name="events"/> is what survives in front of the damage and <paramref name="guarded"/> the
@@ -99,24 +103,28 @@ public sealed class RecoveredReplica
             number = number.Next;
         }
 
-        replica.LastRecord = lastRecord;
-        if (guarded is not null && (guarded.Epoch > replica.Epoch || (guarded.Epoch == replica.Epoch && guarded.Run.CompareTo(replica.Run) >= 0)))
+        replica.EndFold(lastRecord, guarded, damage);
+        return replica;
+    }
+
+    internal void EndFold(RecordNumber lastRecord, EpochPromised? guarded, JournalDamage? damage)
+    {
+        LastRecord = lastRecord;
+        if (guarded is not null && (guarded.Epoch > Epoch || (guarded.Epoch == Epoch && guarded.Run.CompareTo(Run) >= 0)))
         {
-            replica.Fold(guarded);
+            Fold(guarded);
         }
 
         if (damage is not null)
         {
-            replica.Damage = damage with { PromiseLost = damage.PromiseLost || replica.Damage is { PromiseLost: true } };
-            replica.Corrections.Add(new RepairBegun(replica.Damage, logGivenUp: false));
+            Damage = damage with { PromiseLost = damage.PromiseLost || Damage is { PromiseLost: true } };
+            Corrections.Add(new RepairBegun(Damage, logGivenUp: false));
         }
 
-        if (replica.Snapshot is null && replica.Log.Base.Index > LogIndex.Zero)
+        if (Snapshot is null && Log.Base.Index > LogIndex.Zero)
         {
-            replica.LoseSnapshot("the journal lost the record of the snapshot that its log stands on");
+            LoseSnapshot("the journal lost the record of the snapshot that its log stands on");
         }
-
-        return replica;
     }
 
     /// <summary>The host restored the state machine from this snapshot, which may be older than the newest, as long as the log reaches it.</summary>
@@ -169,7 +177,7 @@ public sealed class RecoveredReplica
     private ConfigurationTrail TrailAbove(LogIndex at, GroupConfiguration configuration)
     {
         ConfigurationTrail trail = ConfigurationTrail.Of(configuration, at);
-        for (LogIndex index = LogIndex.Max(at, Log.Base.Index).Next; index <= Log.End; index = index.Next)
+        for (LogIndex index = Log.NextInMemory(at); index <= Log.End; index = Log.NextInMemory(index))
         {
             trail = Log[index] is ConfigurationEntry entry ? trail.With(index, entry.Configuration) : trail;
         }
@@ -186,7 +194,7 @@ public sealed class RecoveredReplica
         CommittedThrough = LogIndex.Zero;
     }
 
-    private void Fold(RecordNumber number, HistoryEvent record)
+    internal void Fold(RecordNumber number, HistoryEvent record)
     {
         switch (record)
         {
@@ -255,13 +263,20 @@ public sealed class RecoveredReplica
             if (entry.Position.Index > Log.Base.Index)
             {
                 Log.Append(entry);
+                Log.Pages?.Add(entry, number);
                 Note(entry);
             }
         }
 
-        if (appended.Entries is [.., var newest])
+        if (appended.Entries.Count > 0)
         {
-            EntryRecords.Add((number, newest.Position.Index));
+            EntryRecords.Add(number, appended.Entries);
+        }
+
+        if (Log.Pages is { CachedCount: > 1 } pages)
+        {
+            Log.EvictPage();
+            pages.UnloadExcept([]);
         }
     }
 

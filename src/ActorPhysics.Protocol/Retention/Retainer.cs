@@ -35,7 +35,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
     {
         for (LogIndex index = from.Next; index <= through; index = index.Next)
         {
-            _appliedBytes += state.Log[index].SizeBytes;
+            _appliedBytes += state.Log.SizeAt(index);
             _appliedEntries++;
         }
 

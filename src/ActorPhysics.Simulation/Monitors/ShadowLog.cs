@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
@@ -23,12 +24,12 @@ internal sealed class ShadowLog
     /// <summary>What is wrong with the records, or null: found while folding.</summary>
     public string? Contradiction { get; private set; }
 
-    public static ShadowLog Of(HistoryLog log)
+    public static ShadowLog Of(HistoryLog log, PageReader? reader = null)
     {
         var shadow = new ShadowLog { Base = log.Base };
         for (LogIndex index = log.Base.Index.Next; index <= log.End; index = index.Next)
         {
-            shadow.Add(log[index]);
+            shadow.Add(reader?.EntryAt(log, index) ?? log[index]);
         }
 
         return shadow;

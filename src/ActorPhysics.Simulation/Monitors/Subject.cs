@@ -100,7 +100,7 @@ internal sealed class Subject : IDiskWatcher
         RecoveredFrom = recovered;
         _heardRuns.Clear();
         _offeredThrough = Disk!.Written;
-        Memory = ShadowLog.Of(recovered.Log);
+        Memory = ShadowLog.Of(recovered.Log.Fork(), actor.Pager?.Reader);
         Role = LineRole.Starting;
         Before = actor.Boundaries;
         ConfirmedThrough = Before.TrimmedThrough.Index;

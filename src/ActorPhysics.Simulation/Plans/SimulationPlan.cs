@@ -28,6 +28,9 @@ public sealed record SimulationPlan
     /// <summary>Of a hundred commands, so many have effects on the outside world.</summary>
     public int EffectsPercent { get; init; }
 
+    /// <summary>The log cache of each replica; 0: whole logs stay in memory.</summary>
+    public int LogCacheBytes { get; init; }
+
     /// <summary>By time.</summary>
     public required ImmutableArray<Fault> Faults { get; init; }
 
@@ -45,6 +48,7 @@ public sealed record SimulationPlan
         && (Seed, Group, Options, Network, Disk, Clients, MaximumIntakeBatchBytes, FaultPhase, LivenessLimit, CalmPhase)
             .Equals((other.Seed, other.Group, other.Options, other.Network, other.Disk, other.Clients, other.MaximumIntakeBatchBytes, other.FaultPhase, other.LivenessLimit, other.CalmPhase))
         && EffectsPercent == other.EffectsPercent
+        && LogCacheBytes == other.LogCacheBytes
         && Clocks.SequenceEqual(other.Clocks)
         && Faults.SequenceEqual(other.Faults);
 

@@ -37,6 +37,13 @@ public static class Swarm
         })))));
     }
 
+    /// <summary>The same plan with a log cache of a few entries, so that replicas apply and send what they read back from their journals.</summary>
+    public static SimulationPlan WithLogCache(SimulationPlan plan)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        return plan with { LogCacheBytes = 100 << (int)(plan.Seed % 7) };
+    }
+
     /// <summary>The same plan with causal sessions that use every read and write level.</summary>
     public static SimulationPlan WithLevels(SimulationPlan plan)
     {

@@ -10,6 +10,9 @@ namespace ActorPhysics.Simulation.Processes;
 /// <param name="Settings">Of each replica, but for its name.</param>
 internal sealed record SimulatedGroup(GroupConfiguration Founding, ReplicaSettings Settings, Observatory Observatory)
 {
+    /// <inheritdoc cref="Plans.SimulationPlan.LogCacheBytes"/>
+    public int LogCacheBytes { get; init; }
+
     /// <summary>Memory is all there is.</summary>
     public bool IsCrashStop => Founding.FailureModel is CrashStop;
 }

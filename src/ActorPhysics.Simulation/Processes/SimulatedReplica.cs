@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -58,6 +59,7 @@ internal sealed class SimulatedReplica : ISupervisionListener
             Group.Observatory.Marks.Mark(CoverageMark.TornTail);
         }
 
+        _settings = _settings with { LogCache = Group.LogCacheBytes == 0 ? null : new LogCache(Group.LogCacheBytes, _node) };
         RecoveredState recovered = Recover(face);
         _ranBefore |= Group.IsCrashStop;
         var host = new ReplicaHost(face, Disk.Snapshots, _node, _ports, _node.Levels?.Before(_ports) ?? _ports, _ports, _node.Clock);

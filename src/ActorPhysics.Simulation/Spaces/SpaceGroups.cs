@@ -66,7 +66,7 @@ internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
         var settings = new ReplicaSettings(
             default, machine, SessionLimits.Default, run.Plan.World.Options,
             IntakeBounds.Default with { MaximumBatchBytes = run.Plan.World.MaximumIntakeBatchBytes }, KeptSnapshots: 2, keys);
-        var group = new SimulatedGroup(founding, settings, new Observatory(run.Events, founding) { Trace = run.Trace });
+        var group = new SimulatedGroup(founding, settings, new Observatory(run.Events, founding) { Trace = run.Trace }) { LogCacheBytes = run.Plan.World.LogCacheBytes };
         _groups.Add(founding.Group, group);
         return group;
     }

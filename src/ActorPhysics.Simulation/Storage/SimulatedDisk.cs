@@ -168,6 +168,18 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         return new JournalReplay(stream, sound, DeletedThrough, verdict, guarded);
     }
 
+    /// <inheritdoc cref="IReadableJournal.Read"/>
+    public List<ReplayedRecord> Read(JournalSequence first, JournalSequence last)
+    {
+        var sound = new List<ReplayedRecord>();
+        for (var at = JournalSequence.Max(first, DeletedThrough.Next); at <= last && at <= Durable && _records[IndexOf(at)].IsSoundAt(at); at = at.Next)
+        {
+            sound.Add(new ReplayedRecord(at, _records[IndexOf(at)].Payload, _records[IndexOf(at)].Guarded));
+        }
+
+        return sound;
+    }
+
     private void Remember(JournalSequence sequence)
     {
         StoredRecord record = _records[IndexOf(sequence)];

@@ -10,7 +10,7 @@ namespace ActorPhysics.Simulation.Storage;
 /// appended before it began, in whichever stream, as in the shipped one; what it reports comes back through the loop. Each stream may keep more of
 /// what no sync covered than another one: the shipped journal, which is one file, leaves less than that to chance.
 /// </summary>
-internal sealed class SimulatedJournal(DiskCondition condition, EventQueue events, DiskWeather weather, SeededRandom random, Action ringLoop) : IJournal
+internal sealed class SimulatedJournal(DiskCondition condition, EventQueue events, DiskWeather weather, SeededRandom random, Action ringLoop) : IReadableJournal
 {
     private readonly List<Mounted> _streams = [];
     private Queue<(Mounted Stream, JournalSequence Last, PersistTicket Ticket, IJournalCallback Callback)> _open = new();
@@ -37,6 +37,11 @@ internal sealed class SimulatedJournal(DiskCondition condition, EventQueue event
         mounted.IsReplayed = true;
         return mounted.Disk.Read(stream);
     }
+
+    public JournalEnd Replay(JournalStreamId stream, Action<ReplayedRecord> visit) => Replay(stream).Visit(visit);
+
+    public IReadOnlyList<ReplayedRecord> Read(JournalStreamId stream, JournalSequence first, JournalSequence last) =>
+        _streams.Find(mounted => mounted.Id == stream)?.Disk.Read(first, last) ?? [];
 
     public void Append(JournalStreamId stream, JournalSequence first, IReadOnlyList<JournalRecord> records, PersistTicket ticket, IJournalCallback callback)
     {

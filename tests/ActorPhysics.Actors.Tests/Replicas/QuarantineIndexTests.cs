@@ -6,6 +6,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;
@@ -21,7 +22,7 @@ public sealed class QuarantineIndexTests
     private static readonly LogIndex Proposal = new(2);
     private static readonly string[] Keys = ["a", "b", "c"];
 
-    private readonly HistoryLog _log = new(default);
+    private readonly HistoryLog _log = new(default) { Pages = new LogPages(pageBytes: 1, QuarantineIndex.IsOrder) };
     private readonly QuarantineIndex _index;
 
     public QuarantineIndexTests()
@@ -67,6 +68,21 @@ public sealed class QuarantineIndexTests
     public void A_replica_that_learns_of_a_quarantine_after_it_applied_the_entry_stops() =>
         Assert.Throws<InvariantViolationException>(() => _index.Refresh(restored: default, applied: Entry, committed: _log.End));
 
+    [Fact]
+    public void Orders_are_found_in_evicted_pages()
+    {
+        while (_log.Pages!.CachedCount > 0)
+        {
+            _log.EvictPage();
+        }
+
+        _log.Pages.UnloadExcept([]);
+        _index.Refresh(default, default, committed: _log.End);
+
+        Assert.True(_log.NeedsLoad(Entry));
+        Assert.Equal([new EntryOrdinal(1)], _index.QuarantinedIn(Entry));
+    }
+
     private static byte[] Order(QuarantineStep step, LogIndex proposal) => new QuarantineOrder(step, Entry, new EntryOrdinal(1), proposal).Encode();
 
     private void Append(ulong epoch, CommandKind kind, params byte[][] payloads)
@@ -74,5 +90,6 @@ public sealed class QuarantineIndexTests
         var batch = new CommandBatchWriter();
         Array.ForEach(payloads, payload => batch.Add(new CommandView { Kind = kind, Payload = payload }));
         _log.Append(new CommandEntry(new LogPosition(new LeaderEpoch(epoch), _log.End.Next), batch.Take(), payloads.Length, default));
+        _log.Pages!.Add(_log[_log.End], new RecordNumber(_log.End.Value));
     }
 }

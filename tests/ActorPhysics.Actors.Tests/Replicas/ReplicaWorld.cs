@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Tests.Runtime;
@@ -29,7 +30,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
 {
     /// <param name="machine">Of the group; null for <c>kv</c>.</param>
     /// <param name="keys">What a group of a space begins with.</param>
-    public ReplicaWorld(int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null)
+    public ReplicaWorld(int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null, LogCache? cache = null)
     {
         ReplicaId[] replicas = [.. Enumerable.Range(1, voters).Select(id => new ReplicaId((ulong)id))];
         Configuration = GroupConfiguration.Create(
@@ -40,8 +41,9 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         var settings = new ReplicaSettings(
             replicas[0], machine ?? (StateMachineRegistry.WithBuiltIns().TryGet("kv", out StateMachineDefinition? kv) ? kv : throw new InvalidOperationException()),
             SessionLimits.Default, options ?? new LineOptions(), IntakeBounds.Default, KeptSnapshots: 2)
-        { Capacity = capacity };
-        var recovered = new RecoveredState(RecoveredReplica.Fresh(Configuration), new ReplicatedState(settings.Machine, Configuration.Group, settings.Sessions, keys), []);
+        { Capacity = capacity, LogCache = cache };
+        var recovered = cache is not null ? ReplicaRecovery.Recover(settings, Configuration, Journal, new NoSnapshots(this), ranBefore: false)
+            : new RecoveredState(RecoveredReplica.Fresh(Configuration), new ReplicatedState(settings.Machine, Configuration.Group, settings.Sessions, keys), []);
         Journal.Replay(new JournalStreamId(Configuration.Group, replicas[0]));
         Actor = new ReplicaActor(
             ActorSettings.WithDefaults(new ActorName("r1"), Loop, Supervisor), settings, recovered,
@@ -215,7 +217,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
 }
 
 /// <summary>A journal whose appends wait until the test says how they ended.</summary>
-internal sealed class ScriptedJournal : IJournal
+internal sealed class ScriptedJournal : IReadableJournal
 {
     private readonly Queue<(PersistTicket Ticket, IJournalCallback Callback)> _open = new();
 
@@ -224,6 +226,17 @@ internal sealed class ScriptedJournal : IJournal
     public int MaxAppendBytes => int.MaxValue;
 
     public JournalReplay Replay(JournalStreamId stream) => new(stream, [], JournalSequence.Zero, JournalVerdict.Clean.Instance, LatestGuarded.None.Instance);
+
+    public JournalEnd Replay(JournalStreamId stream, Action<ReplayedRecord> visit) => Replay(stream).Visit(visit);
+
+    /// <summary>Changes what a read returns, or fails it.</summary>
+    public Func<ReplayedRecord[], ReplayedRecord[]> OnRead { get; set; } = records => records;
+
+    public IReadOnlyList<ReplayedRecord> Read(JournalStreamId stream, JournalSequence first, JournalSequence last) => OnRead(
+    [
+        .. Appends.SelectMany(append => append.Records.Select((record, i) => new ReplayedRecord(append.First.Plus((ulong)i), record.Payload, record.Guarded)))
+            .Where(record => record.Sequence >= first && record.Sequence <= last),
+    ]);
 
     public void Append(JournalStreamId stream, JournalSequence first, IReadOnlyList<JournalRecord> records, PersistTicket ticket, IJournalCallback callback)
     {

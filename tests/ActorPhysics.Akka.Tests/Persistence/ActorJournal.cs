@@ -21,7 +21,7 @@ internal sealed class StreamActor : UntypedPersistentActor, IStreamPersister
     public StreamActor(JournalStreamId stream)
     {
         (_stream, PersistenceId) = (stream, $"conformance/{stream}");
-        _history = new StreamHistory(stream);
+        _history = new StreamHistory(stream, new MessageReader(Context.System, "actorphysics.journal", PersistenceId).Read);
         (JournalPluginId, SnapshotPluginId) = ("actorphysics.journal", "actorphysics.snapshot-store");
         (IActorRef journal, string id) = (Journal, PersistenceId);
         _reader = Context.ActorOf(Props.Create(() => new JournalReader(journal, id, TimeSpan.FromSeconds(20), null)));

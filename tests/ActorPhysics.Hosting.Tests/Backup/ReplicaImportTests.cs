@@ -32,10 +32,10 @@ public sealed class ReplicaImportTests
         var stream = new JournalStreamId(founding.Group, settings.Self);
         ReplicaRebirth.Append(journal, stream, journal.Replay(stream).Next, new EpochPromised(new LeaderEpoch(4), ReplicaId.None, default));
 
-        Assert.True(ReplicaImport.IsDue(journal.Replay(stream)));
-        new ReplicaImport(settings, founding, new ConfigEpoch(5000), [options.Node.Id]).Write(backup, default, journal.Replay(stream), journal, snapshots);
+        Assert.True(ReplicaImport.IsDue(journal, stream, out JournalEnd replay));
+        new ReplicaImport(settings, founding, new ConfigEpoch(5000), [options.Node.Id]).Write(backup, default, replay, journal, snapshots);
 
-        Assert.False(ReplicaImport.IsDue(journal.Replay(stream)));
+        Assert.False(ReplicaImport.IsDue(journal, stream, out _));
         RecoveredState recovered = ReplicaRecovery.Recover(settings, founding, journal, snapshots, ranBefore: false);
         Assert.Equal((state.Applied, 5000UL), (recovered.State.Applied, recovered.Replica.Configuration.Epoch.Value));
     }

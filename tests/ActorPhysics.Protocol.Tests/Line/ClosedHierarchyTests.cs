@@ -26,8 +26,8 @@ public sealed class ClosedHierarchyTests
     /// <summary>Scenarios have no state machine that fails; see <see cref="HaltTests"/>.</summary>
     private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed)];
 
-    /// <summary>Scenarios have no host that measures load or disk space; see <see cref="OverloadTests"/>.</summary>
-    private static readonly Type[] OfOverload = [typeof(LoadChanged), typeof(SnapshotRequested)];
+    /// <summary>Scenarios have no host that measures load, memory or disk space; see <see cref="OverloadTests"/>.</summary>
+    private static readonly Type[] OfOverload = [typeof(LoadChanged), typeof(SnapshotRequested), typeof(EntriesLoaded)];
 
     private static readonly RequestToken Token = new(5, 5);
 
@@ -154,6 +154,7 @@ public sealed class ClosedHierarchyTests
         yield return new ReadRequested(now, ReadLevel.Strong, [Token]);
         yield return new TransferRequested(now, Token, new ReplicaId(2));
         yield return new MembershipRequested(now, Token, replica.Configuration.Epoch, new MembershipTarget(replica.Configuration.Members, replica.Configuration.Quorums.Rule));
+        yield return new EntriesLoaded(now);
         yield return new LoadChanged(now, default);
         yield return new SnapshotRequested(now, isUrgent: false);
         yield return new ReplacementHosted(now, new ReplicaId(2), new ReplicaId(6));

@@ -87,7 +87,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
         for (_countedThrough = LogIndex.Max(_countedThrough, engine.Boundaries.SnapshotThrough); _countedThrough < engine.Boundaries.Applied;)
         {
             _countedThrough = _countedThrough.Next;
-            _countedBytes += engine.Log[_countedThrough].SizeBytes + EntryOverheadBytes;
+            _countedBytes += engine.Log.SizeAt(_countedThrough) + EntryOverheadBytes;
         }
 
         // One small entry moves a whole range, and a restart should not do that again.

@@ -89,7 +89,7 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
 
         _rebuilding = halt;
         LogPosition snapshot = engine.Log.PositionAt(engine.Boundaries.SnapshotThrough);
-        var replay = new LogReplay(engine.Log, engine.Configurations, quarantines, snapshot.Index, halt.Entry.Previous);
+        var replay = new LogReplay(engine.Log, engine.Configurations, quarantines, snapshot.Index, halt.Entry.Previous, replica.Pager?.Reader);
         host.Worker.Start(new StateRebuild(replica, settings, host.Snapshots, snapshot, replay, halt), loop);
     }
 

@@ -29,7 +29,7 @@ internal sealed class QuarantineIndex(HistoryLog log)
             from = LogIndex.Max(_committed, log.Base.Index);
         }
 
-        for (LogIndex index = from.Next; index <= log.End; index = index.Next)
+        for (LogIndex index = log.NextInMemory(from); index <= log.End; index = log.NextInMemory(index))
         {
             if (OrderIn(log[index]) is { } order)
             {
@@ -53,10 +53,22 @@ internal sealed class QuarantineIndex(HistoryLog log)
     public EntryOrdinal[] QuarantinedIn(LogIndex entry) => _orders.Count == 0 ? []
         : [.. Find(QuarantineStep.Confirm, entry).Where(logged => logged.At <= _committed).Select(logged => logged.Order.Ordinal)];
 
+    /// <summary>A copy of <see cref="QuarantinedIn"/> for every entry that an order names.</summary>
+    public Dictionary<LogIndex, EntryOrdinal[]> AllQuarantined() => _orders.Select(logged => logged.Order.Entry).Distinct().ToDictionary(entry => entry, QuarantinedIn);
+
+    /// <summary>The log must keep such entries in memory, because the scan skips evicted ones.</summary>
+    public static bool IsOrder(CommandEntry entry) => TryReadOrder(entry, out _);
+
+    private static bool TryReadOrder(LogEntry entry, out CommandView command)
+    {
+        command = default;
+        return entry is CommandEntry { CommandCount: 1 } single && new CommandBatchReader(single.Commands.Span).TryRead(out command) && command.Kind == CommandKind.Quarantine;
+    }
+
     private IEnumerable<LoggedOrder> Find(QuarantineStep step, LogIndex entry) => _orders.Where(logged => logged.Order.Step == step && logged.Order.Entry == entry);
 
     private static QuarantineOrder? OrderIn(LogEntry entry) =>
-        entry is CommandEntry { CommandCount: 1 } single && new CommandBatchReader(single.Commands.Span).TryRead(out CommandView command) && command.Kind == CommandKind.Quarantine
+        TryReadOrder(entry, out CommandView command)
             ? QuarantineOrder.Decode(command.Payload) ?? throw new InvariantViolationException("EntryDecodable", $"this build cannot read the quarantine order at {entry.Position}")
             : null;
 }

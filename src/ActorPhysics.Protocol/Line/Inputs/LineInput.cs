@@ -81,6 +81,9 @@ internal sealed class ApplyHalted(MonotonicTime now, LogIndex through) : LineInp
 /// <summary>The state machine is ready for the entry at which it halted.</summary>
 internal sealed class ApplyResumed(MonotonicTime now) : LineInput(now);
 
+/// <summary>The host has loaded evicted entries into the log.</summary>
+internal sealed class EntriesLoaded(MonotonicTime now) : LineInput(now);
+
 /// <summary>The host wants a snapshot before one is due.</summary>
 internal sealed class SnapshotRequested(MonotonicTime now, bool isUrgent) : LineInput(now)
 {

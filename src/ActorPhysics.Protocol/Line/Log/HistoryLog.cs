@@ -11,6 +11,7 @@ namespace ActorPhysics.Protocol.Line.Log;
 /// <summary>
 /// The retained part of one replica's log: everything above <see cref="Base"/>, through <see cref="End"/>.
 /// Invariant: indices are consecutive, epochs never fall, and the base keeps its epoch, so that the first append after a trim can match.
+/// A host may evict the oldest entries, and load them again between steps. Their positions stay known.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HistoryLog
@@ -21,6 +22,7 @@ public sealed class HistoryLog
     private LogEntry[] _ring = new LogEntry[8];
     private int _head;
     private int _count;
+    private long _ringBytes;
     private ImmutableArray<LogStretch> _pruned = [];
 
     public HistoryLog(LogPosition trimmedThrough) => Base = trimmedThrough;
@@ -32,27 +34,54 @@ public sealed class HistoryLog
     public LogPosition Base { get; private set; }
 
     /// <summary>The last index (E).</summary>
-    public LogIndex End => Base.Index.Plus((ulong)_count);
+    public LogIndex End => BeforeRing.Plus((ulong)_count);
 
     /// <summary>The last entry's position; the base when nothing is retained.</summary>
-    public LogPosition Tail => _count == 0 ? Base : At(_count - 1).Position;
+    public LogPosition Tail => PositionAt(End);
 
     /// <summary>What the retained entries cost, in bytes.</summary>
-    public long RetainedBytes { get; private set; }
+    public long RetainedBytes => _ringBytes + (Pages?.EvictedBytes ?? 0);
+
+    /// <summary>Null if the log is never evicted.</summary>
+    internal LogPages? Pages { get; init; }
+
+    /// <summary>The memory of the entries that are not evicted.</summary>
+    internal long CachedBytes => _ringBytes + ((long)_count * LogPages.EntryOverheadBytes);
+
+    private LogIndex BeforeRing => Pages is null ? Base.Index : LogIndex.Max(Base.Index, Pages.EvictedThrough);
 
     /// <summary>The positions of the latest pruned entries above the base, for drawing the history tree.</summary>
     internal IEnumerable<LogStretch> Pruned => _pruned.Where(stretch => stretch.Parent.Index > Base.Index || stretch.Parent == Base);
 
-    public LogEntry this[LogIndex index]
-    {
-        get
-        {
-            Invariant.Require(Holds(index), "LogContiguity", (index, log: this), static x => $"entry {x.index} is not in the log {x.log.Base.Index}+1..{x.log.End}");
-            return At((int)(index.Value - Base.Index.Value - 1));
-        }
-    }
+    public LogEntry this[LogIndex index] =>
+        Holds(index) ? Find(index) ?? throw new InvariantViolationException("LogContiguity", $"entry {index} is not in memory") : throw NotHeld(index);
 
     public bool Holds(LogIndex index) => index > Base.Index && index <= End;
+
+    /// <summary>Whether the log holds the entry, but the host must load it first.</summary>
+    internal bool NeedsLoad(LogIndex index) => index > Base.Index && index <= BeforeRing && Find(index) is null;
+
+    /// <summary>The size of an entry; its page's average if it is not in memory.</summary>
+    internal long SizeAt(LogIndex index) => NeedsLoad(index) && Pages!.EvictedAt(index) is { } page ? page.Bytes / page.Count : this[index].SizeBytes;
+
+    /// <summary>The next index, skipping evicted commands that are not pinned.</summary>
+    internal LogIndex NextInMemory(LogIndex after) => after >= BeforeRing ? after.Next : Pages?.PinnedFrom(after.Next)?.Position.Index ?? BeforeRing.Next;
+
+    /// <summary>Evicts the oldest cached page, which must be durable.</summary>
+    internal void EvictPage()
+    {
+        var entries = new LogEntry[Pages!.OldestCached.Count];
+        for (int i = 0; i < entries.Length; i++)
+        {
+            entries[i] = RemoveOldest();
+        }
+
+        Pages.Evict(entries);
+        if (_ring.Length > 8 * (_count + 8))
+        {
+            Resize(_ring.Length / 4);
+        }
+    }
 
     /// <summary>The epoch of the entry at <paramref name="index"/>; null below the base and above the end, where the log does not know.</summary>
     public LeaderEpoch? EpochAt(LogIndex index)
@@ -62,18 +91,28 @@ public sealed class HistoryLog
             return Base.Epoch;
         }
 
-        return Holds(index) ? At((int)(index.Value - Base.Index.Value - 1)).Position.Epoch : null;
+        return Holds(index) ? Runs.EpochAt(index) : null;
     }
 
     /// <summary>The position at <paramref name="index"/>, which the log must know.</summary>
-    public LogPosition PositionAt(LogIndex index) => index == Base.Index ? Base : this[index].Position;
+    public LogPosition PositionAt(LogIndex index) => new(EpochAt(index) ?? throw NotHeld(index), index);
 
     /// <summary>Gives the first entry session limits if it was written without any. Replicas that copy the log then get them too.</summary>
     internal void PinSessionLimits(SessionLimits limits)
     {
-        if (Base.Index == LogIndex.Zero && _count > 0 && At(0) is BarrierEntry { Sessions: null } first)
+        if (!Holds(LogIndex.Zero.Next) || Find(LogIndex.Zero.Next) is not BarrierEntry { Sessions: null } first)
         {
-            _ring[_head] = new BarrierEntry(first.Position, first.Authority) { Sessions = limits };
+            return;
+        }
+
+        var limited = new BarrierEntry(first.Position, first.Authority) { Sessions = limits };
+        if (BeforeRing == LogIndex.Zero)
+        {
+            _ring[_head] = limited;
+        }
+        else
+        {
+            Pages!.ReplaceFirstPinned(limited);
         }
     }
 
@@ -83,13 +122,13 @@ public sealed class HistoryLog
         Invariant.Require(entry.Position.Epoch >= Tail.Epoch, "LogMatching", (entry, log: this), static x => $"the epoch of {x.entry.Position} falls below {x.log.Tail}");
         if (_count == _ring.Length)
         {
-            Grow();
+            Resize(_ring.Length * 2);
         }
 
         Runs = Runs.With(entry.Position);
         _ring[(_head + _count) & (_ring.Length - 1)] = entry;
         _count++;
-        RetainedBytes += entry.SizeBytes;
+        _ringBytes += entry.SizeBytes;
     }
 
     /// <summary>The entries above an index, as one stretch per epoch.</summary>
@@ -110,14 +149,15 @@ public sealed class HistoryLog
     {
         Invariant.Require(newEnd >= Base.Index, "TrunkMonotonicity", (newEnd, log: this), static x => $"pruning to {x.newEnd} below the base {x.log.Base}");
         _pruned = [.. Pruned.Concat(StretchesAfter(newEnd)).TakeLast(MaxPrunedStretches)];
-        while (End > newEnd)
+        while (_count > 0 && End > newEnd)
         {
             int slot = (_head + _count - 1) & (_ring.Length - 1);
-            RetainedBytes -= _ring[slot].SizeBytes;
+            _ringBytes -= _ring[slot].SizeBytes;
             _ring[slot] = null!;
             _count--;
         }
 
+        Pages?.CutTo(Base.Index.Next, newEnd);
         Runs = Runs.PrunedAfter(newEnd);
     }
 
@@ -132,13 +172,11 @@ public sealed class HistoryLog
         LogPosition newBase = PositionAt(through);
         while (_count > 0 && _ring[_head].Position.Index <= through)
         {
-            RetainedBytes -= _ring[_head].SizeBytes;
-            _ring[_head] = null!;
-            _head = (_head + 1) & (_ring.Length - 1);
-            _count--;
+            RemoveOldest();
         }
 
         Base = newBase;
+        Pages?.CutTo(through.Next, End);
         Runs = Runs.TrimmedThrough(newBase);
     }
 
@@ -156,7 +194,8 @@ public sealed class HistoryLog
         _pruned = [];
         _head = 0;
         _count = 0;
-        RetainedBytes = 0;
+        _ringBytes = 0;
+        Pages?.CutTo(position.Index.Next, position.Index);
         Runs = EpochRuns.Empty;
         Base = position;
     }
@@ -196,7 +235,7 @@ public sealed class HistoryLog
         return Base;
     }
 
-    /// <summary>Entries from <paramref name="first"/> on: as many as fit both bounds, and at least one if there is any.</summary>
+    /// <summary>Entries from <paramref name="first"/> on: as many as are in memory and fit both bounds, and at least one if there is any.</summary>
     public IReadOnlyList<LogEntry> Slice(LogIndex first, int maximumEntries, int maximumBytes)
     {
         if (!Holds(first))
@@ -206,9 +245,8 @@ public sealed class HistoryLog
 
         var slice = new List<LogEntry>((int)Math.Min((ulong)maximumEntries, End.DistanceFrom(first) + 1));
         long bytes = 0;
-        for (LogIndex index = first; index <= End && slice.Count < maximumEntries; index = index.Next)
+        for (LogIndex index = first; index <= End && slice.Count < maximumEntries && Find(index) is { } entry; index = index.Next)
         {
-            LogEntry entry = this[index];
             bytes += entry.SizeBytes;
             if (slice.Count > 0 && bytes > maximumBytes)
             {
@@ -223,15 +261,29 @@ public sealed class HistoryLog
 
     private LogEntry At(int offset) => _ring[(_head + offset) & (_ring.Length - 1)];
 
-    private void Grow()
+    private LogEntry? Find(LogIndex held) => held > BeforeRing ? At((int)(held.Value - BeforeRing.Value - 1)) : Pages!.Find(held);
+
+    private InvariantViolationException NotHeld(LogIndex index) => new("LogContiguity", $"entry {index} is not in the log {Base.Index}+1..{End}");
+
+    private LogEntry RemoveOldest()
     {
-        var larger = new LogEntry[_ring.Length * 2];
+        LogEntry oldest = _ring[_head];
+        _ringBytes -= oldest.SizeBytes;
+        _ring[_head] = null!;
+        _head = (_head + 1) & (_ring.Length - 1);
+        _count--;
+        return oldest;
+    }
+
+    private void Resize(int length)
+    {
+        var ring = new LogEntry[length];
         for (int i = 0; i < _count; i++)
         {
-            larger[i] = At(i);
+            ring[i] = At(i);
         }
 
-        _ring = larger;
+        _ring = ring;
         _head = 0;
     }
 
@@ -244,7 +296,7 @@ public sealed class HistoryLog
             ring[i] = At(i);
         }
 
-        return new HistoryLog(Base) { _ring = ring, _count = _count, _pruned = _pruned, Runs = Runs, RetainedBytes = RetainedBytes };
+        return new HistoryLog(Base) { _ring = ring, _count = _count, _pruned = _pruned, Runs = Runs, _ringBytes = _ringBytes, Pages = Pages?.Fork() };
     }
 
     /// <summary>Takes in the base and every entry.</summary>

@@ -29,6 +29,7 @@ internal sealed class Replicator(ReplicaState state)
                     RequestChunk(peer, 0);
                     return;
                 case CatchUpPlan.Replay when peer.Next > state.Log.End && peer.Mode == ReplicationMode.Replicate:
+                case CatchUpPlan.Replay when state.Log.NeedsLoad(peer.Next):
                     return;
                 case CatchUpPlan.Replay replay:
                     SendAppend(peer, replay.Previous);

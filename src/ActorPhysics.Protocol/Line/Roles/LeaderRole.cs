@@ -397,7 +397,7 @@ internal sealed partial class LeaderRole : Role
         GoOnWithMembership();
     }
 
-    private void FeedAll()
+    public void FeedAll()
     {
         foreach (PeerProgress peer in _peers)
         {

@@ -74,7 +74,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
         }
 
         committed = ApplicableThrough(applied, committed);
-        if (committed == applied)
+        if (committed == applied || state.Log.NeedsLoad(applied.Next))
         {
             return;
         }
@@ -156,11 +156,16 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
         ServeReached();
     }
 
-    /// <summary>The applied state became a snapshot's.</summary>
+    /// <summary>The applied state became a snapshot's. The results of the entries that it skips are not known here.</summary>
     public void OnInstalled()
     {
         IsHalted = false;
         _handedOut = state.Boundaries.Applied;
+        while (_writes.TryPeek(out (LogIndex Index, IReadOnlyList<RequestToken> Requests) skipped) && skipped.Index <= _handedOut)
+        {
+            state.Emit(new RefuseRequests(_writes.Dequeue().Requests, Refusal.OutcomeUnknown, state.Leader));
+        }
+
         state.Boundaries.StabilizeRead(_handedOut);
         ServeReached();
     }

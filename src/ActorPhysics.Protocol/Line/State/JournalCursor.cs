@@ -15,14 +15,13 @@ internal sealed class JournalCursor
     private readonly List<(RecordNumber Record, LogIndex End)> _waiting = [];
     private int _waitingHead;
 
-    // Records that hold entries, oldest first, with the highest index in each; pruned branches stay until the trim passes them.
-    private readonly Queue<(RecordNumber Record, LogIndex Highest)> _entryRecords;
+    private readonly EntryRecords _entryRecords;
 
-    public JournalCursor(RecordNumber last, IEnumerable<(RecordNumber Record, LogIndex Highest)> entryRecords)
+    public JournalCursor(RecordNumber last, EntryRecords entryRecords)
     {
         Last = last;
         Durable = last;
-        _entryRecords = new Queue<(RecordNumber, LogIndex)>(entryRecords);
+        _entryRecords = entryRecords.Fork();
     }
 
     /// <summary>The newest record handed to the journal.</summary>
@@ -34,10 +33,10 @@ internal sealed class JournalCursor
     public RecordNumber Assign(HistoryEvent record)
     {
         Last = Last.Next;
-        if (record is EntriesAppended { Entries: [.., var newest] })
+        if (record is EntriesAppended { Entries: [.., var newest] entries })
         {
             _waiting.Add((Last, newest.Position.Index));
-            _entryRecords.Enqueue((Last, newest.Position.Index));
+            _entryRecords.Add(Last, entries);
         }
 
         return Last;
@@ -78,11 +77,7 @@ internal sealed class JournalCursor
     /// <returns>The last record that nothing above <paramref name="trimmed"/> needs, given that <paramref name="checkpoint"/> repeats the rest.</returns>
     public RecordNumber DeletableThrough(LogIndex trimmed, RecordNumber checkpoint)
     {
-        while (_entryRecords.TryPeek(out (RecordNumber Record, LogIndex Highest) oldest) && oldest.Highest <= trimmed)
-        {
-            _entryRecords.Dequeue();
-        }
-
+        _entryRecords.RemoveThrough(trimmed);
         RecordNumber needed = _entryRecords.TryPeek(out (RecordNumber Record, LogIndex Highest) first) && first.Record < checkpoint ? first.Record : checkpoint;
         return new RecordNumber(needed.Value - 1);
     }

@@ -267,6 +267,7 @@ internal sealed class ReplicaState
         foreach (LogEntry entry in entries)
         {
             Log.Append(entry);
+            Log.Pages?.Add(entry, Journal.Last.Next);
             if (entry is ConfigurationEntry configured)
             {
                 Adopt(Configurations.With(entry.Position.Index, configured.Configuration));
