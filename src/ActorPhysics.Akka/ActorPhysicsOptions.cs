@@ -37,6 +37,12 @@ public sealed class ActorPhysicsOptions
     /// <summary>The database's linq2db provider, such as <c>PostgreSQL.15</c>. SQLite by default.</summary>
     public string? ProviderName { get; set; }
 
+    /// <summary>What stores the replicas. SQL by default. A node whose data lies in the other store refuses to start.</summary>
+    public PhysicsJournalKind? Journal { get; set; }
+
+    /// <summary>The folder of <see cref="PhysicsJournalKind.Wal"/>. By default the path of the SQLite file with <c>-log</c> added.</summary>
+    public string? WalDirectory { get; set; }
+
     /// <summary>Set for the persistence plugins, which create their space later.</summary>
     internal bool NeedsConfigGroup { get; set; }
 

@@ -51,7 +51,12 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         setup.Complete?.Invoke(setup, system);
         SystemChecks.Run(system, Settings);
         NodeDiscovery.StartIfConfigured(system, Settings.Options);
-        if (system.Settings.Setup.Get<Persistence.DatabaseSetup>() is { HasValue: true } databases)
+        Wal.OtherStoreCheck.Run(system, Settings);
+        if (Settings.Journal == Wal.WalSettings.Plugin)
+        {
+            Settings = Settings with { Wal = Wal.WalStore.Open(system, Settings) };
+        }
+        else if (system.Settings.Setup.Get<Persistence.DatabaseSetup>() is { HasValue: true } databases)
         {
             Settings = Settings with { SqliteJournal = databases.Value.Apply(system, Settings) };
         }

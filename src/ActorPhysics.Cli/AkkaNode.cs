@@ -47,7 +47,15 @@ internal static class AkkaNode
         ActorSystem system = await StartAsync(services).ConfigureAwait(false);
         http?.Watch(system.GetActorPhysics());
         NodeLogging.Announce($"node {options.OwnNode.Name} serves at {options.Node.ClientAddress ?? options.OwnNode.Address}", format);
-        if (await Task.WhenAny(stop, system.WhenTerminated).ConfigureAwait(false) != stop)
+        Task<string> logFailure = system.GetActorPhysics().Settings.Wal?.Failure ?? new TaskCompletionSource<string>().Task;
+        Task first = await Task.WhenAny(stop, system.WhenTerminated, logFailure).ConfigureAwait(false);
+        if (first == logFailure)
+        {
+            Console.Error.WriteLine($"error: {await logFailure.ConfigureAwait(false)}");
+            return ExitCodes.JournalFailed;
+        }
+
+        if (first != stop)
         {
             Console.Error.WriteLine($"error: the actor system ended: {CoordinatedShutdown.Get(system).ShutdownReason}");
             return ExitCodes.Failed;
@@ -62,7 +70,7 @@ internal static class AkkaNode
         try
         {
             Config config = PhysicsSettings.LoadFile(path).WithFallback(Defaults);
-            return config.GetString("actorphysics.node.data-dir") is null || config.HasPath("actorphysics.journal.connection-string")
+            return config.GetString("actorphysics.node.data-dir") is null || config.HasPath("actorphysics.journal.connection-string") || config.HasPath("actorphysics.wal.dir")
                 ? (config, PhysicsSettings.Read(config).Options)
                 : throw new FormatException($"{path} is a standalone node's: an Akka.NET node does not read node.data-dir, and needs journal.connection-string");
         }

@@ -23,12 +23,14 @@ internal static class LocalAkkaFiles
             : throw new ArgumentException($"{folder} holds a cluster of --host {$"{present}".ToLowerInvariant()}; use another --data, or move the cluster with backup and restore");
     }
 
-    public static void Extend(string folder, string[] nodeFiles, int basePort, int? httpPort)
+    public static void Extend(string folder, string[] nodeFiles, int basePort, int? httpPort, string? journal = null)
     {
+        // The first run's choice becomes the folder's default. A later one applies to its run alone, so that a refused start changes nothing.
+        string choice = journal is null ? "" : $"actorphysics.persistence.journal = \"actorphysics.{(journal == "wal" ? "wal" : "journal")}\"\n";
         string common = Path.Combine(folder, CommonName);
         if (!File.Exists(common))
         {
-            File.WriteAllText(common, Common(nodeFiles.Length, taken: new[] { basePort, httpPort ?? basePort }.SelectMany(first => Enumerable.Range(first, nodeFiles.Length))));
+            File.WriteAllText(common, Common(nodeFiles.Length, taken: new[] { basePort, httpPort ?? basePort }.SelectMany(first => Enumerable.Range(first, nodeFiles.Length))) + choice);
         }
 
         foreach ((int index, string file) in nodeFiles.Index())
@@ -37,7 +39,7 @@ internal static class LocalAkkaFiles
             var database = new DbConnectionStringBuilder { ["Data Source"] = Path.Combine(data, "actorphysics.db") };
             File.WriteAllText(file, $$"""
                 include required(file("{{CommonName}}"))
-                {{File.ReadAllText(file)}}
+                {{File.ReadAllText(file)}}{{choice}}
                 actorphysics {
                   cluster.nodes = ${remoting-nodes}
                   node { data-dir = null, client-address = "127.0.0.1:{{basePort + index}}" }

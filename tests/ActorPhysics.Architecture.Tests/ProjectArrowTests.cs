@@ -20,7 +20,7 @@ public sealed class ProjectArrowTests
         ["Http"] = ["Node", "Client"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],
-        ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Client"],
+        ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Hosting", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client"],
         ["Client"] = ["Core", "Wire"],
         ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "Client", "Simulation", "Checking"],

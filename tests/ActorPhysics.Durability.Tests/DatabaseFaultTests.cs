@@ -1,6 +1,6 @@
 namespace ActorPhysics.Durability.Tests;
 
-/// <summary>The Akka.NET host, with its journal and snapshot store, and the receiver on a failing disk. Both use SQLite.</summary>
+/// <summary>The Akka.NET host, with its journal and snapshot store, and the receiver on a failing disk.</summary>
 [Trait("Pitfall", "27")]
 public sealed class DatabaseFaultTests
 {
@@ -27,6 +27,22 @@ public sealed class DatabaseFaultTests
 
         // A commit that began during the checkpoint may still complete.
         await process.TryWriteAsync();
+        Assert.False(await process.TryWriteAsync());
+        await process.AssertRecoversAsync();
+    }
+
+    [FaultTheory]
+    [InlineData("akka-wal")]
+    public async Task The_log_plugin_outlasts_a_full_disk_and_acknowledges_nothing_after_a_failed_fsync(string kind)
+    {
+        await using var process = new FaultyProcess(kind);
+        await process.OpenAndWriteAsync();
+        await process.InjectAsync(Fault.WriteEnospc, "1.segment", times: 1);
+        await process.RepeatUntilHitAsync(() => process.WriteAsync());
+        await process.WriteAsync();
+
+        await process.InjectAsync(Fault.SyncEio, "1.segment", times: 1);
+        await process.RepeatUntilHitAsync(async () => Assert.False(await process.TryWriteAsync()));
         Assert.False(await process.TryWriteAsync());
         await process.AssertRecoversAsync();
     }

@@ -70,10 +70,11 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
     /// <summary>Fails when a standalone node stops itself.</summary>
     public Task? Completion { get; init; }
 
-    /// <param name="kind"><c>akka</c>, <c>akka-two-files</c>, <c>receiver</c>, or the journal kind of a standalone node.</param>
+    /// <param name="kind"><c>akka</c>, <c>akka-wal</c>, <c>akka-two-files</c>, <c>receiver</c>, or the journal kind of a standalone node.</param>
     public static Task<Store> OpenAsync(string kind, string folder) => kind switch
     {
         "akka" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(folder)),
+        "akka-wal" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(folder), plugin: "wal"),
         "akka-two-files" => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(Path.Combine(folder, "snapshots"))),
         "akka" + OnDisk => OpenAkkaAsync(DatabaseIn(folder), DatabaseIn(folder), DiskMachine),
         "write-ahead" + OnDisk => OpenNodeAsync("write-ahead", folder, DiskMachine),
@@ -107,7 +108,7 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         };
     }
 
-    private static async Task<Store> OpenAkkaAsync(string database, string snapshots, string machine = "numbers")
+    private static async Task<Store> OpenAkkaAsync(string database, string snapshots, string machine = "numbers", string plugin = "journal")
     {
         int port = FreePort();
         Config config = ConfigurationFactory.ParseString($$"""
@@ -115,6 +116,8 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
             actorphysics.node.restart-pause = 100 ms
             actorphysics.journal { connection-string = "Data Source={{database}}", circuit-breaker.reset-timeout = 100 ms }
             actorphysics.snapshot-store { connection-string = "Data Source={{snapshots}}", circuit-breaker.reset-timeout = 100 ms }
+            actorphysics.persistence.journal = "actorphysics.{{plugin}}"
+            actorphysics.wal { segment-bytes = 8 MiB, disk-reserve-bytes = 0 }
             akka.loglevel = OFF
             akka.actor.provider = cluster
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }

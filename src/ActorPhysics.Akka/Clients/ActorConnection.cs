@@ -19,6 +19,9 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
     private List<(GroupId Group, ReadOnlyMemory<byte> Request)> _queued = [];
 
+    /// <summary>Whether the node has said that a batch may be for several groups. Release 0.1.0 routes it as a whole.</summary>
+    public bool MixesGroups { get; set; }
+
     public void Flush()
     {
         List<(GroupId Group, ReadOnlyMemory<byte> Request)> queued;
@@ -29,7 +32,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
         List<ReadOnlyMemory<byte>> batch = [];
         int bytes = 0;
-        foreach (IGrouping<GroupId, ReadOnlyMemory<byte>> group in queued.GroupBy(item => item.Group, item => item.Request))
+        foreach (IGrouping<GroupId, ReadOnlyMemory<byte>> group in queued.GroupBy(item => MixesGroups ? queued[0].Group : item.Group, item => item.Request))
         {
             foreach (ReadOnlyMemory<byte> request in group)
             {
@@ -68,6 +71,6 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
         }
 
         var refusal = new ClientResponse { RequestId = envelope.RequestId, Outcome = ResponseOutcome.TooLarge, Detail = Encoding.UTF8.GetBytes(frame.Refusal(bytes)) };
-        linkActor.Tell(NodeResponse.Of(refusal), ActorRefs.NoSender);
+        linkActor.Tell(NodeResponse.Of(refusal) with { TakesBatches = false }, ActorRefs.NoSender);
     }
 }

@@ -44,6 +44,7 @@ internal sealed class LinkActor(IActorRef ownNode) : UntypedActor
     {
         if (ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
         {
+            _connection?.MixesGroups = message.TakesBatches;
             _connection?.Receive(response, message.Proof);
         }
     }

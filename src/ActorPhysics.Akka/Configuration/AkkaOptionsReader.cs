@@ -13,7 +13,7 @@ internal sealed class AkkaOptionsReader
     private const string Root = NodeOptions.SectionName;
 
     /// <summary>Settings of this host alone. <see cref="PhysicsSettings"/> and Akka read them.</summary>
-    private static readonly string[] HostKeys = ["node.restart-pause", "persistence", "journal", "snapshot-store", "dispatcher"];
+    private static readonly string[] HostKeys = ["node.restart-pause", "persistence", "journal", "snapshot-store", "wal", "dispatcher"];
 
     private static readonly string[] StandaloneKeys = ["node.data-dir", "listen.address"];
 
@@ -49,7 +49,7 @@ internal sealed class AkkaOptionsReader
     private void CheckHostKeys(HoconObject section)
     {
         HoconObject plugins = TreeOf(SqlPersistence.DefaultConfiguration.WithFallback(global::Akka.Persistence.Persistence.DefaultConfig()));
-        foreach (string key in (string[])["persistence", "journal", "snapshot-store"])
+        foreach (string key in (string[])["persistence", "journal", "snapshot-store", "wal"])
         {
             HoconValue?[] sources = [_reference.Find(key), plugins.Find($"akka.persistence.{key}.sql"), plugins.Find($"akka.persistence.{key}-plugin-fallback")];
             if (section.Find(key) is not HoconObject given)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Akka.Wal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
@@ -62,6 +63,9 @@ public sealed record PhysicsSettings
 
     /// <summary>The journal's SQLite file, where fencing checks may read it directly.</summary>
     internal Persistence.PluginDatabase? SqliteJournal { get; init; }
+
+    /// <summary>The open write-ahead log, if that is the journal.</summary>
+    internal WalStore? Wal { get; init; }
 
     /// <summary>The defaults of all settings, and the bindings of the serializer.</summary>
     public static Config Reference => ConfigurationFactory.FromResource("akka-reference.conf", typeof(PhysicsSettings).Assembly);
@@ -129,9 +133,10 @@ public sealed record PhysicsSettings
             // A piece becomes a command, together with its header.
             Handoffs = given.Handoffs with { PieceBytes = Math.Min(given.Handoffs.PieceBytes, frameBytes / 4) },
         };
+        bool usesWal = own.GetString("persistence.journal") == WalSettings.Plugin;
         return new PhysicsSettings
         {
-            Options = options,
+            Options = usesWal ? options with { Journal = WalSettings.SizesOf(options, own) } : options,
             Cluster = options.Cluster.Id,
             Node = options.Node.Id,
             Nodes = [.. options.Cluster.Nodes.Select(node => new ClusterNodeStatus(node.Id, node.Name, node.Address.ToString()))],
@@ -155,12 +160,12 @@ public sealed record PhysicsSettings
             EffectTimeout = options.Effects.Timeout,
             Outbox = options.Effects.ToPolicy(),
             Journal = own.GetString("persistence.journal"),
-            SnapshotStore = own.GetString("persistence.snapshots"),
+            SnapshotStore = usesWal ? WalSettings.SnapshotPluginFor(own.GetString("persistence.snapshots")) : own.GetString("persistence.snapshots"),
             DeletesTrimmed = Parse("persistence.delete-trimmed", key => own.GetBoolean(key)),
         };
     }
 
-    private static T Parse<T>(string key, Func<string, T> read)
+    internal static T Parse<T>(string key, Func<string, T> read)
     {
         try
         {

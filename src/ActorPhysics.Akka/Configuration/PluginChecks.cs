@@ -17,7 +17,8 @@ internal static class PluginChecks
         string? name = config.WithFallback(global::Akka.Persistence.Persistence.DefaultConfig()).GetString($"{plugin}.class");
         if (!string.IsNullOrEmpty(plugin) && (name is null || Type.GetType(name) is null))
         {
-            throw new PhysicsConfigurationException($"the persistence plugin cannot start: {plugin}.class {(name is null ? "is not set" : $"names no type that can be loaded: {name}")}");
+            throw new PhysicsConfigurationException($"the persistence plugin cannot start: {plugin}.class "
+                + (name is null ? $"is not set. The built-in journals are {PluginDatabase.Journal} and {Wal.WalSettings.Plugin}" : $"names no type that can be loaded: {name}"));
         }
     }
 

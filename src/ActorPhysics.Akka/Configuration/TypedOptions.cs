@@ -37,6 +37,8 @@ internal static class TypedOptions
             ("node.client-address", Text(options.ClientAddress)),
             ("journal.connection-string", Text(options.ConnectionString)),
             ("journal.provider-name", Text(options.ProviderName)),
+            ("persistence.journal", options.Journal is { } kind ? Quote(kind == PhysicsJournalKind.Wal ? Wal.WalSettings.Plugin : Persistence.PluginDatabase.Journal) : null),
+            ("wal.dir", Text(options.WalDirectory)),
             ("config.group", hasGroups ? $"{ConfigGroup}" : null),
             ("groups", List(groups, group => $"id = {group.Id}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)}, members = [{members}]")),
             ("spaces", List(options.Spaces, space =>
@@ -64,6 +66,7 @@ internal static class TypedOptions
             { Address: not null } when !discovers => "Address is for DiscoveryService; otherwise the node's address is its entry in Nodes",
             { Founders: null } when hasGroups && !listsNodes && (discovers || application.HasPath("actorphysics.cluster.nodes")) =>
                 "Founders must be set: nodes 1 to that number found the groups",
+            { Journal: { } kind } when !Enum.IsDefined(kind) => "Journal must be Sql or Wal",
             { Founders: < 1 or > MaxFounders } => $"Founders must be from 1 to {MaxFounders}",
             _ when listsNodes && options.Founders > options.Nodes.Count => $"Founders is {options.Founders}, and Nodes has only {options.Nodes.Count}",
             _ when (hasGroups && application.HasPath("actorphysics.groups")) || (options.Spaces.Count > 0 && application.HasPath("actorphysics.spaces")) =>

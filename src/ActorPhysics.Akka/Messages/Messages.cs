@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
-using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Akka.Messages;
@@ -11,13 +10,13 @@ namespace ActorPhysics.Akka.Messages;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPhysicsMessage;
 
-/// <summary>A message between replicas on its way out. It arrives as a <see cref="LineParcel"/>: only its receiver knows the group that can read it.</summary>
-/// <param name="From">The node that sends it.</param>
-/// <param name="LoadDelay">How far that node is behind.</param>
-internal sealed record LineSending(NodeId From, LineMessage Message, TimeSpan? LoadDelay = null) : IPhysicsMessage;
-
 /// <summary>An encoded message between replicas: a claim, until the receiving replica has examined it.</summary>
-internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byte> Body, TimeSpan? LoadDelay = null) : IPhysicsMessage;
+/// <param name="LoadDelay">How far the sending node is behind.</param>
+/// <param name="TakesBatches">Whether the sender reads a <see cref="PeerBatch"/>, and a <see cref="RequestBatch"/> for several groups. Earlier releases do not say so.</param>
+internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byte> Body, TimeSpan? LoadDelay = null, bool TakesBatches = true) : IPhysicsMessage;
+
+/// <summary>The consensus messages and the requests that one node has for another, of any groups.</summary>
+internal sealed record PeerBatch(NodeId From, string Cluster, TimeSpan LoadDelay, ImmutableArray<ReadOnlyMemory<byte>> Lines, ImmutableArray<ReadOnlyMemory<byte>> Requests) : IPhysicsMessage;
 
 /// <summary>A request of client.proto, to a replica or to a node.</summary>
 /// <param name="From">The node that asks; <c>default</c> when it asks for a client.</param>
@@ -38,7 +37,7 @@ internal sealed record NodeRequest(NodeId From, GroupId Group, ReadOnlyMemory<by
 }
 
 /// <summary>A response of client.proto with its certificate.</summary>
-internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemory<byte> Proof) : IPhysicsMessage
+internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemory<byte> Proof, bool TakesBatches = true) : IPhysicsMessage
 {
     public int Bytes => Response.Length + Proof.Length;
 
@@ -46,7 +45,7 @@ internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemor
         new(Wire.Protobuf.ProtoEncoding.ToArray<ClientResponse.Encoder, ClientResponse>(response), proof);
 }
 
-/// <summary>Requests that clients of one system have for a group, in one message.</summary>
+/// <summary>Requests that clients of one system have for a node, in one message. They are all for one group, unless the node takes batches.</summary>
 internal sealed record RequestBatch(GroupId Group, ImmutableArray<ReadOnlyMemory<byte>> Requests, string Cluster = "") : IPhysicsMessage;
 
 /// <summary>Responses to one asker, in one message. Equal certificates are sent once.</summary>

@@ -8,7 +8,6 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Journal;
-using ActorPhysics.Wire.Line;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
@@ -26,11 +25,20 @@ namespace ActorPhysics.Akka.Messages;
 public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>Part of the journal's format: never to be changed.</summary>
-    public override int Identifier => 4711;
+    internal const int Id = 4711;
 
-    public override string Manifest(object o) => o switch
+    public override int Identifier => Id;
+
+    public override string Manifest(object o) => ManifestOf(o);
+
+    public override byte[] ToBinary(object obj) => Serialize(obj);
+
+    public override object FromBinary(byte[] bytes, string manifest) => Deserialize(bytes, manifest);
+
+    internal static string ManifestOf(object o) => o switch
     {
-        LineSending or LineParcel => "line.1",
+        LineParcel => "line.1",
+        PeerBatch => "peer.1",
         NodeRequest => "request.1",
         NodeResponse => "response.1",
         RequestBatch => "requests.1",
@@ -59,14 +67,14 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new ArgumentException($"{o.GetType().Name} is not an ActorPhysics message", nameof(o)),
     };
 
-    public override byte[] ToBinary(object obj) => MessageOf(obj).ToByteArray();
+    internal static byte[] Serialize(object obj) => MessageOf(obj).ToByteArray();
 
     private static IMessage MessageOf(object obj) => obj switch
     {
-        LineSending line => Encode(new LineParcel(line.From, line.Message.Envelope.Group, LineMessageCodec.ToBody(line.Message), line.LoadDelay)),
+        PeerBatch batch => Encode(batch),
         LineParcel line => Encode(line),
         NodeRequest request => Encode(request),
-        NodeResponse response => new Protos.NodeResponse { Response = Wrap(response.Response), Proof = Wrap(response.Proof) },
+        NodeResponse response => new Protos.NodeResponse { Response = Wrap(response.Response), Proof = Wrap(response.Proof), TakesBatches = response.TakesBatches },
         RequestBatch batch => Encode(batch),
         ResponseBatch batch => Encode(batch),
         GroupOperation operation => Encode(operation),
@@ -86,13 +94,16 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new ArgumentException($"{obj.GetType().Name} is not an ActorPhysics message", nameof(obj)),
     };
 
-    public override object FromBinary(byte[] bytes, string manifest) => manifest switch
+    internal static object Deserialize(byte[] bytes, string manifest) => manifest switch
     {
         "line.1" => Read(Protos.LineParcel.Parser, bytes, static line =>
-            new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory, line.HasLoadDelayMs ? TimeSpan.FromMilliseconds(line.LoadDelayMs) : null)),
+            new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory, line.HasLoadDelayMs ? TimeSpan.FromMilliseconds(line.LoadDelayMs) : null, line.TakesBatches)),
+        "peer.1" => Read(Protos.PeerBatch.Parser, bytes, static batch => new PeerBatch(
+            new NodeId(batch.FromNode), batch.Cluster, TimeSpan.FromMilliseconds(batch.LoadDelayMs),
+            [.. batch.Lines.Select(line => line.Memory)], [.. batch.Requests.Select(request => request.Memory)])),
         "request.1" => Read(Protos.NodeRequest.Parser, bytes, static request =>
             new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory, request.Cluster) { FormerAddresses = [.. request.FormerAddresses] }),
-        "response.1" => Read(Protos.NodeResponse.Parser, bytes, static response => new NodeResponse(response.Response.Memory, response.Proof.Memory)),
+        "response.1" => Read(Protos.NodeResponse.Parser, bytes, static response => new NodeResponse(response.Response.Memory, response.Proof.Memory, response.TakesBatches)),
         "requests.1" => Read(Protos.RequestBatch.Parser, bytes, static batch =>
             new RequestBatch(new GroupId(batch.Group), [.. batch.Requests.Select(request => request.Memory)], batch.Cluster)),
         "responses.1" => Read(Protos.ResponseBatch.Parser, bytes, ResponsesOf),
@@ -126,7 +137,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     private static Protos.LineParcel Encode(LineParcel line)
     {
-        var encoded = new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body) };
+        var encoded = new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body), TakesBatches = line.TakesBatches };
         if (line.LoadDelay is { } delay)
         {
             encoded.LoadDelayMs = (uint)delay.TotalMilliseconds;
@@ -134,6 +145,15 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
         return encoded;
     }
+
+    private static Protos.PeerBatch Encode(PeerBatch batch) => new()
+    {
+        FromNode = batch.From.Value,
+        Cluster = batch.Cluster,
+        LoadDelayMs = (uint)batch.LoadDelay.TotalMilliseconds,
+        Lines = { batch.Lines.Select(Wrap) },
+        Requests = { batch.Requests.Select(Wrap) },
+    };
 
     private static Protos.NodeRequest Encode(NodeRequest request) => new()
     {
@@ -153,7 +173,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     private static Protos.ResponseBatch Encode(ResponseBatch batch)
     {
-        var message = new Protos.ResponseBatch();
+        var message = new Protos.ResponseBatch { TakesBatches = batch.Responses is [{ TakesBatches: true }, ..] };
         ReadOnlyMemory<byte> last = default;
         foreach (NodeResponse response in batch.Responses)
         {
@@ -178,7 +198,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         }
 
         return new ResponseBatch([.. batch.Responses.Select((response, index) =>
-            new NodeResponse(response.Memory, batch.ProofOf[index] is var place and > 0 ? batch.Proofs[(int)place - 1].Memory : default))]);
+            new NodeResponse(response.Memory, batch.ProofOf[index] is var place and > 0 ? batch.Proofs[(int)place - 1].Memory : default, batch.TakesBatches))]);
     }
 
     private static Protos.GroupOperation Encode(GroupOperation operation) => new()

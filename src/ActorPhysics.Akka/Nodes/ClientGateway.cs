@@ -1,5 +1,5 @@
 using System.Net;
-using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
@@ -24,6 +24,9 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
     private readonly Dictionary<Requester, Proxy> _proxies = [];
     private long _queuedBytes;
 
+    private LoopBridge ToNode => field ??= new LoopBridge(_endpoint.Loop, core.Loop);
+    private LoopBridge ToSockets => field ??= new LoopBridge(core.Loop, _endpoint.Loop);
+
     /// <summary>Call it on the node's loop.</summary>
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
     public void Listen(HostPort address)
@@ -36,9 +39,9 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
 
     public void Admit(Requester requester)
     {
-        var proxy = new Proxy(requester, _endpoint.Loop, addresses) { Access = requester.Access };
+        var proxy = new Proxy(requester, ToSockets, addresses) { Access = requester.Access };
         _proxies.Add(requester, proxy);
-        core.Loop.Post(new Call(() => core.Router.Admit(proxy)));
+        ToNode.Send(() => core.Router.Admit(proxy));
     }
 
     public void Accept(Requester requester, in ClientRequest request)
@@ -52,19 +55,19 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
         Proxy proxy = _proxies[requester];
         byte[] encoded = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(request);
         Interlocked.Add(ref _queuedBytes, encoded.Length + OverheadBytes);
-        core.Loop.Post(new Call(() =>
+        ToNode.Send(() =>
         {
             Interlocked.Add(ref _queuedBytes, -encoded.Length - OverheadBytes);
             _ = ClientRequest.TryRead(encoded, out ClientRequest copy);
             core.Router.Accept(proxy, copy);
-        }));
+        });
     }
 
     public void Forget(Requester requester)
     {
         if (_proxies.Remove(requester, out Proxy? proxy))
         {
-            core.Loop.Post(new Call(() => core.Router.Forget(proxy)));
+            ToNode.Send(() => core.Router.Forget(proxy));
         }
     }
 
@@ -76,23 +79,18 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
     }
 
     /// <summary>Stands for a connection on the node's loop.</summary>
-    private sealed class Proxy(Requester connection, IEventLoop sockets, ClientAddresses addresses) : Requester
+    private sealed class Proxy(Requester connection, LoopBridge sockets, ClientAddresses addresses) : Requester
     {
         public override string AddressOf(NodeId node) => addresses.Of(node);
 
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {
             var encoded = NodeResponse.Of(response, proof);
-            sockets.Post(new Call(() =>
+            sockets.Send(() =>
             {
                 _ = ClientResponse.TryRead(encoded.Response.Span, out ClientResponse copy);
                 connection.Respond(copy, encoded.Proof);
-            }));
+            });
         }
-    }
-
-    private sealed class Call(Action action) : ILoopWork
-    {
-        public void RunOnLoop() => action();
     }
 }

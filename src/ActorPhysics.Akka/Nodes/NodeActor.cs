@@ -34,8 +34,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly TaskCompletionSource _ended;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    /// <summary>The link actors of this system's client.</summary>
-    private readonly HashSet<IActorRef> _listeners = [];
+    private readonly LinkMonitor _links;
+    private readonly PeerOutbox _outbox;
+    private readonly SqliteHighestQuery? _highest;
     private readonly ActorLoop _loop;
     private readonly NodeRoster _roster;
     private readonly PhysicsSetup _setup;
@@ -64,6 +65,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         (_settings, _setup, _started, _ended) = (settings, setup, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
+        _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
+        _links = new LinkMonitor(_roster, _outbox, () => _core);
+        _highest = settings.SqliteJournal is { } file ? new SqliteHighestQuery(file) : null;
         _worker = new BackgroundWorker($"{settings.Node}/snapshots");
         _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
         _clientAddresses = new ClientAddresses(_loop, _roster);
@@ -95,12 +99,15 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         _started.TrySetException(new InvalidOperationException("the node's actor ended before it had begun"));
         _requesters?.RunOnLoop();
+        _outbox.RunOnLoop();
         _loop.Stop();
         _stopping.Cancel();
         _registry?.Close("the node has stopped");
         _gateway?.Dispose();
         _worker.Dispose();
         _core?.Dispose();
+        _highest?.Dispose();
+        _settings.Wal?.Dispose();
         _ended.TrySetResult();
     }
 
@@ -127,6 +134,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             case LineParcel parcel:
                 Ignore(parcel.From);
+                break;
+            case PeerBatch batch:
+                Unpack(batch);
                 break;
             case NodeRequest request when request.From != default && !request.IsOfCluster(_settings.Cluster):
                 Ignore(request.From, "it belongs to another cluster");
@@ -158,17 +168,30 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 _ = (_core is null ? Task.CompletedTask : LeadershipHandover.RunAsync(_core)).PipeTo(Sender, success: static () => Done.Instance);
                 break;
             case AssociationEvent or ClusterEvent.IClusterDomainEvent:
-                Hear(message);
+                _links.Hear(message);
                 break;
             case HearOfLinks:
-                _listeners.Add(Context.Watch(Sender));
+                _links.Listeners.Add(Context.Watch(Sender));
                 break;
             case Terminated ended:
-                _listeners.Remove(ended.ActorRef);
+                _links.Listeners.Remove(ended.ActorRef);
                 break;
             default:
                 Serve(message);
                 break;
+        }
+    }
+
+    private void Unpack(PeerBatch batch)
+    {
+        foreach (ReadOnlyMemory<byte> line in batch.Lines)
+        {
+            Handle(new LineParcel(batch.From, default, line, batch.LoadDelay));
+        }
+
+        foreach (ReadOnlyMemory<byte> request in batch.Requests)
+        {
+            Handle(new NodeRequest(batch.From, default, request, batch.Cluster));
         }
     }
 
@@ -209,9 +232,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             case ReplicaPicture probed when _roster.Find(Sender.Path.Address) is var expected && expected != probed.Node:
                 // The answer to the probe of RefuseDuplicate: another node has that address now.
-                Note(expected, isUp: false);
+                _links.Note(expected, isUp: false);
                 break;
             case JournalProbe.Fit:
+                PhysicsJournal.OfferSqlite(Context, _settings);
                 _ = _manifest.CheckAsync().PipeTo(Self, success: static () => OpenRegistry.Instance);
                 break;
             case OpenRegistry:
@@ -245,56 +269,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Membership and reachability are hints: they hasten elections and retries, and decide nothing.</summary>
-    private void Hear(object message)
-    {
-        switch (message)
-        {
-            case AssociationEvent association:
-                Note(_roster.Find(association.RemoteAddress), isUp: association is AssociatedEvent);
-                break;
-            case ClusterEvent.IReachabilityEvent reachability:
-                Note(_roster.Find(((ClusterEvent.ReachabilityEvent)reachability).Member.Address), isUp: reachability is ClusterEvent.ReachableMember);
-                break;
-            case ClusterEvent.IMemberEvent member and (ClusterEvent.MemberUp or ClusterEvent.MemberRemoved):
-                Note(_roster.Find(member.Member.Address), isUp: member is ClusterEvent.MemberUp);
-                break;
-            default:
-                break;
-        }
-    }
-
-    private void Note(NodeId node, bool isUp)
-    {
-        bool wasWorthAsking = _roster.IsWorthAsking(node);
-        bool isNews = _roster.Note(node, isUp);
-        if (!isNews && (isUp || !wasWorthAsking || node == default))
-        {
-            return;
-        }
-
-        if (isUp)
-        {
-            _core?.OnPeerConnected(node);
-        }
-        else
-        {
-            // Requests that probed a node known to be down are lost too, but its replicas need not hear of it again.
-            const string Reason = "Akka.Remote cannot reach it";
-            _core?.Requests.OnLinkLost(node, Reason);
-            _core?.Control?.Doubt(node);
-            if (isNews)
-            {
-                _core?.OnPeerDisconnected(node, Reason);
-            }
-        }
-
-        foreach (IActorRef listener in _listeners)
-        {
-            listener.Tell(new LinkNews(node, isUp));
-        }
-    }
-
     private PersistentGroup? Find(GroupId group) => (PersistentGroup?)_core?.Replicas.Find(group);
 
     /// <summary>Whether the sender's system is that of the node that the message names: remoting proves who the system is, as far as it is configured to.</summary>
@@ -322,7 +296,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _log.Info("{0}: {1} is at {2} now", _settings.Node, report.Node, report.Address);
         _roster.Learn(report.Node, report.Name, report.Address);
         _core?.Directory.Learn(report.Node, report.Name, report.Address);
-        Note(report.Node, isUp: true);
+        _links.Note(report.Node, isUp: true);
         return true;
     }
 
@@ -372,13 +346,16 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     {
         if (ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
         {
-            _core?.Requests.OnResponse(_roster.Find(Sender.Path.Address), response, message.Proof);
+            NodeId from = _roster.Find(Sender.Path.Address);
+            _outbox.NotePeer(from, message.TakesBatches);
+            _core?.Requests.OnResponse(from, response, message.Proof);
         }
     }
 
     private void Accept(LineParcel parcel)
     {
-        Note(parcel.From, isUp: true);
+        _links.Note(parcel.From, isUp: true);
+        _outbox.NotePeer(parcel.From, parcel.TakesBatches);
         _roster.Load.RecordPeerDelay(_loop.Now, parcel.LoadDelay);
         if (_core?.Inbox.FrameArrived(parcel.From, parcel.Body.Span) is { } objection)
         {
@@ -428,13 +405,13 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private void StartCore(JournalRegistry registry)
     {
         NodeOptions options = _settings.Options;
-        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners };
+        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners, Outbox = _outbox, Highest = _highest };
         string? file = _settings.Journal == PluginDatabase.Journal ? PluginDatabase.Of(Context.System.Settings.Config, PluginDatabase.Journal).FilePath : null;
-        var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log))
+        var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, _outbox, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log))
         {
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
-            DataFolder = Path.GetDirectoryName(file),
-            StoreFolder = file is null ? null : file + PluginDatabase.StoreSuffix,
+            DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
+            StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
         };
         _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
 

@@ -15,7 +15,7 @@ internal static class NodeHealthChecks
             await node.GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return HealthCheckResult.Healthy();
+        return node.Settings.Wal?.Failure is { IsCompleted: true } failure ? HealthCheckResult.Unhealthy(await failure.ConfigureAwait(false)) : HealthCheckResult.Healthy();
     }
 
     public static async Task<HealthCheckResult> ReadyAsync(PhysicsNode node, CancellationToken cancellation)

@@ -9,7 +9,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>Sends the node's requests over Akka.Remote.</summary>
-internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : INodeNetwork
+internal sealed class RemoteNetwork(NodeRoster roster, PeerOutbox outbox, Func<NodeCore> core) : INodeNetwork
 {
     public bool IsConnected(NodeId node) => roster.ActorOf(node) is not null && roster.IsUp(node);
 
@@ -34,7 +34,16 @@ internal sealed class RemoteNetwork(NodeRoster roster, Func<NodeCore> core) : IN
         {
             FormerAddresses = request.Kind == RequestKind.NodeReport ? roster.FormerAddresses : [],
         };
-        peer.Tell(message, roster.Door);
+        if (request.Kind == RequestKind.NodeReport)
+        {
+            // It may introduce this node, and batches are accepted only from known nodes.
+            peer.Tell(message, roster.Door);
+        }
+        else
+        {
+            outbox.Send(node, message);
+        }
+
         return SendResult.Accepted;
     }
 

@@ -36,6 +36,45 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
         }
     }
 
+    /// <summary>The replica that a persistence id belongs to, if any.</summary>
+    public static JournalStreamId? ReplicaOf(string persistenceId) => ReplicaIdPattern().Match(persistenceId) is { Success: true } id
+        ? new JournalStreamId(new GroupId(NumberIn(id, "group")), new ReplicaId(NumberIn(id, "replica")))
+        : null;
+
+    /// <summary>Follows the rules of <see cref="StreamHistory"/> without keeping the records. Returns the damage, if any.</summary>
+    /// <param name="events">Visits the events of one manifest after a sequence number, in order.</param>
+    public static string? ReadRecords(Action<string, long, Action<StreamEvent>> events, Action<ReadOnlyMemory<byte>> take)
+    {
+        (JournalSequence read, long voidThrough, string? damage) = (JournalSequence.Zero, 0, null);
+        try
+        {
+            events("discard.1", 0, Visit);
+            events("append.1", voidThrough, Visit);
+            return damage;
+        }
+        catch (Exception fault) when (IsDamage(fault))
+        {
+            return fault.Message;
+        }
+
+        void Visit(StreamEvent recorded)
+        {
+            if (recorded is RecordsDiscarded discarded)
+            {
+                (read, voidThrough) = (JournalSequence.Max(read, discarded.Through), Math.Max(voidThrough, discarded.VoidThrough));
+            }
+            else if (recorded is RecordsAppended appended && appended.Last > read)
+            {
+                // A repair continues at the gap, after the events that followed it.
+                damage = appended.First > read.Next ? $"record {read.Next} is missing" : null;
+                for (; damage is null && read < appended.Last; read = read.Next)
+                {
+                    take(appended.Records[(int)(read.Next.Value - appended.First.Value)].Payload);
+                }
+            }
+        }
+    }
+
     private static bool IsDamage(Exception fault) =>
         fault is SqliteException or InvalidDataException or InvalidCastException or OverflowException or SerializationException or InvalidProtocolBufferException;
 
@@ -71,34 +110,16 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
         }
     }
 
-    /// <summary>Follows the rules of <see cref="StreamHistory"/> without keeping the records.</summary>
-    private string? ReadJournal(string table, string id, Action<ReadOnlyMemory<byte>> take)
-    {
-        IEnumerable<T> Events<T>(string manifest, long after) =>
-            Rows($"SELECT message FROM {table} WHERE persistence_id = $id AND sequence_number > {after} AND manifest = '{manifest}' AND NOT deleted ORDER BY sequence_number", id)
-                .Select(row => StreamEventFormat.Decode((byte[])row[0], manifest)).Cast<T>();
-        try
+    private string? ReadJournal(string table, string id, Action<ReadOnlyMemory<byte>> take) => ReadRecords(
+        (manifest, after, visit) =>
         {
-            (JournalSequence read, long voidThrough) = Events<RecordsDiscarded>("discard.1", after: 0)
-                .Aggregate((Read: JournalSequence.Zero, Void: 0L), (most, next) => (JournalSequence.Max(most.Read, next.Through), Math.Max(most.Void, next.VoidThrough)));
-            string? damage = null;
-            foreach (RecordsAppended appended in Events<RecordsAppended>("append.1", voidThrough).Where(appended => appended.Last > read))
+            string sql = $"SELECT message FROM {table} WHERE persistence_id = $id AND sequence_number > {after} AND manifest = '{manifest}' AND NOT deleted ORDER BY sequence_number";
+            foreach (SqliteDataReader row in Rows(sql, id))
             {
-                // A repair continues at the gap, after the events that followed it.
-                damage = appended.First > read.Next ? $"record {read.Next} is missing" : null;
-                for (; damage is null && read < appended.Last; read = read.Next)
-                {
-                    take(appended.Records[(int)(read.Next.Value - appended.First.Value)].Payload);
-                }
+                visit(StreamEventFormat.Decode((byte[])row[0], manifest));
             }
-
-            return damage;
-        }
-        catch (Exception fault) when (IsDamage(fault))
-        {
-            return fault.Message;
-        }
-    }
+        },
+        take);
 
     private StoredState ReadSnapshot(string table, string id, SnapshotName name, SnapshotEntry entry)
     {
@@ -135,9 +156,9 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
     private IEnumerable<(string Table, string Id, JournalStreamId Stream)> ReplicasIn(string[] tables) =>
         from table in tables
         from row in Rows($"SELECT DISTINCT persistence_id FROM {table} WHERE persistence_id GLOB 'actorphysics/*'")
-        let id = ReplicaIdPattern().Match(row.GetString(0))
-        where id.Success
-        select (table, id.Value, new JournalStreamId(new GroupId(NumberIn(id, "group")), new ReplicaId(NumberIn(id, "replica"))));
+        let replica = ReplicaOf(row.GetString(0))
+        where replica is not null
+        select (table, row.GetString(0), replica.GetValueOrDefault());
 
     private static ulong NumberIn(Match id, string name) => ulong.Parse(id.Groups[name].ValueSpan, CultureInfo.InvariantCulture);
 

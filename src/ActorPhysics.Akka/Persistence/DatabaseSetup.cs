@@ -55,7 +55,8 @@ internal sealed class DatabaseSetup(Config early) : Setup
             }
 
             Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginChecks.CheckFolder);
-            DataOptions? ofJournal = DurableOptionsFor(located);
+            PluginDatabase synced = located with { Sync = SqliteDurability.NewSync() };
+            DataOptions? ofJournal = DurableOptionsFor(synced);
             foreach (PluginDatabase database in new[] { located, snapshots }.Where(each => IsOurs(each.Plugin)))
             {
                 bool sharesJournal = database.Provider == located.Provider && database.ConnectionString == located.ConnectionString;
@@ -63,7 +64,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
             }
 
             Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginTables.Of(system).RequireDataInConfiguredTable);
-            return usesJournal && located.FilePath is not null ? WithChosenTable(system, located) : null;
+            return usesJournal && located.FilePath is not null ? WithChosenTable(system, synced) : null;
         }
     }
 
@@ -83,7 +84,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
     private static string IdOf(ActorSystem system, string plugin) => system.Settings.Config.GetString($"{plugin}.plugin-id");
 
     private static DataOptions? DurableOptionsFor(PluginDatabase database) =>
-        database.IsSqlite ? SqliteDurability.OptionsFor(database.Provider, database.ConnectionString)
+        database.IsSqlite ? SqliteDurability.OptionsFor(database.Provider, database.ConnectionString, database.Sync)
         : database.Provider.StartsWith(ProviderName.PostgreSQL, StringComparison.OrdinalIgnoreCase) ? PostgresDurability.OptionsFor(database.Provider, database.ConnectionString)
         : null;
 

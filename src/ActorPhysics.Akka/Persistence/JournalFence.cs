@@ -10,7 +10,8 @@ namespace ActorPhysics.Akka.Persistence;
 /// Whether messages are deleted. The journal takes a number again whose message is gone, so a message of ours that it took proves nothing: a later incarnation may have
 /// begun, gone on and deleted what would have been in our way. Then only a look answers, also the question whether a message of ours counts.
 /// </param>
-internal sealed class JournalFence(Action look, bool takesFreedNumbers = false)
+/// <param name="isExclusive">Whether a lock keeps other systems out of the journal. Then the answer is yes, at once, until the replica ends.</param>
+internal sealed class JournalFence(Action look, bool takesFreedNumbers = false, bool isExclusive = false)
 {
     private readonly Queue<(long AskedAt, Action Confirmed, Action? Refused)> _waiting = new();
 
@@ -19,10 +20,20 @@ internal sealed class JournalFence(Action look, bool takesFreedNumbers = false)
     private int _writes;
     private long _lookedAt;
     private bool _isLooking;
+    private bool _isClosed;
 
-    /// <summary>Calls one of the two, later: confirmed, or refused because the journal cannot be asked now.</summary>
+    /// <summary>Whether there is no need to ask.</summary>
+    public bool IsCertain => isExclusive && !_isClosed;
+
+    /// <summary>Calls one of the two: confirmed, or refused because the journal cannot be asked now.</summary>
     public void Ask(Action confirmed, Action refused)
     {
+        if (isExclusive)
+        {
+            (_isClosed ? refused : confirmed)();
+            return;
+        }
+
         _waiting.Enqueue((++_clock, confirmed, refused));
         LookIfIdle();
     }
@@ -64,6 +75,9 @@ internal sealed class JournalFence(Action look, bool takesFreedNumbers = false)
         LookIfIdle();
     }
 
+    /// <summary>The check that was requested has read nothing yet, so it also answers those who have asked since.</summary>
+    public void LookBegins() => _lookedAt = _clock;
+
     /// <summary>What the look found: nothing of a later incarnation.</summary>
     /// <param name="isCertain">False when it could not read all that was there.</param>
     public void Seen(bool isCertain)
@@ -85,7 +99,11 @@ internal sealed class JournalFence(Action look, bool takesFreedNumbers = false)
     }
 
     /// <summary>The replica ends here: nobody is answered with a yes any more.</summary>
-    public void Close() => Answer(long.MaxValue, isConfirmed: false);
+    public void Close()
+    {
+        _isClosed = true;
+        Answer(long.MaxValue, isConfirmed: false);
+    }
 
     private void Answer(long through, bool isConfirmed)
     {

@@ -7,12 +7,14 @@ using Akka.Persistence;
 namespace ActorPhysics.Akka.Persistence;
 
 /// <summary>Blocking access to a replica's journal without running the replica, for recovery and deletion. Reading it fences nobody.</summary>
-internal sealed class OfflineStream(IActorRef actor, bool deletesMessages, CancellationToken stopping) : IStreamPersister
+internal sealed class OfflineStream(IActorRef actor, PhysicsSettings options, CancellationToken stopping) : IStreamPersister
 {
     /// <summary>For one write. The plugin's own timeouts are shorter.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     public long LastSequenceNr { get; private set; }
+
+    public int? MaxEventBytes => options.Wal?.MaxEventBytes;
 
     /// <exception cref="OperationCanceledException">The node stops.</exception>
     public static ReplicaStorage Open(ExtendedActorSystem system, PhysicsSettings settings, JournalStreamId replica, IReadOnlySet<string> ownSystems, CancellationToken stopping)
@@ -25,8 +27,8 @@ internal sealed class OfflineStream(IActorRef actor, bool deletesMessages, Cance
         IActorRef snapshots = recovered.Task.WaitAsync(stopping).GetAwaiter().GetResult();
         ulong incarnation = history.Incarnation + 1;
         return new ReplicaStorage(
-            new PersistentStream(history, incarnation, new OfflineStream(actor, settings.DeletesTrimmed, stopping), new JournalFence(static () => { })),
-            new PluginSnapshotStore(snapshots, id, incarnation, settings.SnapshotPartBytes),
+            new PersistentStream(history, incarnation, new OfflineStream(actor, settings, stopping), new JournalFence(static () => { })),
+            settings.Wal?.Snapshots ?? new PluginSnapshotStore(snapshots, id, incarnation, settings.SnapshotPartBytes),
             HasRun: false,
             IsForeign: history.Owner != StreamHistory.NoOwner && !ownSystems.Contains(history.Owner),
             () => system.Stop(actor));
@@ -42,7 +44,7 @@ internal sealed class OfflineStream(IActorRef actor, bool deletesMessages, Cance
 
     public void Delete(long throughNumber)
     {
-        if (deletesMessages)
+        if (options.DeletesTrimmed)
         {
             Ask(throughNumber);
         }

@@ -17,6 +17,9 @@ internal interface IStreamPersister
 
     /// <summary>The sequence number of the message whose handler is running.</summary>
     long LastSequenceNr { get; }
+
+    /// <summary>The journal's own limit, if it has one.</summary>
+    int? MaxEventBytes => null;
 }
 
 /// <summary>
@@ -34,7 +37,7 @@ internal sealed class PersistentStream(StreamHistory history, ulong incarnation,
     public IReadOnlyList<JournalStreamId> Streams => [history.Stream];
 
     // One message in a row of a table: databases take more, but not gladly.
-    public int MaxAppendBytes => 16 * 1024 * 1024;
+    public int MaxAppendBytes => Math.Min(16 * 1024 * 1024, persister.MaxEventBytes ?? int.MaxValue);
 
     public JournalReplay Replay(JournalStreamId stream) => this.ReplayAll(stream);
 

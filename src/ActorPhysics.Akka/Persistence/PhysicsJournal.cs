@@ -12,7 +12,8 @@ namespace ActorPhysics.Akka.Persistence;
 
 /// <summary>
 /// The journal of Akka.Persistence.Sql on the table that <see cref="PluginTables"/> chooses, with group commit and a bound on concurrent reads. The plugin's own
-/// batching would fail all writes of a batch when one replica is fenced; here they are repeated one by one.
+/// batching would fail all writes of a batch when one replica is fenced; here they are repeated one by one. On SQLite, replicas write through
+/// <see cref="SqliteGroupCommit"/>.
 /// </summary>
 internal sealed class PhysicsJournal : SqlWriteJournal
 {
@@ -32,6 +33,8 @@ internal sealed class PhysicsJournal : SqlWriteJournal
     private readonly Dictionary<string, Write> _lastWrites = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim _reads = new(MaxReads);
     private readonly bool _recognizesConflicts;
+    private SqliteGroupCommit? _sqlite;
+    private ActorPath? _node;
     private int _freeWriters;
     private bool _isFlushPosted;
 
@@ -54,6 +57,15 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         _databaseTimeout = configured == PhysicsSettings.Reference.GetTimeSpan($"{PluginDatabase.Journal}.{CallTimeout}") ? DefaultDatabaseTimeout : configured;
     }
 
+    /// <summary>The node calls this once the table exists, and before its persistent children do.</summary>
+    public static void OfferSqlite(IActorContext node, PhysicsSettings settings)
+    {
+        if (settings.SqliteJournal is { } database && Type.GetType(node.System.Settings.Config.GetString($"{settings.Journal}.class")) == typeof(PhysicsJournal))
+        {
+            global::Akka.Persistence.Persistence.Instance.Apply(node.System).JournalFor(settings.Journal).Tell(new UseSqlite(database), node.Self);
+        }
+    }
+
     public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
         Task written = _lastWrites.GetValueOrDefault(persistenceId)?.Outcome.Task ?? Task.CompletedTask;
@@ -69,6 +81,38 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         {
             _reads.Release();
         }
+    }
+
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        switch (message)
+        {
+            case UseSqlite use:
+                (_node, _sqlite) = (Sender.Path, SqliteGroupCommit.Supports(_start.Config) ? new SqliteGroupCommit(use.Database, _databaseTimeout) : null);
+                return true;
+
+            // All writes of an actor take one route, or their replies could overtake each other.
+            case WriteMessages write when _sqlite is not null && write.PersistentActor.Path.Parent == _node:
+                _sqlite.Add(write);
+                if (_sqlite.Count == 1)
+                {
+                    Post(_sqlite.Commit);
+                }
+
+                return true;
+            case ReplayMessages or DeleteMessagesTo:
+                _sqlite?.Commit();
+                return base.AroundReceive(receive, message);
+            default:
+                return base.AroundReceive(receive, message);
+        }
+    }
+
+    protected override void PostStop()
+    {
+        _sqlite?.Commit();
+        _sqlite?.Dispose();
+        base.PostStop();
     }
 
     protected override void PreStart()
@@ -215,6 +259,8 @@ internal sealed class PhysicsJournal : SqlWriteJournal
 
         return write.Outcome;
     }
+
+    private sealed record UseSqlite(PluginDatabase Database) : INoSerializationVerificationNeeded;
 
     private sealed record Posted(Action Run) : INoSerializationVerificationNeeded;
 

@@ -23,6 +23,9 @@ internal sealed record PluginDatabase(
     /// <summary>The table that <see cref="PluginTables"/> may choose instead of <see cref="Table"/>; null when the settings decide.</summary>
     public string? OwnTable { get; private init; }
 
+    /// <summary>Shared by all writers of the SQLite file. Set on the journal that <see cref="DatabaseSetup"/> returns.</summary>
+    public Actors.Platform.SqliteSync? Sync { get; init; }
+
     public bool IsSqlite => Provider.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The full path of the SQLite file; null for a database that is no plain file, or that another driver opens.</summary>
@@ -75,28 +78,13 @@ internal sealed record PluginDatabase(
             return false;
         }
 
-        using var connection = new SqliteConnection(new SqliteConnectionStringBuilder(ConnectionString) { Pooling = false }.ToString());
+        using SqliteConnection connection = SqliteStatement.ConnectionTo(this);
         connection.Open();
 
         // Closing the only connection runs a checkpoint, which must reach the medium on macOS too.
         Scalar(connection, "PRAGMA fullfsync = ON", "");
         using var tables = new TableInspector(new DataConnection(new DataOptions().UseConnection(SQLiteTools.GetDataProvider(SQLiteProvider.Microsoft), connection)), schema: null, IdColumn);
         return tables.HasPrefix(Table, idPrefix) || (OwnTable is not null && tables.HasPrefix(OwnTable, idPrefix));
-    }
-
-    /// <summary>The highest sequence number of a persistence id in the SQLite file; null when there is none or the query fails.</summary>
-    public long? TryReadHighestSequenceNr(string persistenceId)
-    {
-        try
-        {
-            using var connection = new SqliteConnection(ConnectionString) { DefaultTimeout = 1 };
-            connection.Open();
-            return Scalar(connection, $"SELECT max([{SequenceColumn}]) FROM [{Table}] WHERE [{IdColumn}] = $value", persistenceId) as long?;
-        }
-        catch (Exception failure) when (failure is SqliteException or InvalidOperationException)
-        {
-            return null;
-        }
     }
 
     /// <summary>Whether the journal's SQLite file has this event, followed without a gap by nothing but events of the same incarnation. False proves nothing.</summary>

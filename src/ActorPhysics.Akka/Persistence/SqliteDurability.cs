@@ -8,10 +8,12 @@ namespace ActorPhysics.Akka.Persistence;
 /// <summary>Passes every connection of this library's plugins through <see cref="SqliteSync"/>, whose settings no connection string can express.</summary>
 internal static class SqliteDurability
 {
-    /// <summary>Plugins on one database must share the result, so that a failed checkpoint stops them all.</summary>
-    public static DataOptions OptionsFor(string provider, string connection)
+    /// <summary>Writers of one database must share the result, so that a failed checkpoint stops them all.</summary>
+    public static SqliteSync NewSync() => new(static fault => (((fault as SqliteException)?.SqliteErrorCode ?? fault.ErrorCode) & 0xFF) == SQLitePCL.raw.SQLITE_IOERR);
+
+    public static DataOptions OptionsFor(string provider, string connection, SqliteSync? shared = null)
     {
-        var sync = new SqliteSync(static fault => (((fault as SqliteException)?.SqliteErrorCode ?? fault.ErrorCode) & 0xFF) == SQLitePCL.raw.SQLITE_IOERR);
+        SqliteSync sync = shared ?? NewSync();
         return new DataOptions().UseConnectionString(provider, connection).UseAfterConnectionOpened(opened => Prepare(opened, sync), afterConnectionOpenedAsync: null);
     }
 

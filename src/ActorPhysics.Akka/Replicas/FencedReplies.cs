@@ -18,7 +18,7 @@ internal sealed class FencedReplies(IRequestReplies replies, JournalFence fence)
     public void Served(
         RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof)
     {
-        if (level == ConsistencyLevel.FollowerRead)
+        if (level == ConsistencyLevel.FollowerRead || fence.IsCertain)
         {
             replies.Served(request, outcome, answer, level, frontier, knownLagEntries, proof);
             return;

@@ -39,6 +39,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
     private readonly IScheduler _scheduler = Context.System.Scheduler;
     private readonly IActorRef _self = Context.Self;
     private readonly IActorRef _parent = Context.Parent;
+    private readonly SqliteFenceCheck? _sqlite;
     private IActorRef _reader = ActorRefs.Nobody;
     private ICancelable? _nextLook;
     private int _failedLooks;
@@ -52,7 +53,8 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
         (JournalPluginId, SnapshotPluginId) = (node.Settings.Journal, node.Settings.SnapshotStore);
         PersistenceId = IdOf(node.Settings.Cluster, hosted.Stream);
         Loop = new ActorLoop(_self, Context.System.Scheduler, _log);
-        Fence = new JournalFence(() => _reader.Tell(new JournalReader.Look(LastSequenceNr, _incarnation)), node.Settings.DeletesTrimmed);
+        Fence = new JournalFence(() => _self.Tell(CheckFence.Instance), node.Settings is { DeletesTrimmed: true, Wal: null }, isExclusive: node.Settings.Wal is not null);
+        _sqlite = node.Highest is { } highest ? new SqliteFenceCheck(node.Settings.SqliteJournal!, highest, PersistenceId, JournalProbe.IdOf(node.Settings)) : null;
         _history = new StreamHistory(hosted.Stream, new MessageReader(Context.System, JournalPluginId, IdOf(node.Settings.Cluster, hosted.Stream)).Read);
     }
 
@@ -60,6 +62,8 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
 
     /// <summary>State snapshots are this library's own; what Akka.Persistence replays is the log.</summary>
     public override Recovery Recovery => new(SnapshotSelectionCriteria.None);
+
+    public int? MaxEventBytes => _node.Settings.Wal?.MaxEventBytes;
 
     protected ActorLoop Loop { get; }
 
@@ -155,7 +159,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
     private IActorRef NewReader()
     {
         (IActorRef journal, string id) = (Journal, PersistenceId);
-        SqliteFenceCheck? sqlite = _node.Settings.SqliteJournal is { } file ? new SqliteFenceCheck(file, id, JournalProbe.IdOf(_node.Settings)) : null;
+        SqliteFenceCheck? sqlite = _sqlite;
         return Context.ActorOf(Props.Create(() => new JournalReader(journal, id, LookBeat, sqlite)));
     }
 
@@ -186,7 +190,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
         _hosted.Incarnation = _incarnation = incarnation;
         _log.Info("{0} of {1} begins its incarnation {2}", _hosted.Stream.Replica, _hosted.Name, incarnation);
         var journal = new PersistentStream(_history, incarnation, this, Fence);
-        var snapshots = new PluginSnapshotStore(SnapshotStore, PersistenceId, incarnation, _node.Settings.SnapshotPartBytes);
+        ISnapshotStore snapshots = _node.Settings.Wal?.Snapshots ?? new PluginSnapshotStore(SnapshotStore, PersistenceId, incarnation, _node.Settings.SnapshotPartBytes);
         OnOpened(journal, snapshots);
     }
 
@@ -204,6 +208,9 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
     {
         switch (message)
         {
+            case CheckFence:
+                Check();
+                break;
             case StreamSeen seen:
                 OnSeen(seen);
                 break;
@@ -220,6 +227,19 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
                 break;
             default:
                 break;
+        }
+    }
+
+    private void Check()
+    {
+        Fence.LookBegins();
+        if (_sqlite?.IsSuccessorStarting() == false && _sqlite.EndsAt(LastSequenceNr))
+        {
+            OnSeen(new StreamSeen(Later: null, HasGap: false, IsWhole: true));
+        }
+        else
+        {
+            _reader.Tell(new JournalReader.Look(LastSequenceNr, _incarnation));
         }
     }
 
@@ -296,5 +316,11 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
             Loop.Iterate(static run => run(), durable);
             ThrowIfFailed();
         }
+    }
+
+    /// <summary>Goes through the mailbox, so that one check serves everything before it.</summary>
+    private sealed class CheckFence : INoSerializationVerificationNeeded
+    {
+        public static CheckFence Instance { get; } = new();
     }
 }

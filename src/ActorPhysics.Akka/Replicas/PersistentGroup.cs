@@ -25,6 +25,11 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
     /// <inheritdoc cref="JournalRegistry.Owners"/>
     public required IReadOnlySet<string> Owners { get; init; }
 
+    public required PeerOutbox Outbox { get; init; }
+
+    /// <summary>Null unless the journal is an SQLite file.</summary>
+    public required SqliteHighestQuery? Highest { get; init; }
+
     public bool MayShareStorage => true;
 
     public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new PersistentGroup(this, node, origin, settings);

@@ -74,7 +74,7 @@ internal sealed class ReplicaActor : FencedStreamActor
             }
             else
             {
-                actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException or JournalUnavailableException);
+                actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException or JournalUnavailableException or Hosting.Storage.StorageException);
                 Context.Stop(actor._self);
             }
         }
@@ -97,7 +97,7 @@ internal sealed class ReplicaActor : FencedStreamActor
             try
             {
                 var replies = new FencedReplies(actor._hosted.Node.Router, actor.Fence);
-                actor._replica = actor._hosted.Attach(recovered, actor.Loop, journal, snapshots, new ReplicaTransport(actor._node.Roster, actor.Fence), replies);
+                actor._replica = actor._hosted.Attach(recovered, actor.Loop, journal, snapshots, new ReplicaTransport(actor._node.Roster, actor._node.Outbox, actor.Fence), replies);
             }
             catch (Exception fault)
             {

@@ -1,10 +1,10 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Wire.Line;
 
 namespace ActorPhysics.Akka.Replicas;
 
@@ -13,7 +13,7 @@ namespace ActorPhysics.Akka.Replicas;
 /// journal has shown, after it was made, that no later incarnation of the replica has begun: that one may have promised its vote to somebody else. All
 /// others are as good as messages delayed by the network, whenever they were made: what they say was durable before any later incarnation read it back.
 /// </summary>
-internal sealed class ReplicaTransport(NodeRoster roster, JournalFence fence) : ITransport<LineMessage>, ILoadAwareTransport
+internal sealed class ReplicaTransport(NodeRoster roster, PeerOutbox outbox, JournalFence fence) : ITransport<LineMessage>, ILoadAwareTransport
 {
     public NodeLoad Load => roster.Load;
 
@@ -21,19 +21,19 @@ internal sealed class ReplicaTransport(NodeRoster roster, JournalFence fence) : 
 
     public bool TrySend(NodeId node, LineMessage message)
     {
-        if (roster.ActorOf(node) is not { } peer)
+        if (roster.ActorOf(node) is null)
         {
             return false;
         }
 
-        var sending = new LineSending(roster.Self, message, Load.Delay);
+        void Send() => outbox.Send(node, message.Envelope.Group, LineMessageCodec.ToBody(message));
         if (IsAboutNow(message))
         {
-            fence.Ask(() => peer.Tell(sending, roster.Door), static () => { /* Lost, as if by the network. */ });
+            fence.Ask(Send, static () => { /* Lost, as if by the network. */ });
         }
         else
         {
-            peer.Tell(sending, roster.Door);
+            Send();
         }
 
         return true;

@@ -23,20 +23,28 @@ internal static class ClusterCommand
         var httpPort = new Option<int?>("--http-port") { Description = "Serve the dashboard, /healthz, /readyz and /metrics: the first node's port; the others follow." };
         Option<LogFormat> format = NodeLogging.FormatOption();
         var host = new Option<NodeHost?>("--host") { Description = "Standalone nodes or Akka.NET actor systems. By default what --data holds, else standalone." };
+        var journal = new Option<string?>("--journal") { Description = "With --host akka: SQLite or the write-ahead log. By default what --data holds, else sql." };
+        journal.AcceptOnlyFromAmong("sql", "wal");
         var command = new Command(
             "cluster",
             "Start node processes on loopback, print a line when they are ready, stop them on Ctrl-C. Example: actorphysics cluster --nodes 3 --data ./data --base-port 7101")
         {
-            nodes, data, basePort, config, restart, spaces, httpPort, format, host,
+            nodes, data, basePort, config, restart, spaces, httpPort, format, host, journal,
         };
         command.SetAction((parsed, _) => RunAsync(
             parsed.GetValue(nodes), parsed.GetValue(data)!, parsed.GetValue(basePort), parsed.GetValue(config), parsed.GetValue(restart), parsed.GetValue(spaces),
-            parsed.GetValue(httpPort), parsed.GetValue(format), LocalAkkaFiles.HostOf(parsed.GetValue(data)!, parsed.GetValue(host))));
+            parsed.GetValue(httpPort), parsed.GetValue(format), LocalAkkaFiles.HostOf(parsed.GetValue(data)!, parsed.GetValue(host)), parsed.GetValue(journal)));
         return command;
     }
 
-    private static async Task<int> RunAsync(int count, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format, NodeHost host)
+    private static async Task<int> RunAsync(
+        int count, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format, NodeHost host, string? journal)
     {
+        if (journal is not null && host != NodeHost.Akka)
+        {
+            throw new ArgumentException("--journal needs --host akka; standalone nodes have the setting journal.kind");
+        }
+
         if (count is < 1 or > 15 || basePort < 1 || basePort + count - 1 > ushort.MaxValue)
         {
             throw new ArgumentException("a local cluster has 1 to 15 nodes, on ports up to 65535");
@@ -55,7 +63,7 @@ internal static class ClusterCommand
         string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort);
         if (host == NodeHost.Akka)
         {
-            LocalAkkaFiles.Extend(Path.GetFullPath(data), files, basePort, httpPort);
+            LocalAkkaFiles.Extend(Path.GetFullPath(data), files, basePort, httpPort, journal);
         }
 
         NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart, format: format) { Host = host })];

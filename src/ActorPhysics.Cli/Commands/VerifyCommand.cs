@@ -53,6 +53,16 @@ internal static class VerifyCommand
             return data.TryAddSnapshot(path, path) || (new FileInfo(path).Length > 0 && (data.TryAddBackup(path) || TryAddDatabase(data, path))) || TryAddUnreadable(data, path);
         }
 
+        if (NodeStorage.IsOfAkkaHost(path))
+        {
+#if WITH_AKKA
+            Akka.Wal.WalCopy.Add(data, path);
+            return true;
+#else
+            throw new ArgumentException($"'{path}' is a data folder of the Akka.NET host, which this Native AOT build leaves out. Use the .NET tool.");
+#endif
+        }
+
         return data.TryAddFolder(path) || (depth > 0 && Directory.EnumerateFileSystemEntries(path)
             .Where(entry => Path.GetFileName(entry) != "lost+found")
             .Order(StringComparer.Ordinal)

@@ -145,6 +145,10 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         _lock.Dispose();
     }
 
+    /// <summary>Why acknowledged records are, or may be, lost; null if none are. Call it before the first append.</summary>
+    internal string? FindLoss() =>
+        _state.Streams.Values.FirstOrDefault(stream => stream.IsLost)?.LostDetail ?? (_state.MayMissStreams ? "Whole streams may be missing." : null);
+
     /// <summary>Looks at a full disk again now.</summary>
     internal void RetryDiskSpace() => _shelf.RetryNow();
 

@@ -15,9 +15,9 @@ internal static class FolderCopies
 {
     /// <summary>Adds a node's data folder, or a journal folder alone; false if it is neither.</summary>
     /// <exception cref="StorageException">A running node uses it, or it cannot be read.</exception>
-    public static bool TryAddFolder(this StoredData data, string folder)
+    public static bool TryAddFolder(this StoredData data, string folder, string journalFolder = NodeStorage.JournalFolder)
     {
-        string journal = Path.Combine(folder, NodeStorage.JournalFolder);
+        string journal = Path.Combine(folder, journalFolder);
         string snapshots = Path.Combine(folder, NodeStorage.SnapshotFolder);
         bool isNode = IsJournal(journal);
         if (isNode || IsJournal(folder))

@@ -16,6 +16,10 @@ internal sealed class NodeStorage : IDisposable
     public const string SnapshotFolder = "snapshots";
     public const string StoreFolder = "store";
     public const string BirthFolder = "births";
+
+    /// <summary>Takes the place of <see cref="JournalFolder"/> in the Akka.NET host, whose records are different.</summary>
+    public const string EventFolder = "events";
+
     private const string HostingFolder = "hosting";
     private const string ManifestFolder = "manifest";
 
@@ -45,6 +49,11 @@ internal sealed class NodeStorage : IDisposable
         DataFolder folder = DataFolder.Open(disk, options.Node.DataDir, options.Cluster.Id, options.Node.Id);
         try
         {
+            if (IsOfAkkaHost(folder.Path))
+            {
+                throw new NodeStartException($"'{folder.Path}' is the data folder of an Akka.NET node. Move its cluster to standalone nodes with backup and restore.");
+            }
+
             RequireJournalKind(folder.Subfolder(JournalFolder), options.Journal.Kind);
             FileRegistry hosting = FileRegistry.Open(disk, folder.Subfolder(HostingFolder), GroupPlan.ClusterOf(options.Cluster).Value);
             hosting.MakeDurable();
@@ -66,6 +75,9 @@ internal sealed class NodeStorage : IDisposable
             throw;
         }
     }
+
+    public static bool IsOfAkkaHost(string folder) =>
+        DataFolder.Exists(folder) && Directory.Exists(Path.Combine(folder, EventFolder)) && !Directory.Exists(Path.Combine(folder, JournalFolder));
 
     /// <summary>Reads the journal of a stopped node without changing it.</summary>
     /// <exception cref="StorageException">The folder holds no journal that can be read, or a live process uses it.</exception>
@@ -158,10 +170,10 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    private static FileSnapshotStore NewSnapshots(IDisk disk, DataFolder folder, ILogger logger) =>
+    public static FileSnapshotStore NewSnapshots(IDisk disk, DataFolder folder, ILogger logger) =>
         new(disk, folder.Subfolder(SnapshotFolder), FileSnapshotStore.DefaultChunkBytes, logger);
 
-    private static WriteAheadJournalOptions OptionsOf(JournalSettings settings) => new()
+    public static WriteAheadJournalOptions OptionsOf(JournalSettings settings) => new()
     {
         SegmentBytes = settings.SegmentBytes,
         ReserveBytes = settings.DiskReserveBytes,

@@ -83,6 +83,11 @@ public sealed class DataFolder : IDisposable
         }
     }
 
+    internal static bool Exists(string path) => File.Exists(System.IO.Path.Combine(path, OwnerName));
+
+    internal static bool IsOfOtherNode(string path, NodeId node) => File.ReadLines(System.IO.Path.Combine(path, OwnerName))
+        .Any(line => line.StartsWith("node ", StringComparison.Ordinal) && line != FormattableString.Invariant($"node {node.Value}"));
+
     public void Dispose() => _lock.Dispose();
 
     private static void Create(IDisk disk, string path)

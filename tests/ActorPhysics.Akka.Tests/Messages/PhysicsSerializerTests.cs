@@ -29,7 +29,9 @@ public sealed class PhysicsSerializerTests : IDisposable
         [
             new LineParcel(new NodeId(1), new GroupId(2), Bytes),
             new NodeRequest(new NodeId(1), new GroupId(2), Bytes, "shop") { FormerAddresses = ["127.0.0.1:7101"] },
+            new PeerBatch(new NodeId(1), "shop", TimeSpan.FromSeconds(1), [Bytes, Proof], [Bytes]),
             new NodeResponse(Bytes, Bytes),
+            new NodeResponse(Bytes, Bytes, TakesBatches: false),
             new RequestBatch(new GroupId(2), [Bytes, Bytes], "shop"),
             new ResponseBatch([new NodeResponse(Bytes, default), new NodeResponse(Bytes, Proof), new NodeResponse(Bytes, Proof), new NodeResponse(Bytes, Bytes)]),
             new StrongWrite(Bytes, TimeSpan.FromSeconds(3)),
@@ -64,7 +66,7 @@ public sealed class PhysicsSerializerTests : IDisposable
         ];
 
         Type[] all = [.. typeof(IPhysicsMessage).Assembly.GetTypes().Where(type => type.IsAssignableTo(typeof(IPhysicsMessage)) && type is { IsAbstract: false, IsInterface: false })];
-        Assert.Empty(all.Except([.. messages.Select(message => message.GetType()), typeof(LineSending)]));
+        Assert.Empty(all.Except(messages.Select(message => message.GetType())));
         Assert.All(messages, message =>
         {
             byte[] encoded = _serializer.ToBinary(message);

@@ -1,0 +1,66 @@
+using ActorPhysics.Akka.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Remote;
+
+namespace ActorPhysics.Akka.Nodes;
+
+/// <summary>Follows associations, membership and reachability. They are hints: they hasten elections and retries, and decide nothing.</summary>
+internal sealed class LinkMonitor(NodeRoster roster, PeerOutbox outbox, Func<NodeCore?> core)
+{
+    /// <summary>The link actors of this system's client.</summary>
+    public HashSet<IActorRef> Listeners { get; } = [];
+
+    public void Hear(object message)
+    {
+        switch (message)
+        {
+            case AssociationEvent association:
+                Note(roster.Find(association.RemoteAddress), isUp: association is AssociatedEvent);
+                break;
+            case ClusterEvent.IReachabilityEvent reachability:
+                Note(roster.Find(((ClusterEvent.ReachabilityEvent)reachability).Member.Address), isUp: reachability is ClusterEvent.ReachableMember);
+                break;
+            case ClusterEvent.IMemberEvent member and (ClusterEvent.MemberUp or ClusterEvent.MemberRemoved):
+                Note(roster.Find(member.Member.Address), isUp: member is ClusterEvent.MemberUp);
+                break;
+            default:
+                break;
+        }
+    }
+
+    public void Note(NodeId node, bool isUp)
+    {
+        bool wasWorthAsking = roster.IsWorthAsking(node);
+        bool isNews = roster.Note(node, isUp);
+        if (!isNews && (isUp || !wasWorthAsking || node == default))
+        {
+            return;
+        }
+
+        if (isUp)
+        {
+            core()?.OnPeerConnected(node);
+        }
+        else
+        {
+            outbox.NotePeer(node, takesBatches: false);
+
+            // Requests that probed a node known to be down are lost too, but its replicas need not hear of it again.
+            const string Reason = "Akka.Remote cannot reach it";
+            core()?.Requests.OnLinkLost(node, Reason);
+            core()?.Control?.Doubt(node);
+            if (isNews)
+            {
+                core()?.OnPeerDisconnected(node, Reason);
+            }
+        }
+
+        foreach (IActorRef listener in Listeners)
+        {
+            listener.Tell(new LinkNews(node, isUp));
+        }
+    }
+}
