@@ -56,6 +56,7 @@
 - { name: Mutants, href: MUTANTS.md }
 - name: Design notes
   items:
+    - href: design/akka-io.md
     - href: design/backup.md
     - href: design/bad-commands.md
     - href: design/causal.md
