@@ -11,6 +11,12 @@ namespace ActorPhysics.Wire.Checksums;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Crc32C(uint Value)
 {
+    // Three lanes fit in a page of the journal.
+    private const int LaneWords = 168;
+
+    // What each byte of the state becomes after a lane of zeros.
+    private static readonly uint[] SkipTable = CreateSkipTable();
+
     /// <summary>The checksum of <paramref name="bytes"/>.</summary>
     public static Crc32C Of(ReadOnlySpan<byte> bytes) => default(Crc32C).Append(bytes);
 
@@ -18,6 +24,11 @@ public readonly record struct Crc32C(uint Value)
     public Crc32C Append(ReadOnlySpan<byte> bytes)
     {
         uint state = ~Value;
+        for (; BitConverter.IsLittleEndian && bytes.Length >= 3 * LaneWords * sizeof(ulong); bytes = bytes[(3 * LaneWords * sizeof(ulong))..])
+        {
+            state = AppendLanes(state, MemoryMarshal.Cast<byte, ulong>(bytes));
+        }
+
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(bytes);
         foreach (ulong word in words)
         {
@@ -34,4 +45,37 @@ public readonly record struct Crc32C(uint Value)
     }
 
     public override string ToString() => Value.ToString("x8", System.Globalization.CultureInfo.InvariantCulture);
+
+    /// <summary>One chain of CRC instructions waits for each result. Three chains run side by side, and can be joined because the checksum is linear.</summary>
+    private static uint AppendLanes(uint state, ReadOnlySpan<ulong> words)
+    {
+        ReadOnlySpan<ulong> first = words[..LaneWords], second = words.Slice(LaneWords, LaneWords), third = words.Slice(2 * LaneWords, LaneWords);
+        (uint a, uint b, uint c) = (state, 0, 0);
+        for (int i = 0; i < LaneWords; i++)
+        {
+            a = BitOperations.Crc32C(a, first[i]);
+            b = BitOperations.Crc32C(b, second[i]);
+            c = BitOperations.Crc32C(c, third[i]);
+        }
+
+        return SkipLane(SkipLane(a) ^ b) ^ c;
+    }
+
+    private static uint SkipLane(uint state) =>
+        SkipTable[state & 0xFF] ^ SkipTable[0x100 | ((state >> 8) & 0xFF)] ^ SkipTable[0x200 | ((state >> 16) & 0xFF)] ^ SkipTable[0x300 | (state >> 24)];
+
+    private static uint[] CreateSkipTable()
+    {
+        var table = new uint[4 * 256];
+        for (int i = 0; i < table.Length; i++)
+        {
+            table[i] = (uint)(i % 256) << (i / 256 * 8);
+            for (int word = 0; word < LaneWords; word++)
+            {
+                table[i] = BitOperations.Crc32C(table[i], 0UL);
+            }
+        }
+
+        return table;
+    }
 }

@@ -29,5 +29,18 @@ public class Crc32CTests
     }
 
     [Fact]
+    public void Long_inputs_sum_as_they_do_byte_by_byte()
+    {
+        byte[] bytes = new byte[9_000];
+        new Random(1).NextBytes(bytes);
+        Crc32C expected = default;
+        for (int length = 1; length <= bytes.Length; length++)
+        {
+            expected = expected.Append(bytes.AsSpan(length - 1, 1));
+            Assert.Equal(expected, Crc32C.Of(bytes.AsSpan(0, 1)).Append(bytes.AsSpan(1, length - 1)));
+        }
+    }
+
+    [Fact]
     public void Of_nothing_is_the_default() => Assert.Equal(default, Crc32C.Of([]));
 }
