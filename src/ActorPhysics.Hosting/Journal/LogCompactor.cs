@@ -62,7 +62,9 @@ internal sealed class LogCompactor(LogState state, WriteAheadJournalOptions opti
             capacity += CapacityOf(segment);
         }
 
-        return oldest.LiveBytes <= options.CompactBelowLiveFraction * CapacityOf(oldest) || live <= options.CompactBelowLiveFraction * capacity;
+        // Under large batches the next trim soon frees a half-dead segment, and copying it would take the bandwidth that the log needs.
+        double sparse = options.CompactBelowLiveFraction / (state.HasLargeBatches && shelf.DiskFull is null ? 16 : 1);
+        return oldest.LiveBytes <= sparse * CapacityOf(oldest) || live <= options.CompactBelowLiveFraction * capacity;
     }
 
     private static long CapacityOf(Segment segment) => (long)segment.PageCount * PageFormat.ContentBytes;

@@ -7,6 +7,10 @@ namespace ActorPhysics.Hosting.Journal;
 /// <summary>The open log: its segments and what each stream has in them. It belongs to the log thread, but for the table of streams.</summary>
 internal sealed class LogState(string folder, ulong journal)
 {
+    private const int LargeBatchBytes = 256 * 1024;
+
+    private long _averageBatchBytes;
+
     public string Folder { get; } = folder;
     public ulong Journal { get; } = journal;
 
@@ -29,6 +33,16 @@ internal sealed class LogState(string folder, ulong journal)
 
     /// <summary>The streams with a deletion that no record says yet.</summary>
     public List<StreamLog> DeletionQueue { get; } = [];
+
+    /// <summary>Whether recent batches are so large that the disk's bandwidth limits the log, and not the latency of an fsync.</summary>
+    public bool HasLargeBatches => _averageBatchBytes >= LargeBatchBytes;
+
+    /// <summary>A batch was written and fsynced.</summary>
+    public void CountBatch(long bytes)
+    {
+        LastBatch++;
+        _averageBatchBytes += (bytes - _averageBatchBytes) / 16;
+    }
 
     public Segment SegmentOf(ulong number)
     {

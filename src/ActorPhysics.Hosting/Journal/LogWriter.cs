@@ -331,8 +331,14 @@ internal sealed class LogWriter
         }
 
         segment.NextPage += (uint)pages;
-        _shelf.Follow((long)segment.NextPage * PageFormat.SizeBytes);
-        _state.LastBatch++;
+        _state.CountBatch((long)pages * PageFormat.SizeBytes);
+        _shelf.Follow((long)segment.NextPage * PageFormat.SizeBytes, _state.HasLargeBatches);
+        if (_state.HasLargeBatches)
+        {
+            // The next batch then reuses this memory, which is much cheaper than fresh page cache.
+            segment.File.DropCache((long)segment.NextPage * PageFormat.SizeBytes);
+        }
+
         _counters.CountBatch(_ledger.AppendedRecords, (long)pages * PageFormat.SizeBytes);
         return null;
     }

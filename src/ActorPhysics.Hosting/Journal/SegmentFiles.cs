@@ -132,7 +132,9 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
         public long DoneBytes { get; private set; }
 
         /// <summary>Makes another part durable, or all the rest, and gives the segment when that was the last. It is given up when that fails.</summary>
-        public Segment? Go(bool isAwaited)
+        /// <param name="isAwaited">Whether the log waits for the segment.</param>
+        /// <param name="forLargeBatches">Written zeros spare each fsync a metadata update. Large batches gain more by not having everything written twice.</param>
+        public Segment? Go(bool isAwaited, bool forLargeBatches)
         {
             try
             {
@@ -141,9 +143,13 @@ internal sealed class SegmentFiles(IDisk disk, string folder, WriteAheadJournalO
                     file.SetLength(Math.Min(file.LengthBytes, _lengthBytes));
                 }
 
-                long part = isAwaited ? _lengthBytes : Math.Min(WriteBytes, _lengthBytes / FewestParts);
-                long end = Math.Min(DoneBytes + part, _lengthBytes);
-                WriteZeros(file, DoneBytes, end - DoneBytes);
+                long end = isAwaited ? _lengthBytes : Math.Min(DoneBytes + (_lengthBytes / FewestParts), _lengthBytes);
+                if (!forLargeBatches || !file.TryAllocateZeros(DoneBytes, end - DoneBytes))
+                {
+                    end = isAwaited ? end : Math.Min(end, DoneBytes + WriteBytes);
+                    WriteZeros(file, DoneBytes, end - DoneBytes);
+                }
+
                 file.Sync();
                 DoneBytes = end;
                 if (end < _lengthBytes)

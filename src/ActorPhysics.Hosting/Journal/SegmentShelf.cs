@@ -29,6 +29,7 @@ internal sealed class SegmentShelf : IDisposable
     // Where the log is in its segment, and where it has to be for the preparation to go on.
     private long _logBytes;
     private long _restsUntilBytes;
+    private volatile bool _hasLargeBatches;
     private bool _isAwaited;
     private bool _isNeededAtOnce;
     private bool _isRetryDue;
@@ -85,8 +86,9 @@ internal sealed class SegmentShelf : IDisposable
     }
 
     /// <summary>The log has come so far in its segment.</summary>
-    public void Follow(long logBytes)
+    public void Follow(long logBytes, bool hasLargeBatches)
     {
+        _hasLargeBatches = hasLargeBatches;
         lock (_gate)
         {
             bool goesOn = _logBytes < _restsUntilBytes && logBytes >= _restsUntilBytes;
@@ -327,7 +329,7 @@ internal sealed class SegmentShelf : IDisposable
     {
         SegmentFiles.Preparation preparation = _preparation ?? _files.Prepare(wanted);
         _preparation = null;
-        Segment? prepared = preparation.Go(isAwaited);
+        Segment? prepared = preparation.Go(isAwaited, _hasLargeBatches);
         _preparation = prepared is null ? preparation : null;
         lock (_gate)
         {

@@ -56,6 +56,14 @@ internal interface IDiskFile : IDisposable
     /// <summary>Writes all of <paramref name="source"/>; when it throws, any part may have been written.</summary>
     void Write(ReadOnlySpan<byte> source, long offsetBytes);
 
+    /// <summary>Allocates a range and makes it read as zeros without writing them. Durable after <see cref="Sync"/>. False: write the zeros instead.</summary>
+    bool TryAllocateZeros(long offsetBytes, long lengthBytes) => false;
+
+    /// <summary>Advises that the start of the file, which is synced, will not be read soon.</summary>
+    void DropCache(long lengthBytes)
+    {
+    }
+
     /// <summary>Cuts or extends the file; what is added reads as zeros.</summary>
     void SetLength(long lengthBytes);
 

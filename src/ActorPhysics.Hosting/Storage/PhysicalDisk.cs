@@ -141,6 +141,10 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
 
         public void Write(ReadOnlySpan<byte> source, long offsetBytes) => RandomAccess.Write(_handle, source, offsetBytes);
 
+        public bool TryAllocateZeros(long offsetBytes, long lengthBytes) => LinuxFiles.TryZeroRange(_handle, offsetBytes, lengthBytes);
+
+        public void DropCache(long lengthBytes) => LinuxFiles.DropCache(_handle, lengthBytes);
+
         public void SetLength(long lengthBytes) => RandomAccess.SetLength(_handle, lengthBytes);
 
         public void Sync() => _disk.SyncFile(_handle, _path);
