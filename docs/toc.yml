@@ -15,6 +15,7 @@
 - { name: State larger than memory, href: disk-storage.md }
 - { name: Replicated types, href: crdts.md }
 - { name: Escrow, href: escrow.md }
+- { name: Primary-backup, href: primary-backup.md }
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In Akka.NET, href: akka.md }
@@ -73,6 +74,7 @@
     - href: design/membership.md
     - href: design/outbox.md
     - href: design/persistence-plugins.md
+    - href: design/primary-backup.md
     - href: design/quiescence.md
     - href: design/recovery.md
     - href: design/simulation.md

@@ -3,7 +3,9 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 using Spectre.Console;
@@ -83,7 +85,8 @@ internal static class ControlText
         {
             AddRow(
                 table, space.Settings.Name, space.Settings.Specification + (space.Settings.Storage == StateStorage.Disk ? " on disk" : ""), space.Settings.Mode == SpaceMode.Causal ? "causal" : Lower(space.Settings.Sharding),
-                space.Settings.Witnesses > 0 ? $"{space.Settings.Replicas} and {space.Settings.Witnesses} witnesses" : $"{space.Settings.Replicas}",
+                space.Settings.Witnesses > 0 ? $"{space.Settings.Replicas} and {space.Settings.Witnesses} witnesses"
+                    : space.Settings.Quorums is AssignedShape assigned ? $"{space.Settings.Replicas}, {assigned}" : $"{space.Settings.Replicas}",
                 $"{space.Shards}", space.Version.ToString(), Lower(space.Stage));
         }
 
@@ -127,11 +130,18 @@ internal static class ControlText
         }
 
         Tables.Print(table);
+        foreach (ShardLine line in lines)
+        {
+            if (line.Status is { Assignment: { } assignment, Configuration: { } configuration })
+            {
+                Console.WriteLine($"shard {line.Shard} is assigned: {AssignmentText.Of(assignment, configuration)}");
+            }
+        }
     }
 
     /// <param name="SizeBytes">What the leader keeps: its newest snapshot and the entries since.</param>
     /// <param name="Entries">How many the trunk has.</param>
-    private sealed record ShardLine(ulong Shard, string Range, ulong Group, string? Leader, string[] Members, ulong? SizeBytes, ulong? Entries, string? UnderWay);
+    private sealed record ShardLine(ulong Shard, string Range, ulong Group, string? Leader, string[] Members, ulong? SizeBytes, ulong? Entries, string? UnderWay, GroupStatus? Status);
 
     /// <summary>A group as the node sees it that takes itself for the leader's.</summary>
     private readonly record struct Leading(LeaderEpoch Epoch, NodeId Node, GroupStatus Status);
@@ -154,7 +164,8 @@ internal static class ControlText
             [.. record?.Configuration.Members.Select(member => NameOf(member.Node)) ?? []],
             leading?.Status.SizeBytes,
             leading?.Status.Replicas.FirstOrDefault(replica => replica.IsLocal)?.Committed.Value,
-            underWay);
+            underWay,
+            leading?.Status);
 
         string NameOf(NodeId node) => names.GetValueOrDefault(node, node.ToString());
     }
@@ -174,6 +185,8 @@ internal static class ControlText
         ["replicas"] = space.Settings.Replicas,
         ["witnesses"] = space.Settings.Witnesses,
         ["quorums"] = space.Settings.Quorums.ToString(),
+        ["authority"] = space.Settings.Mode == SpaceMode.Causal ? null : space.Settings.Quorums is AssignedShape ? "assigned" : "elected",
+        ["minInSync"] = (space.Settings.Quorums as AssignedShape)?.MinInSync,
         ["stage"] = space.Stage.ToString(),
         ["version"] = space.Version.Value,
         ["shards"] = space.Shards,

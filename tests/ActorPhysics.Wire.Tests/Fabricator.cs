@@ -33,7 +33,7 @@ internal sealed class Fabricator(RandomValues values)
     public static GroupConfiguration SomeConfiguration(RandomValues values, QuorumRule rule, FailureModel model)
     {
         QuorumSystem quorums = QuorumSystem.Create(rule, model);
-        IEnumerable<Member> voters = quorums.Members.Select((replica, i) => new Member(replica, new NodeId(replica.Value + 100), i == 1 ? MemberRole.Witness : MemberRole.Voter));
+        IEnumerable<Member> voters = quorums.Members.Select((replica, i) => new Member(replica, new NodeId(replica.Value + 100), i == 1 && !quorums.IsAssigned ? MemberRole.Witness : MemberRole.Voter));
         return GroupConfiguration.Create(
             new GroupId(values.Number() | 1),
             new GroupIncarnation(values.Number() | 1),

@@ -16,6 +16,7 @@ internal static class FoundingText
     private static string Of(QuorumRule rule) => rule switch
     {
         MajorityRule => "majority",
+        AssignedRule assigned => $"in-sync set (authority = assigned, min-in-sync = {assigned.MinInSync})",
         FlexibleRule flexible => $"flexible ({Sizes(flexible.ElectionSize, flexible.CommitSize)})",
         WeightedRule weighted => $"weighted ({Sizes(weighted.ElectionWeight, weighted.CommitWeight)}, "
             + $"weights {string.Join(' ', weighted.Voters.OrderBy(voter => voter.Replica).Select(voter => voter.Weight))})",

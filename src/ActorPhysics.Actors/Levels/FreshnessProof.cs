@@ -20,6 +20,12 @@ internal sealed class FreshnessProof(ReplicaActor replica, LevelHost host, Actio
     /// <summary>Encoded; empty before the first.</summary>
     public ReadOnlyMemory<byte> Certificate { get; private set; }
 
+    /// <summary>How many proofs were asked for.</summary>
+    public long Requested { get; private set; }
+
+    /// <summary>Which of them this is.</summary>
+    public long Number { get; private set; }
+
     public bool IsRenewalDue => host.Loop.Now >= _renewAt;
 
     /// <summary>The proof's age at some time, at worst, given that the clock may run slow. Zero if it was asked for later, null if there is none.</summary>
@@ -38,6 +44,7 @@ internal sealed class FreshnessProof(ReplicaActor replica, LevelHost host, Actio
         }
 
         MonotonicTime asked = replica.Engine.Ports.Clock.Now;
+        Requested++;
         (_isRenewing, _renewAt) = (true, host.Loop.Now + RenewalInterval);
         host.Requests.Ask(host.Node, replica.Group, RequestKind.ReadPosition, ReplicaPosition.CertifiedRequest, Timeout, answer =>
         {
@@ -45,6 +52,7 @@ internal sealed class FreshnessProof(ReplicaActor replica, LevelHost host, Actio
             if (answer.IsDone)
             {
                 (_asOf, Certificate) = (asked, answer.Proof);
+                Number = Requested;
                 renewed();
             }
         });

@@ -46,6 +46,9 @@ internal sealed class LocalReads
 
     private ReplicaEngine Engine => _replica.Engine;
 
+    /// <summary>Only the primary knows which replicas a commit needs, so it confirms a quorum read in place of a poll.</summary>
+    private bool IsAssigned => _replica.Configurations.Newest.Quorums.IsAssigned;
+
     private ulong KnownLag => LogIndex.Max(Engine.Boundaries.Committed, Engine.Stepper.LatestCommit?.Frontier.Index ?? default).DistanceFrom(Engine.State.Applied.Index);
 
     /// <summary>Why a replica's state must not be used, or null.</summary>
@@ -71,6 +74,7 @@ internal sealed class LocalReads
             MaxAge = operation.MaxLagMs == 0 ? null : TimeSpan.FromMilliseconds(operation.MaxLagMs),
             MaxLag = operation.MaxLagEntries == 0 ? ulong.MaxValue : operation.MaxLagEntries,
             MinIndex = token is null ? default : TokenRules.IndexIn(token, _replica.Group),
+            EarlierProofs = Proof.Requested,
         };
         if (TryEnd(read, now))
         {
@@ -129,7 +133,7 @@ internal sealed class LocalReads
     private void Pursue(IEnumerable<Read> reads)
     {
         QuorumPoll? next = null;
-        bool mayPoll = _poll is not { HasEnded: false };
+        bool mayPoll = !IsAssigned && _poll is not { HasEnded: false };
         foreach (Read read in reads)
         {
             if (read.Level == ConsistencyLevel.QuorumRead && mayPoll && read.Poll is not { IsOutdated: false })
@@ -154,6 +158,7 @@ internal sealed class LocalReads
     }
 
     private bool LacksProof(Read read) => (read.Token is { IsSaturated: true } && read.Level != ConsistencyLevel.QuorumRead && !Proof.IsAfter(read.Arrived))
+        || (read.Level == ConsistencyLevel.QuorumRead && IsAssigned && Proof.Number <= read.EarlierProofs)
         || (read.Level == ConsistencyLevel.BoundedStaleness && !(Proof.AgeAt(read.Arrived) <= read.WantedAge));
 
     private bool IsBehindToken(Read read) => read.Token is { } token
@@ -161,6 +166,7 @@ internal sealed class LocalReads
 
     private bool IsSatisfied(Read read, bool isLate) => read.Level switch
     {
+        ConsistencyLevel.QuorumRead when IsAssigned => Proof.Number > read.EarlierProofs,
         ConsistencyLevel.QuorumRead => read.Poll is { IsReached: true, IsOutdated: false },
 
         // With a bound in entries alone, an old proof will do if no new one can be had. The reply states its age.
@@ -243,6 +249,7 @@ internal sealed class LocalReads
         return read switch
         {
             { Poll.HasEnded: true } => $"a voter holds {read.Poll.Highest}, which is not known to be committed or superseded; this replica has applied {applied}",
+            { Level: ConsistencyLevel.QuorumRead } when IsAssigned => "the primary did not confirm the quorum read in time",
             { Level: ConsistencyLevel.QuorumRead } => "too few voters answered in time for a quorum read",
             _ when applied.Index < read.MinIndex => $"the session has seen entry {read.MinIndex} of {_replica.Group}, and this replica has applied {applied.Index}",
             { Token.IsSaturated: true } when IsBehindToken(read) => "the token is saturated, and the leader did not confirm this replica's state",
@@ -276,6 +283,8 @@ internal sealed class LocalReads
         public TimeSpan WantedAge => MaxAge ?? FreshnessProof.RenewalInterval;
         public ulong MaxLag { get; init; }
         public LogIndex MinIndex { get; init; }
+
+        public long EarlierProofs { get; init; }
         public QuorumPoll? Poll { get; set; }
     }
 }

@@ -5,6 +5,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
@@ -192,7 +193,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     private bool TryHandOver()
     {
         GroupConfiguration configuration = engine.Configurations.Newest;
-        ReplicaId successor = PeersWithRoom.FirstOrDefault(configuration.MayLead);
+        ReplicaId successor = PeersWithRoom.FirstOrDefault(peer => configuration.MayLead(peer) && engine.Stepper.Assignment?.InSync.Contains(peer) != false);
         if (ports.Capacity?.Reading.DiskShortage is null || successor.IsNone || !IsQuorum([.. PeersWithRoom]))
         {
             return false;
@@ -207,7 +208,12 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         return true;
     }
 
-    private bool IsQuorum(ReadOnlySpan<ReplicaId> replicas) => engine.Configurations.Newest.Quorums.IsCommitQuorum(engine.Configurations.Newest.Quorums.SetOf(replicas));
+    private bool IsQuorum(ReadOnlySpan<ReplicaId> replicas)
+    {
+        QuorumSystem quorums = engine.Configurations.Newest.Quorums;
+        MemberSet voters = quorums.SetOf(replicas);
+        return quorums.IsCommitQuorum(voters) && voters.Count >= quorums.MinInSync;
+    }
 
     /// <summary>Members of a quiescent group send no reports, and do not compact.</summary>
     private void WakeGroup()

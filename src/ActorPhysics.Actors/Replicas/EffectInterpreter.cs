@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.StateMachines;
@@ -6,6 +7,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
@@ -180,6 +182,9 @@ internal sealed class EffectInterpreter(
                 break;
             case DiscardSnapshots discard:
                 ports.Snapshots.Discard(discard);
+                break;
+            case AskConfigGroup request when ports.Observer is IAssignmentObserver observer:
+                observer.Ask(request);
                 break;
             case PeerRejected rejected:
                 ports.Observer.PeerRejected(NodeOf(rejected.Peer), rejected.Reason);

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Runtime.ExceptionServices;
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Halting;
@@ -14,6 +15,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
@@ -273,6 +275,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     {
         StateBytes = (ulong)Math.Max(0, _engine.StateBytes),
         QuotaReached = _engine.Admission.QuotaReached ?? "",
+        Assignment = _engine.Stepper.Assignment,
+        Obstacle = _engine.Stepper.Obstacle ?? "",
         MachineVersion = KeepsState && _engine.State.IsVersioned ? _engine.State.MachineVersion : 0,
         SupportedMachineVersion = _engine.State.Definition.Version,
     };
@@ -325,6 +329,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 break;
             case MembershipMail change:
                 _engine.Step(new MembershipRequested(Loop.Now, change.Request, change.Expected, change.Target));
+                break;
+            case AssignmentMail answer:
+                _engine.Step(new ConfigGroupAnswered(Loop.Now, answer.Request, answer.Assignment));
                 break;
             case ReplacementMail hosted:
                 _engine.Step(new ReplacementHosted(Loop.Now, hosted.Lost, hosted.Replacement));

@@ -34,7 +34,7 @@ internal sealed class GroupPost(INodeRequests requests, GroupId configGroup, Fun
 
     /// <summary>Asks the leader of a group.</summary>
     /// <param name="answer">Hears what a node said for the group, <see cref="ResponseOutcome.NoSuchGroup"/> if none hosts it, null if nobody leads it now.</param>
-    private void AskLeader(GroupId group, RequestKind kind, byte[] operation, Action<PeerAnswer?> answer) =>
+    public void AskLeader(GroupId group, RequestKind kind, byte[] operation, Action<PeerAnswer?> answer) =>
         new LeaderErrand(this, group, kind, operation, answer).AskNext();
 
     private sealed class LeaderErrand(GroupPost post, GroupId group, RequestKind kind, byte[] operation, Action<PeerAnswer?> answer)

@@ -36,8 +36,8 @@ internal static class NodeHealthChecks
             HealthLevel.Healthy => HealthCheckResult.Healthy(),
             HealthLevel.Degraded => HealthCheckResult.Degraded(health.ToString()),
 
-            // Full disks still serve reads and deletes.
-            _ when health.Problems.All(problem => problem.Level != HealthLevel.Unhealthy || problem.Kind == ProblemKind.NoRoomOnQuorum) => HealthCheckResult.Degraded(health.ToString()),
+            // Full disks, and groups below min-in-sync, still serve reads.
+            _ when health.Problems.All(problem => problem.Level != HealthLevel.Unhealthy || problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync) => HealthCheckResult.Degraded(health.ToString()),
             _ => HealthCheckResult.Unhealthy(health.ToString()),
         };
     }

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;
@@ -102,6 +103,7 @@ internal static class DescribeCommand
 
         // The figures move all the time, so they are no part of the answers that are compared.
         public string WithFigures(DesignPoint point) => this[point] + (Replica is not { Group: var group, Status: var at } ? ""
+            : point == DesignPoint.Authority && group is { Assignment: { Version: > 0 } assignment, Configuration: { } members } ? $" Now: {AssignmentText.Of(assignment, members)}."
             : point == DesignPoint.Authority ? $" Now: epoch {group.LeaderEpoch.Value}, {(Replica.KnowsLeader ? $"leader {group.LeaderNode}" : "no leader")}."
             : point == DesignPoint.Boundaries ? $" Now: T {at.TrimmedThrough}, A {at.Applied}, C {at.Committed}, D {at.Durable}, E {at.Appended}."
             : "");

@@ -43,6 +43,8 @@ internal static class SimulateCommand
             seed, seeds, minutes, scenario, threads, measured, spaces, levels, streams, entities, takeover, trace, shiviz, shrink, json,
         };
         command.Options.Add(diagnose);
+        var assigned = new Option<bool>("--assigned") { Description = "Simulate a primary-backup space and the config group that assigns its primaries." };
+        command.Options.Add(assigned);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
         command.Options.Add(causal);
         var escrow = new Option<bool>("--escrow") { Description = "Simulate an escrow ledger and its holders, which crash and return from old copies of their disks." };
@@ -62,6 +64,11 @@ internal static class SimulateCommand
                 .FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } unsupported)
             {
                 throw new ArgumentException($"--log-cache cannot be combined with {unsupported.Name}");
+            }
+
+            if (parsed.GetValue(assigned) && command.Options.Except([assigned, seed, seeds, minutes, threads, json, trace]).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } extra)
+            {
+                throw new ArgumentException($"--assigned cannot be combined with {extra.Name}");
             }
 
             bool diagnoses = parsed.GetValue(diagnose);
@@ -106,6 +113,7 @@ internal static class SimulateCommand
 
             Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(takeover) ? seed => SpaceSwarm.DrawTakeover(seed, entityCount)
                 : parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
+                : parsed.GetValue(assigned) ? SpaceSwarm.DrawAssigned
                 : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels, withLogCache)
                 : null;
             if (drawSpace is not null && parsed.GetValue(seed) is { } one && parsed.GetValue(trace) is { } story)
@@ -141,7 +149,7 @@ internal static class SimulateCommand
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
             string kind = parsed.GetValue(streams) ? $" --streams --entities {entityCount}" : parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
             kind += parsed.GetValue(takeover) ? " --takeover" : "";
-            kind += withLevels ? " --levels" : "";
+            kind += withLevels ? " --levels" : parsed.GetValue(assigned) ? " --assigned" : "";
             kind += withLogCache ? " --log-cache" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
@@ -235,7 +243,8 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind is " --causal" or " --escrow" || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
+        string outputs = kind == " --assigned" ? $" --trace seed-{failure.Plan.Seed}.txt"
+            : kind is " --causal" or " --escrow" || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");
     }
 }

@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.FailureModels;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -100,10 +101,17 @@ internal static class SpacesCommand
         var election = new Option<int?>("--election") { Description = "How many members, or zones, an election needs." };
         var commit = new Option<int?>("--commit") { Description = "How many members, or zones, a commit needs." };
         var crashStop = new Option<bool>("--crash-stop") { Description = "Acknowledge writes before they are on disk. A replica whose process ends cannot rejoin." };
+        var authority = new Option<string>("--authority")
+        {
+            Description = "Whether members elect a leader, or the config group assigns a primary. Assigned groups survive f losses with f+1 replicas.",
+            DefaultValueFactory = _ => "elected",
+        };
+        var minInSync = new Option<int?>("--min-in-sync") { Description = "With --authority assigned: refuse writes while fewer replicas are in sync. The default is 1." };
         var line = new ControlCommandLine();
         Command command = line.ThatChanges(new Command("create", "Create a space and wait until it is ready. Example: actorphysics spaces create orders --shards 8")
         {
             space, mode.AcceptOnlyFromAmong("line", "causal"), machine, storage, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
+            authority.AcceptOnlyFromAmong("elected", "assigned"), minInSync,
         });
         command.Validators.Add(result =>
         {
@@ -114,6 +122,12 @@ internal static class SpacesCommand
         });
         command.SetAction((parsed, cancellation) =>
         {
+            bool isAssigned = parsed.GetValue(authority) == "assigned";
+            if (isAssigned ? parsed.GetResult(quorum) is { Implicit: false } : parsed.GetValue(minInSync) is not null)
+            {
+                throw new ArgumentException(isAssigned ? "--authority assigned takes no --quorum: a commit needs the whole in-sync set" : "--min-in-sync goes with --authority assigned");
+            }
+
             string[] starts = parsed.GetValue(splits) ?? [];
             bool isOrdered = parsed.GetValue(ordered) || starts.Length > 0;
             var settings = new SpaceSettings
@@ -128,7 +142,9 @@ internal static class SpacesCommand
                 Replicas = parsed.GetValue(replicas),
                 Witnesses = parsed.GetValue(witnesses),
                 FailureModel = parsed.GetValue(crashStop) ? CrashStop.Instance : CrashRecovery.Instance,
-                Quorums = new SpaceQuorumSettings { Kind = parsed.GetValue(quorum), Election = parsed.GetValue(election), Commit = parsed.GetValue(commit) }.ToShape(),
+                Quorums = isAssigned
+                    ? new AssignedShape(parsed.GetValue(minInSync) ?? 1)
+                    : new SpaceQuorumSettings { Kind = parsed.GetValue(quorum), Election = parsed.GetValue(election), Commit = parsed.GetValue(commit) }.ToShape(),
             };
             SpaceDescription description = SpaceDescription.TryCreate(settings, out SpaceRefusal? refusal)
                 ?? throw new ArgumentException(DesignPoint.Of(refusal!).Refusal($"{refusal}"));

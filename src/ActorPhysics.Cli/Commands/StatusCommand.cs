@@ -5,6 +5,7 @@ using ActorPhysics.Cli.Causal;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 using Spectre.Console;
 
@@ -60,6 +61,14 @@ internal static class StatusCommand
             ["leaderEpoch"] = group.Max(item => item.Group.LeaderEpoch.Value),
             ["leader"] = LeaderOf(group),
             ["keys"] = KeysOf(group),
+            ["authority"] = group.Any(item => item.Group.Configuration is { Quorums.IsAssigned: true }) ? "assigned" : "elected",
+            ["assignment"] = BestInformed(group) is not { Assignment: { Version: > 0 } assignment, Configuration: { } configuration } ? null : new JsonObject
+            {
+                ["epoch"] = assignment.Epoch.Value,
+                ["primary"] = configuration.Find(assignment.Primary)?.Node.Value,
+                ["inSync"] = new JsonArray([.. assignment.InSync.Select(member => JsonValue.Create(configuration.Find(member)?.Node.Value))]),
+                ["minInSync"] = configuration.Quorums.MinInSync,
+            },
             ["replicas"] = JsonText.ArrayOf(group, item => new JsonObject
             {
                 ["replica"] = item.Replica.Replica.Value,
@@ -75,6 +84,7 @@ internal static class StatusCommand
                 ["lagEntries"] = LagOf(group, item.Replica),
                 ["stateBytes"] = item.Group.StateBytes,
                 ["quotaReached"] = item.Group.QuotaReached.Length == 0 ? null : item.Group.QuotaReached,
+                ["obstacle"] = item.Group.Obstacle.Length == 0 ? null : item.Group.Obstacle,
                 ["machineVersion"] = item.Group.MachineVersion == 0 ? null : item.Group.MachineVersion,
                 ["supportedMachineVersion"] = item.Group.SupportedMachineVersion == 0 ? null : item.Group.SupportedMachineVersion,
                 ["stateHash"] = item.Replica.StateHash?.ToString(),
@@ -103,8 +113,18 @@ internal static class StatusCommand
             }
 
             Tables.Print(table);
+            if (BestInformed(group) is { Assignment: { Version: > 0 } assignment, Configuration: { } configuration })
+            {
+                Console.WriteLine($"assigned: {AssignmentText.Of(assignment, configuration)}");
+            }
+
             foreach ((GroupStatus status, ReplicaStatus replica) in group)
             {
+                if (status.Obstacle.Length > 0)
+                {
+                    Console.WriteLine($"{replica.Node}: {status.Obstacle}");
+                }
+
                 if (status.QuotaReached.Length > 0)
                 {
                     Console.WriteLine($"{replica.Node} has reached a quota: {status.QuotaReached}");
@@ -134,6 +154,9 @@ internal static class StatusCommand
         .OrderBy(item => item.Replica.Node)
         .GroupBy(item => item.Group.Group.Value)
         .OrderBy(group => group.Key);
+
+    private static GroupStatus BestInformed(IEnumerable<(GroupStatus Group, ReplicaStatus Replica)> group) =>
+        group.MaxBy(item => item.Group.Assignment is { InSync.IsEmpty: false } assignment ? assignment.Version : 0).Group;
 
     private static ulong? LeaderOf(IEnumerable<(GroupStatus Group, ReplicaStatus Replica)> group) => group
         .Where(item => item.Replica.Role == ReplicaRole.Leader)

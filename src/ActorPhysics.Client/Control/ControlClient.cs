@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
@@ -34,6 +35,13 @@ public sealed class ControlClient(ActorPhysicsClient client)
         if (settings.Mode == SpaceMode.Causal)
         {
             return await new CausalControl(client, settings.Name, run).CreateAsync(settings).ConfigureAwait(false);
+        }
+
+        // A config replica of an older release would refuse the commands that the others apply.
+        if (settings.Quorums is AssignedShape
+            && (await client.SurveyAsync(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false)).Find(node => node.Status is { SupportsAssignedAuthority: false }) is { } old)
+        {
+            return new ControlResult(ControlOutcome.Refused, $"{old.Address} runs a release without assigned authority: upgrade all nodes first");
         }
 
         (_, ControlResult? end) = await run.DecideAsync(new CreateSpace(settings)).ConfigureAwait(false);

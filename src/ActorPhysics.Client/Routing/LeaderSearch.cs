@@ -379,6 +379,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             Answered = true,
             Hosts = hosts,
             Leads = leads,
+            Trouble = group.Obstacle.Length > 0 ? $"{link.Address}: {group.Obstacle}." : string.Empty,
             Follows = hosts && !leads && group.LeaderNode != default,
             Epoch = group.LeaderEpoch,
             Others = leads ? [] : OthersOf(group, status, hosts),

@@ -20,9 +20,12 @@ public sealed record AuthorityEvidence(
     ReplicaId Leader,
     ImmutableArray<Vote> Votes)
 {
+    /// <summary>The version of the config group's assignment that named this primary; 0 for an elected leader.</summary>
+    public ulong AssignmentVersion { get; init; }
+
     public bool Equals(AuthorityEvidence? other) =>
         other is not null && Group == other.Group && Incarnation == other.Incarnation && ConfigEpoch == other.ConfigEpoch
-        && LeaderEpoch == other.LeaderEpoch && Leader == other.Leader && Sequences.Equal(Votes, other.Votes);
+        && LeaderEpoch == other.LeaderEpoch && Leader == other.Leader && Sequences.Equal(Votes, other.Votes) && AssignmentVersion == other.AssignmentVersion;
 
     public override int GetHashCode() => Sequences.Hash(LeaderEpoch.Value, Leader.Value);
 }
@@ -97,6 +100,13 @@ public sealed class AuthorityCertificate : Certificate
 
             int position = configuration.Quorums.PositionOf(vote.Voter);
             granted = position < 0 ? granted : granted.With(position);
+        }
+
+        if (configuration.Quorums.IsAssigned)
+        {
+            return evidence.AssignmentVersion > 0 && granted.Contains(configuration.Quorums.PositionOf(evidence.Leader))
+                ? null
+                : new CertificateRefusal(CertificateDefect.NoQuorum, $"{evidence.Leader} shows no assignment, or no promise of its own");
         }
 
         return configuration.Quorums.IsElectionQuorum(granted)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 
 namespace ActorPhysics.Core.Certificates;
 
@@ -72,4 +73,9 @@ public sealed record CertificateRefusal(CertificateDefect Defect, string Detail)
 
         return leader.IsNone ? new CertificateRefusal(CertificateDefect.Malformed, "no leader is named") : null;
     }
+
+    internal static CertificateRefusal? OfInSync(MemberSet inSync, MemberSet answered, ReplicaId primary, QuorumSystem quorums) =>
+        !inSync.Contains(quorums.PositionOf(primary)) ? new(CertificateDefect.OtherLeader, $"the primary {primary} is not in the in-sync set {quorums.Describe(inSync)}")
+        : !inSync.IsSubsetOf(answered) ? new(CertificateDefect.NoQuorum, $"{quorums.Describe(answered)} are not the whole in-sync set {quorums.Describe(inSync)}")
+        : null;
 }

@@ -24,6 +24,9 @@ public sealed record CommitEvidence(
     AcknowledgementMeaning Meaning,
     ImmutableArray<Acknowledgement> Acknowledgements)
 {
+    /// <summary>Under assigned authority: the voters whose answers the primary needed, as positions in the configuration. Otherwise empty.</summary>
+    public MemberSet InSync { get; init; }
+
     /// <summary>
     /// What a leader knows of its voters' logs, as evidence: one small array of those that hold the frontier. It is not yet proven.
     /// </summary>
@@ -64,7 +67,7 @@ public sealed record CommitEvidence(
 
     public bool Equals(CommitEvidence? other) =>
         other is not null && Group == other.Group && Incarnation == other.Incarnation && ConfigEpoch == other.ConfigEpoch
-        && Frontier == other.Frontier && Leader == other.Leader && Meaning == other.Meaning && Sequences.Equal(Acknowledgements, other.Acknowledgements);
+        && Frontier == other.Frontier && Leader == other.Leader && Meaning == other.Meaning && InSync == other.InSync && Sequences.Equal(Acknowledgements, other.Acknowledgements);
 
     public override int GetHashCode() => Sequences.Hash(Frontier.Epoch.Value, Frontier.Index.Value);
 }
@@ -159,6 +162,11 @@ public sealed class CommitCertificate : Certificate
 
             int position = configuration.Quorums.PositionOf(acknowledgement.Replica);
             holders = position < 0 || acknowledgement.Held < evidence.Frontier.Index ? holders : holders.With(position);
+        }
+
+        if (configuration.Quorums.IsAssigned)
+        {
+            return CertificateRefusal.OfInSync(evidence.InSync, holders, evidence.Leader, configuration.Quorums);
         }
 
         return configuration.Quorums.IsCommitQuorum(holders)

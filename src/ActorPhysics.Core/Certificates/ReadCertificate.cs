@@ -108,6 +108,11 @@ public sealed class ReadCertificate : Certificate
             confirmed = position < 0 ? confirmed : confirmed.With(position);
         }
 
+        if (quorums.IsAssigned)
+        {
+            return CertificateRefusal.OfInSync(evidence.InSync, confirmed, evidence.Leader, quorums);
+        }
+
         return quorums.MeetsEveryElectionQuorum(confirmed)
             ? null
             : new CertificateRefusal(CertificateDefect.NoQuorum, $"a leader can be elected without {quorums.Describe(confirmed)}");

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Core.Certificates;
@@ -33,10 +34,13 @@ public abstract record ReadEvidence(
     ImmutableArray<Confirmation> Confirmations,
     CommitCertificate Commit)
 {
+    /// <inheritdoc cref="CommitEvidence.InSync"/>
+    public MemberSet InSync { get; init; }
+
     public virtual bool Equals(ReadEvidence? other) =>
         other is not null && EqualityContract == other.EqualityContract && Group == other.Group && Incarnation == other.Incarnation
         && ConfigEpoch == other.ConfigEpoch && LeaderEpoch == other.LeaderEpoch && Leader == other.Leader && Round == other.Round
-        && Sequences.Equal(Confirmations, other.Confirmations) && Commit.Evidence == other.Commit.Evidence;
+        && Sequences.Equal(Confirmations, other.Confirmations) && Commit.Evidence == other.Commit.Evidence && InSync == other.InSync;
 
     public override int GetHashCode() => Sequences.Hash(LeaderEpoch.Value, Round.Value);
 }

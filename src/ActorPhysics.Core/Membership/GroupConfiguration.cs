@@ -196,6 +196,11 @@ public sealed class GroupConfiguration
             voters += member.Votes ? 1 : 0;
         }
 
+        if (quorums.IsAssigned && (failureModel is not CrashRecovery || sorted.Any(member => member.Role == MemberRole.Witness)))
+        {
+            return "assigned authority needs crash-recovery and takes no witnesses: any one in-sync member must be able to go on alone";
+        }
+
         if (voters != quorums.Members.Length)
         {
             return "the quorum system counts replicas that are no members";

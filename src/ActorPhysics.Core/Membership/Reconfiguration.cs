@@ -136,6 +136,11 @@ public static class Reconfiguration
             return "a group needs members";
         }
 
+        if (target.Quorums is AssignedRule assigned && assigned.Voters.Length < Math.Min(assigned.MinInSync, current.Quorums.Members.Length))
+        {
+            return $"{assigned.Voters.Length} voter(s) would be fewer than min-in-sync, which is {assigned.MinInSync}";
+        }
+
         if (target.Quorums is JointRule)
         {
             return "a change ends with one rule for quorums, not with a joint one";

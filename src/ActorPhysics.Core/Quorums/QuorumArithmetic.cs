@@ -9,13 +9,18 @@ internal static class QuorumArithmetic
         $"what makes a quorum of another number of members under a {rule.GetType().Name[..^"Rule".Length].ToLowerInvariant()} rule has to be decided: name the whole target";
 
     /// <summary>Null when it takes a decision.</summary>
-    public static QuorumRule? TryAdd(QuorumRule rule, ReplicaId voter) =>
-        rule is MajorityRule majority ? new MajorityRule(majority.Voters.Add(voter).Sort()) : null;
+    public static QuorumRule? TryAdd(QuorumRule rule, ReplicaId voter) => rule switch
+    {
+        MajorityRule majority => new MajorityRule(majority.Voters.Add(voter).Sort()),
+        AssignedRule assigned => assigned with { Voters = assigned.Voters.Add(voter).Sort() },
+        _ => null,
+    };
 
     /// <summary>Null when it takes a decision.</summary>
     public static QuorumRule? TryRemove(QuorumRule rule, ReplicaId voter) => rule switch
     {
         MajorityRule majority => new MajorityRule(majority.Voters.Remove(voter)),
+        AssignedRule assigned => assigned with { Voters = assigned.Voters.Remove(voter) },
         FailureDomainRule domains => domains with { Voters = [.. domains.Voters.Where(placed => placed.Replica != voter)] },
         _ => null,
     };
@@ -23,6 +28,7 @@ internal static class QuorumArithmetic
     public static QuorumRule Replace(QuorumRule rule, ReplicaId old, ReplicaId voter) => rule switch
     {
         MajorityRule majority => new MajorityRule(majority.Voters.Replace(old, voter).Sort()),
+        AssignedRule assigned => assigned with { Voters = assigned.Voters.Replace(old, voter).Sort() },
         FlexibleRule flexible => flexible with { Voters = flexible.Voters.Replace(old, voter).Sort() },
         WeightedRule weighted => weighted with { Voters = [.. weighted.Voters.Select(each => each.Replica == old ? each with { Replica = voter } : each)] },
         FailureDomainRule domains => domains with { Voters = [.. domains.Voters.Select(each => each.Replica == old ? each with { Replica = voter } : each)] },

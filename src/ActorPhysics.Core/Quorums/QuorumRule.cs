@@ -85,3 +85,16 @@ public sealed record ByzantineRule(ImmutableArray<ReplicaId> Voters, int Faults)
     public bool Equals(ByzantineRule? other) => other is not null && Faults == other.Faults && Sequences.Equal(Voters, other.Voters);
     public override int GetHashCode() => Sequences.Hash(Voters) + Faults;
 }
+
+/// <summary>
+/// Primary-backup: the config group assigns the primary and the in-sync set, and a commit needs that whole set (docs/design/primary-backup.md). The set can be any
+/// of the voters, so the <see cref="QuorumSystem"/> knows only that a commit needs one of them; certificates name the set.
+/// </summary>
+/// <param name="Voters">The replicas that may be in the set.</param>
+/// <param name="MinInSync">Writes are refused while the set is smaller.</param>
+public sealed record AssignedRule(ImmutableArray<ReplicaId> Voters, int MinInSync) : QuorumRule
+{
+    public bool Equals(AssignedRule? other) => other is not null && MinInSync == other.MinInSync && Sequences.Equal(Voters, other.Voters);
+
+    public override int GetHashCode() => Sequences.Hash(Voters) + MinInSync;
+}

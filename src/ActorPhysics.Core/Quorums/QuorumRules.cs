@@ -44,7 +44,9 @@ internal static class QuorumRules
         {
             QuorumCriterion? before = Compile(joint.Old, members, out malformed);
             QuorumCriterion? after = before is null ? null : Compile(joint.New, members, out malformed);
-            return after is null ? null : new JointCriterion(before!, after);
+            return after is null ? null
+                : joint.Old is AssignedRule ? AnyOneCommits(before!.Members.Union(after.Members))
+                : new JointCriterion(before!, after);
         }
 
         MemberSet all = PositionsOf(Listed(rule), members);
@@ -53,6 +55,7 @@ internal static class QuorumRules
             FlexibleRule flexible => OutOfRange("size", flexible.ElectionSize, flexible.CommitSize, all.Count),
             WeightedRule weighted => ComplaintAbout(weighted),
             FailureDomainRule placed => ComplaintAbout(placed),
+            AssignedRule { MinInSync: < 1 or > MemberSet.Capacity } => $"min-in-sync must be between 1 and {MemberSet.Capacity}",
             ByzantineRule { Faults: < 1 } => "a Byzantine system tolerates at least one fault",
             ByzantineRule byzantine when byzantine.Faults >= all.Count => $"{byzantine.Faults} faults among {all.Count} voters leave nobody to decide",
             _ => null,
@@ -98,6 +101,7 @@ internal static class QuorumRules
     private static QuorumCriterion CompileChecked(QuorumRule rule, ImmutableArray<ReplicaId> members, MemberSet all) => rule switch
     {
         MajorityRule => CountCriterion.Majority(all),
+        AssignedRule => AnyOneCommits(all),
         FlexibleRule flexible => new CountCriterion(all, flexible.ElectionSize, flexible.CommitSize),
         ByzantineRule byzantine => new CountCriterion(all, ByzantineSize(all.Count, byzantine.Faults), ByzantineSize(all.Count, byzantine.Faults)),
         WeightedRule weighted => new WeightCriterion(WeightByPosition(weighted, members), all, weighted.ElectionWeight, weighted.CommitWeight),
@@ -114,6 +118,8 @@ internal static class QuorumRules
         int size = Math.Min(ByzantineSize(all.Count, rule.Faults), all.Count - rule.Faults);
         return new CountCriterion(all, size, size);
     }
+
+    private static CountCriterion AnyOneCommits(MemberSet all) => new(all, electionSize: all.Count, commitSize: 1);
 
     private static int ByzantineSize(int voters, int faults) => CountCriterion.MajorityOf(voters + faults);
 
@@ -193,6 +199,12 @@ internal static class QuorumRules
             return [];
         }
 
+        if (joint.Old is AssignedRule != joint.New is AssignedRule)
+        {
+            malformed = "a group cannot change between elected and assigned authority";
+            return [];
+        }
+
         ImmutableArray<ReplicaId> before = VotersOf(joint.Old, out malformed);
         ImmutableArray<ReplicaId> after = malformed is null ? VotersOf(joint.New, out malformed) : [];
         var both = new SortedSet<ReplicaId>(before);
@@ -204,6 +216,7 @@ internal static class QuorumRules
     private static ImmutableArray<ReplicaId> Listed(QuorumRule rule) => rule switch
     {
         MajorityRule majority => OrEmpty(majority.Voters),
+        AssignedRule assigned => OrEmpty(assigned.Voters),
         FlexibleRule flexible => OrEmpty(flexible.Voters),
         ByzantineRule byzantine => OrEmpty(byzantine.Voters),
         WeightedRule weighted => [.. OrEmpty(weighted.Voters).Select(voter => voter.Replica)],

@@ -59,3 +59,12 @@ public sealed record ByzantineShape : QuorumShape
 
     public override string ToString() => "Byzantine";
 }
+
+/// <summary>Primary-backup: see <see cref="AssignedRule"/>.</summary>
+/// <param name="MinInSync">Writes are refused while fewer replicas are in sync.</param>
+public sealed record AssignedShape(int MinInSync = 1) : QuorumShape
+{
+    public override QuorumRule RuleFor(ImmutableArray<PlacedVoter> voters, FailureModel failureModel) => new AssignedRule(Names(voters), MinInSync);
+
+    public override string ToString() => $"assigned(min-in-sync {MinInSync})";
+}

@@ -15,6 +15,7 @@ public static class QuorumSummary
             .Count(failed => weighted.Voters.Select(voter => voter.Weight).OrderDescending().Skip(failed).Sum() >= Math.Max(weighted.ElectionWeight, weighted.CommitWeight)),
         FailureDomainRule zoned => zoned.Voters.CountBy(voter => voter.Domain).Select(zone => (zone.Value + 1) / 2).Order()
             .SkipLast(Math.Max(Zones(zoned, QuorumPhase.Election), Zones(zoned, QuorumPhase.Commit)) - 1).Sum() - 1,
+        AssignedRule assigned => Math.Max(0, assigned.Voters.Length - assigned.MinInSync),
         JointRule joint => Math.Min(Tolerance(joint.Old), Tolerance(joint.New)),
         ByzantineRule byzantine => byzantine.Faults,
         _ => 0,
@@ -27,6 +28,7 @@ public static class QuorumSummary
         FlexibleRule flexible => $"a flexible quorum ({(phase == QuorumPhase.Election ? flexible.ElectionSize : flexible.CommitSize)} of {flexible.Voters.Length} voters)",
         WeightedRule weighted => $"a weighted quorum (weight {(phase == QuorumPhase.Election ? weighted.ElectionWeight : weighted.CommitWeight)} of {weighted.Voters.Sum(voter => voter.Weight)})",
         FailureDomainRule zoned => $"a majority in each of {Zones(zoned, phase)} zones",
+        AssignedRule or JointRule { New: AssignedRule } => phase == QuorumPhase.Election ? "the config group" : "every member of the in-sync set",
         JointRule joint => $"{Describe(joint.Old, phase)} of the old members and {Describe(joint.New, phase)} of the new",
         _ => "a Byzantine quorum",
     };

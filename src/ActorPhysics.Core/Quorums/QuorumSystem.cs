@@ -21,6 +21,7 @@ public sealed class QuorumSystem
     {
         (Rule, Members, _criterion, ByzantineFaults) = (rule, members, criterion, byzantineFaults);
         All = MemberSet.FirstPositions(members.Length);
+        MinInSync = ((rule as JointRule)?.New ?? rule) is AssignedRule assigned ? assigned.MinInSync : 0;
     }
 
     /// <summary>The description this system was built from.</summary>
@@ -34,6 +35,12 @@ public sealed class QuorumSystem
 
     /// <summary>Up to how many lying voters the intersections withstand; 0 in the crash models.</summary>
     public int ByzantineFaults { get; }
+
+    /// <summary>Whether the config group assigns the primary. A commit then needs the whole in-sync set, which this system does not know.</summary>
+    public bool IsAssigned => MinInSync > 0;
+
+    /// <summary>See <see cref="AssignedRule.MinInSync"/>; 0 where leaders are elected.</summary>
+    public int MinInSync { get; }
 
     /// <summary>As <see cref="TryCreate(QuorumRule, FailureModel, out QuorumRefusal)"/>, for replicas that crash but do not lie.</summary>
     public static QuorumSystem? TryCreate(QuorumRule rule, out QuorumRefusal? refusal) => TryCreate(rule, CrashRecovery.Instance, out refusal);

@@ -84,7 +84,8 @@ public sealed class SpaceDescription
     public static SpaceDescription? TryCreate(SpaceSettings settings, out SpaceRefusal? refusal)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        refusal = ComplaintAboutNames(settings) ?? ComplaintAboutMode(settings) ?? ComplaintAboutShards(settings) ?? ComplaintAboutReplication(settings) ?? ComplaintAboutQuorums(settings);
+        refusal = ComplaintAboutNames(settings) ?? ComplaintAboutMode(settings) ?? ComplaintAboutShards(settings) ?? ComplaintAboutReplication(settings)
+            ?? ComplaintAboutAuthority(settings) ?? ComplaintAboutQuorums(settings);
         return refusal is null ? new SpaceDescription(settings) : null;
     }
 
@@ -135,7 +136,7 @@ public sealed class SpaceDescription
 
     private static SpaceRefusal? ComplaintAboutMode(SpaceSettings settings) =>
         settings.Mode == SpaceMode.Line || settings == SpaceSettings.Causal(settings.Name, settings.Replicas) ? null
-        : settings.Mode == SpaceMode.Causal ? new SpaceRefusal(nameof(settings.Mode), "a causal space takes no machine, storage, shards, witnesses, quorums or failure model")
+        : settings.Mode == SpaceMode.Causal ? new SpaceRefusal(nameof(settings.Mode), "a causal space takes no machine, storage, shards, witnesses, authority, quorums or failure model")
         : new SpaceRefusal(nameof(settings.Mode), "it is neither line nor causal");
 
     private static SpaceRefusal? ComplaintAboutNames(SpaceSettings settings)
@@ -229,6 +230,15 @@ public sealed class SpaceDescription
 
         return settings.FailureModel is null ? new SpaceRefusal(nameof(settings.FailureModel), "it is missing") : null;
     }
+
+    private static SpaceRefusal? ComplaintAboutAuthority(SpaceSettings settings) => settings.Quorums switch
+    {
+        AssignedShape when settings.Witnesses > 0 => new(nameof(settings.Witnesses), "assigned authority takes no witnesses: every in-sync member must be able to become primary"),
+        AssignedShape when settings.FailureModel is not CrashRecovery => new(nameof(settings.FailureModel), "assigned authority needs crash-recovery"),
+        AssignedShape { MinInSync: var least } when least < 1 || least > settings.Replicas =>
+            new(nameof(settings.Quorums), $"min-in-sync is {least}, and must be between 1 and the number of replicas, {settings.Replicas}"),
+        _ => null,
+    };
 
     /// <summary>Builds the quorums of a model group, every voter in a failure domain of its own, the witnesses last.</summary>
     private static SpaceRefusal? ComplaintAboutQuorums(SpaceSettings settings)

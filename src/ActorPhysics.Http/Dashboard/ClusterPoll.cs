@@ -94,7 +94,8 @@ internal sealed class ClusterPoll
         bool leads = best.Status.Role == ReplicaRole.Leader;
         string state = configuration?.Quorums is not { } quorums || !quorums.IsCommitQuorum(quorums.SetOf([.. running.Intersect(quorums.Members)])) ? "no quorum"
             : !leads ? "no leader"
-            : running.Length < configuration.Members.Length ? "degraded"
+            : best.Group.Obstacle.Length > 0 ? "no quorum"
+            : running.Length < configuration.Members.Length || best.Group.Assignment?.InSync.Length < quorums.Members.Length ? "degraded"
             : "ok";
 
         // The leader knows the lag of the members that have confirmed anything to it; each member knows what it has yet to apply.

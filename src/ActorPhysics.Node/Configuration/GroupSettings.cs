@@ -17,6 +17,16 @@ public enum GroupFailureModel
     CrashStop,
 }
 
+/// <summary>Where a group's leader gets its authority.</summary>
+public enum GroupAuthority
+{
+    /// <summary>The members elect it, and a quorum of them commits.</summary>
+    Elected,
+
+    /// <summary>The config group assigns a primary and an in-sync set, and that whole set commits.</summary>
+    Assigned,
+}
+
 public enum QuorumKind
 {
     /// <summary>More than half of the members.</summary>
@@ -50,12 +60,21 @@ public sealed record GroupSettings
 
     public required GroupFailureModel FailureModel { get; init; }
 
+    public GroupAuthority Authority { get; init; }
+
+    /// <summary>Under assigned authority, writes are refused while fewer replicas are in sync.</summary>
+    [Within("1", "64")]
+    public int MinInSync { get; init; } = 1;
+
     public required QuorumSettings Quorum { get; init; }
 
     /// <summary>The nodes that hold a replica; empty means every node of the cluster. See <see cref="NodeOptions.MembersOf"/>.</summary>
     public required ImmutableArray<NodeId> Members { get; init; }
 
     public FailureModel ToFailureModel() => FailureModel == GroupFailureModel.CrashStop ? CrashStop.Instance : CrashRecovery.Instance;
+
+    /// <summary>The config group is elected, whatever it inherits from the defaults.</summary>
+    internal bool IsAssigned() => Authority == GroupAuthority.Assigned && Machine != ConfigSettings.MachineName;
 
     internal string MachineWithStorage() => new MachineName(Machine, Machine == ConfigSettings.MachineName ? StateStorage.Memory : Storage).ToString();
 }

@@ -29,6 +29,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckGroups();
         CheckConfigGroup();
         CheckSpaces();
+        AuthorityChecks.Run(options, findings);
         CheckEffects();
         CheckTiming();
         CheckAccess();

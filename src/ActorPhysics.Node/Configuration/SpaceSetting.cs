@@ -81,6 +81,12 @@ public sealed record SpaceSetting
 
     public required GroupFailureModel FailureModel { get; init; }
 
+    public GroupAuthority Authority { get; init; }
+
+    /// <summary>Under assigned authority, writes are refused while fewer replicas are in sync.</summary>
+    [Within("1", "64")]
+    public int MinInSync { get; init; } = 1;
+
     public required SpaceQuorumSettings Quorum { get; init; }
 
     /// <summary>The settings in the config group's terms.</summary>
@@ -95,6 +101,6 @@ public sealed record SpaceSetting
         Replicas = Replicas,
         Witnesses = Witnesses,
         FailureModel = FailureModel == GroupFailureModel.CrashStop ? CrashStop.Instance : CrashRecovery.Instance,
-        Quorums = Quorum.ToShape(),
+        Quorums = Authority == GroupAuthority.Assigned ? new AssignedShape(MinInSync) : Quorum.ToShape(),
     };
 }

@@ -23,15 +23,18 @@ internal sealed class DesignCard(HostedGroup group)
 
     private bool IsDurable => _configuration.FailureModel.Acknowledgement == AcknowledgementMeaning.Durable;
 
+    private bool IsAssigned => _configuration.Quorums.IsAssigned;
+
     public ImmutableArray<string> Answers() =>
     [
         $"The state machine '{_state.Definition.Name}', version {_state.Definition.Version}, as one linearizable object. All replicas apply the same commands in the same order.",
         "A line: one totally ordered log, agreed by consensus.",
         Failures(),
-        $"One leader per epoch, elected by {QuorumSummary.Describe(_configuration.Quorums.Rule, QuorumPhase.Election)} after a pre-vote. Messages of older epochs are refused. "
+        $"{Authority()} Messages of older epochs are refused. "
             + "An entry's coordinate is (group, config epoch, leader epoch, index).",
         $"An entry of the leader's own epoch commits when it is {(IsDurable ? "durable" : "appended")} on {QuorumSummary.Describe(_configuration.Quorums.Rule, QuorumPhase.Commit)}. "
-            + "Earlier entries commit with it. The commit certificate lists the acknowledgements.",
+            + "Earlier entries commit with it. The commit certificate lists the acknowledgements."
+            + (IsAssigned ? $" The set changes by compare-and-set in the config group. Below min-in-sync = {_configuration.Quorums.MinInSync}, writes are refused." : ""),
         Boundaries(),
         Retention(),
         _state.Ownership is { } keys
@@ -39,7 +42,8 @@ internal sealed class DesignCard(HostedGroup group)
             : "Not sharded: the group holds its whole state, and clients address it by its number.",
         $"Configuration {_configuration.Epoch.Value}, {_configuration.Stage.ToString().ToLowerInvariant()}: "
             + string.Join(", ", _configuration.Members.Select(member => $"{member.Replica} on {member.Node} ({member.Role.ToString().ToLowerInvariant()})"))
-            + ". Changes are log entries. A new member catches up as a learner, then a joint configuration needs both the old and the new quorum.",
+            + ". Changes are log entries. A new member catches up as a learner, then "
+            + (IsAssigned ? "joins the in-sync set before the old one leaves it." : "a joint configuration needs both the old and the new quorum."),
         "Serializable, or snapshot isolation on request. Across groups by two-phase commit with prepare and decision certificates, at one log time in all of them. "
             + $"A transaction locks {(_state.Machine is IPartitionedStateMachine ? "the keys that it touches" : "the whole group, because the machine names no keys")}. "
             + $"Nodes finish an abandoned one after {Text(_options.Transactions.InDoubtAfter)}.",
@@ -53,7 +57,8 @@ internal sealed class DesignCard(HostedGroup group)
         $"Partial synchrony. The leader sends heartbeats every {Text(Protocol.HeartbeatInterval)}; a follower suspects it after {Text(Protocol.ElectionTimeout.Min)} to {Text(Protocol.ElectionTimeout.Max)}. "
             + (Protocol.Quiescence.Enabled ? $"After {Text(Protocol.Quiescence.After)} idle the heartbeats stop, and a lost link wakes the group. " : "")
             + (Protocol.Lease.Enabled ? $"Lease reads assume a clock drift within {Protocol.Lease.MaxClockDrift}." : "Linearizable reads assume nothing about clocks."),
-        $"Elections settle and commits advance while a quorum runs, has disk space, and answers within {Text(Protocol.ElectionTimeout.Min)}. "
+        (IsAssigned ? "Commits advance while the whole in-sync set answers. After a failure they need the config group, one in-sync member and min-in-sync replicas. "
+            : $"Elections settle and commits advance while a quorum runs, has disk space, and answers within {Text(Protocol.ElectionTimeout.Min)}. ")
             + $"Beyond {Protocol.MaxUncommittedCommands} commands or {Size(Protocol.MaxUncommittedBytes)} uncommitted, the leader refuses more as overloaded."
             + (_options.Quota.MaxStateBytes is { } quota ? $" The state may grow to {Size(quota)}." : ""),
     ];
@@ -82,6 +87,10 @@ internal sealed class DesignCard(HostedGroup group)
         ];
     }
 
+    private string Authority() => IsAssigned
+        ? "Primary-backup: one primary per epoch, assigned by the config group from the in-sync set."
+        : $"One leader per epoch, elected by {QuorumSummary.Describe(_configuration.Quorums.Rule, QuorumPhase.Election)} after a pre-vote.";
+
     private string Failures()
     {
         int tolerated = Math.Min(QuorumSummary.Tolerance(_configuration.Quorums.Rule), _configuration.Members.Count(member => member.Role == MemberRole.Voter) - 1);
@@ -104,7 +113,8 @@ internal sealed class DesignCard(HostedGroup group)
     private string Observation() =>
         "The leader takes writes; any replica queues a weak write, which may be lost. A strong read waits until A reaches a C that a quorum has confirmed, and carries a read certificate. "
         + (Protocol.Lease.Enabled ? $"A lease read is served by the leader alone, under a lease of {Text(Protocol.Lease.Duration)}. " : "Lease reads are off. ")
-        + "A quorum read waits for the highest D among voters that meet every commit quorum. A bounded read needs a recent proof, and a causal read an A that covers its token. "
+        + (IsAssigned ? "The quorum is the whole in-sync set, also for a quorum read. " : "A quorum read waits for the highest D among voters that meet every commit quorum. ")
+        + "A bounded read needs a recent proof, and a causal read an A that covers its token. "
         + "A follower read returns any replica's A, and may be stale.";
 
     private string Coordination() =>

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Requests;
 
@@ -22,7 +23,7 @@ internal sealed class ProgressRules(GroupView group, Survey survey, IReadOnlyDic
         Suspicion[] links = [.. BrokenLinks(members)];
         IEnumerable<Suspicion?> found = group.Leader is { } leader
             ? [Commits(leader, members), Change(leader, configuration), .. configuration.Members.Select(member => Follower(leader, member))]
-            : [Leaderless(configuration, members, isPartitioned: links.Length > 0)];
+            : [configuration.Quorums.IsAssigned ? WithoutPrimary(configuration) : Leaderless(configuration, members, isPartitioned: links.Length > 0)];
         return found.Append(Transaction()).Append(MachineVersions(members)).OfType<Suspicion>().Concat(links).Concat(Handoffs());
     }
 
@@ -49,6 +50,19 @@ internal sealed class ProgressRules(GroupView group, Survey survey, IReadOnlyDic
         { Outage: not null } => "is stopped",
         _ => null,
     };
+
+    private Suspicion WithoutPrimary(GroupConfiguration configuration)
+    {
+        if (group.Assignment is { Version: > 0 } assignment && !assignment.InSync.Select(group.Find).Any(member =>
+            member is { Outage: null, Status: var at } && assignment.IsEligible(at.Replica, new LogPosition(at.TailEpoch, at.Appended))))
+        {
+            return new Finding("No in-sync member", group.Id, $"only an in-sync member may become primary, and none runs with its data: {AssignmentText.Of(assignment, configuration)}",
+                "Bring one of them back. Only if they are gone for good, use 'actorphysics recover', which may lose acknowledged writes.").IfLasting();
+        }
+
+        return new Finding("No primary", group.Id, group.Obstacle ?? "no primary is followed by its whole in-sync set",
+            "Check that the config group has a leader, and the members' links and disks. A primary is then assigned by itself.").IfLasting();
+    }
 
     private Suspicion Leaderless(GroupConfiguration configuration, LocalReplica[] members, bool isPartitioned)
     {

@@ -1,5 +1,5 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -38,7 +38,7 @@ internal sealed class GroupView
 
         // A leader that has just lost its followers still calls itself leader, so the followers are counted.
         Leaders = [.. replicas.Where(leader => leader is { Status.Role: ReplicaRole.Leader, Outage: null }
-            && IsCommitQuorum(leader.Group.Configuration, replicas.Where(replica => replica.Follows(leader))))];
+            && IsCommitQuorum(leader.Group, replicas.Where(replica => replica.Follows(leader))))];
         Leader = Leaders.MaxBy(leader => leader.Group.LeaderEpoch);
         Newest = Leader ?? replicas.MaxBy(replica => (replica.Status.TailEpoch, replica.Status.Appended, replica.Group.ConfigEpoch))!;
     }
@@ -57,13 +57,20 @@ internal sealed class GroupView
 
     public string Name => Newest.Group.Name;
 
+    /// <summary>Under assigned authority: the newest assignment that a replica knows.</summary>
+    public Assignment? Assignment => Replicas.Select(replica => replica.Group.Assignment).Where(each => each?.Incarnation == Newest.Group.Incarnation).MaxBy(each => each!.Version);
+
+    /// <summary>Under assigned authority: why no writes are taken, if a replica knows.</summary>
+    public string? Obstacle => (Leader is null ? Replicas : [Leader]).Select(replica => replica.Group.Obstacle).FirstOrDefault(reason => reason.Length > 0);
+
     public static GroupView[] AllOf(IEnumerable<NodeStatus> answers) =>
         [.. answers.OrderBy(status => status.Node).SelectMany(LocalReplica.AllOf).GroupBy(replica => replica.Group.Group).Select(group => new GroupView([.. group]))];
 
     public LocalReplica? Find(ReplicaId member) => Replicas.FirstOrDefault(replica => replica.Status.Replica == member && replica.Group.Incarnation == Newest.Group.Incarnation);
 
-    public bool CanCommit(IEnumerable<LocalReplica> replicas) => IsCommitQuorum(Newest.Group.Configuration, replicas);
+    public bool CanCommit(IEnumerable<LocalReplica> replicas) => IsCommitQuorum(Newest.Group, replicas);
 
-    private static bool IsCommitQuorum(GroupConfiguration? configuration, IEnumerable<LocalReplica> replicas) =>
-        configuration?.Quorums is { } quorums && quorums.IsCommitQuorum(quorums.SetOf([.. replicas.Select(replica => replica.Status.Replica).Intersect(quorums.Members)]));
+    private static bool IsCommitQuorum(GroupStatus group, IEnumerable<LocalReplica> replicas) =>
+        group.Assignment?.InSync.Except(replicas.Select(replica => replica.Status.Replica)).Any() != true
+        && group.Configuration?.Quorums is { } quorums && quorums.IsCommitQuorum(quorums.SetOf([.. replicas.Select(replica => replica.Status.Replica).Intersect(quorums.Members)]));
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -35,6 +36,8 @@ internal enum ProblemKind
     FullDisk,
     NoRoomOnQuorum,
     Quota,
+    OutOfSync,
+    BelowMinInSync,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -61,6 +64,7 @@ public sealed class Health
             .. Outages(replicas, outage),
             .. Leaderless(replicas, HealthLevel.Unhealthy),
             .. Shortages(status),
+            .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
             .. Divergences(replicas),
         ]);
     }
@@ -102,10 +106,10 @@ public sealed class Health
     {
         if (group.Leader is null)
         {
-            return [new(HealthLevel.Unhealthy, $"group '{group.Name}' has no leader with a quorum")];
+            return [new(HealthLevel.Unhealthy, $"group '{group.Name}' has no leader with a quorum{Because(group.Obstacle)}")];
         }
 
-        IEnumerable<HealthProblem> problems = Leaderless(group.Replicas, HealthLevel.Degraded);
+        IEnumerable<HealthProblem> problems = Leaderless(group.Replicas, HealthLevel.Degraded).Concat(OutOfSync(group.Leader, HealthLevel.Unhealthy));
         return group.CanCommit(group.Replicas.Where(replica => replica.Node.DiskShortage.Length == 0))
             ? problems
             : problems.Append(new(HealthLevel.Unhealthy, $"group '{group.Name}' has no quorum with free disk space") { Kind = ProblemKind.NoRoomOnQuorum });
@@ -116,6 +120,23 @@ public sealed class Health
         ? [new(HealthLevel.Degraded, $"the disk of {status.Node} is full: {status.DiskShortage}") { Kind = ProblemKind.FullDisk, Node = status.Node }]
         : LocalReplica.AllOf(status).Where(replica => replica.Group.QuotaReached.Length > 0)
             .Select(replica => About(replica, HealthLevel.Degraded, ProblemKind.Quota, $"has reached a quota: {replica.Group.QuotaReached}"));
+
+    /// <param name="belowMinimum">The level when writes are refused. Reads still work then.</param>
+    private static IEnumerable<HealthProblem> OutOfSync(LocalReplica primary, HealthLevel belowMinimum)
+    {
+        if (primary is not { Status.Role: ReplicaRole.Leader, Group: { Assignment: { } assignment, Configuration: { } configuration } })
+        {
+            return [];
+        }
+
+        string facts = AssignmentText.Of(assignment, configuration);
+        string missing = AssignmentText.Nodes(configuration.Quorums.Members.Except(assignment.InSync), configuration);
+        return assignment.InSync.Length < configuration.Quorums.MinInSync ? [About(primary, belowMinimum, ProblemKind.BelowMinInSync, $"refuses writes below min-in-sync: {facts}")]
+            : missing.Length > 0 ? [About(primary, HealthLevel.Degraded, ProblemKind.OutOfSync, $"commits without {missing}: {facts}")]
+            : [];
+    }
+
+    private static string Because(string? reason) => string.IsNullOrEmpty(reason) ? "" : $": {reason}";
 
     private static IEnumerable<HealthProblem> Divergences(IEnumerable<LocalReplica> replicas) => replicas
         .Where(replica => replica.Group.Divergence.Length > 0).DistinctBy(replica => replica.Group.Group)
@@ -130,7 +151,7 @@ public sealed class Health
             .Select(replica => About(replica, level, replica.Status.Role == ReplicaRole.Repairing ? ProblemKind.Repairing : ProblemKind.Stopped, replica.Outage!));
 
     private static IEnumerable<HealthProblem> Leaderless(IEnumerable<LocalReplica> replicas, HealthLevel level) =>
-        replicas.Where(replica => replica is { Outage: null, KnowsLeader: false }).Select(replica => new HealthProblem(level, $"{replica} has no leader"));
+        replicas.Where(replica => replica is { Outage: null, KnowsLeader: false }).Select(replica => new HealthProblem(level, $"{replica} has no leader{Because(replica.Group.Obstacle)}"));
 
     private static HealthProblem About(LocalReplica replica, HealthLevel level, ProblemKind kind, string what) =>
         new(level, $"{replica} {what}") { Kind = kind, Node = replica.Status.Node, Group = replica.Group.Group };

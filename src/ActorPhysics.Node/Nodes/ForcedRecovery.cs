@@ -213,7 +213,8 @@ internal sealed class ForcedRecovery(NodeCore node)
 
         GroupConfiguration last = replica.Configuration;
         ConfigEpoch highest = last.Epoch > order.HighestConfigEpoch ? last.Epoch : order.HighestConfigEpoch;
-        QuorumSystem alone = QuorumSystem.TryCreate(new MajorityRule([successor]), last.FailureModel, out QuorumRefusal? refusal) ?? throw new InvalidOperationException(refusal!.Explanation);
+        QuorumRule rule = last.Quorums.IsAssigned ? new AssignedRule([successor], last.Quorums.MinInSync) : new MajorityRule([successor]);
+        QuorumSystem alone = QuorumSystem.TryCreate(rule, last.FailureModel, out QuorumRefusal? refusal) ?? throw new InvalidOperationException(refusal!.Explanation);
         GroupConfiguration configuration = GroupConfiguration.Create(last.Group, incarnation, highest.Next, [new Member(successor, node.Id, MemberRole.Voter)], alone, last.FailureModel);
         var recovery = new GroupRecovery(last.Incarnation, survivor.Replica, replica.Log.Tail, replica.CommittedThrough, configuration, node.Clock.WallTime);
         HostedGroup hosted = node.Replicas.Create(GroupOrigin.Of(survivor.Origin, recovery), successor);

@@ -32,7 +32,7 @@ public static class GroupPlan
         ArgumentNullException.ThrowIfNull(group);
         ImmutableArray<NodeId> nodes = options.MembersOf(group);
         FailureModel model = group.ToFailureModel();
-        QuorumRule rule = group.Quorum.ToRule(nodes, GroupFounding.ReplicaOn);
+        QuorumRule rule = group.IsAssigned() ? new AssignedRule([.. nodes.Select(GroupFounding.ReplicaOn)], group.MinInSync) : group.Quorum.ToRule(nodes, GroupFounding.ReplicaOn);
         if (QuorumSystem.TryCreate(rule, model, out QuorumRefusal? refusal) is not { } quorums)
         {
             throw new NodeStartException(DesignPoint.CommitRules.Refusal($"group '{group.Name}' cannot have such quorums: {refusal!.Explanation}"));

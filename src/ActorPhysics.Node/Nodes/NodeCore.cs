@@ -59,6 +59,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Audit = new StateAudit(this);
         Router = new RequestRouter(this);
         Requests = new NodeRequests(this);
+        Assignments = new AssignmentClient(Requests, options.Config.Group, () => Directory.Nodes.Select(node => node.Node).OrderBy(node => node != Id));
         Levels = new LevelRequests(new LevelHost(local.Cluster, Id, Loop, Requests, Random, Replicas.ActorOf, Router.Respond, options.Limits.MaxCommandBytes));
         Inbox = new PeerInbox(Replicas, Metrics);
         _links = new LinkNotifier(Loop, Replicas);
@@ -150,6 +151,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public BackupImporter Importer { get; }
 
     public NodeRequests Requests { get; }
+
+    public AssignmentClient Assignments { get; }
     public LevelRequests Levels { get; }
 
     public PeerInbox Inbox { get; }

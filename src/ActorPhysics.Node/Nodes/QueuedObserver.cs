@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
@@ -5,6 +6,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Outbox;
@@ -12,7 +14,7 @@ using ActorPhysics.Protocol.Outbox;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Carries a replica's events from its group loop to the node, which handles them during a pause.</summary>
-internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group, GroupLoop loop) : IReplicaObserver, IHaltObserver, ISupervisionListener, ILoopWork
+internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group, GroupLoop loop) : IReplicaObserver, IHaltObserver, IAssignmentObserver, ISupervisionListener, ILoopWork
 {
     // What was applied since the node last heard of it.
     private (int Entries, int Commands)? _applied;
@@ -53,6 +55,8 @@ internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group
     public void PeerRejected(NodeId node, string reason) => loop.RunOnNode(() => ((IReplicaObserver)observer).PeerRejected(node, reason));
 
     public string QuarantineCommand(LogIndex entry) => observer.QuarantineCommand(entry);
+
+    public void Ask(AskConfigGroup request) => loop.RunOnNode(() => observer.Ask(request));
 
     public void Halted(string reason) => loop.RunOnNode(() => observer.Halted(reason));
 

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Requests;
 
@@ -24,7 +25,7 @@ internal sealed class QuorumProbe(INodeRequests requests, NodeDirectory director
         int open = others.Length;
         if (open == 0)
         {
-            answer(null);
+            answer(survivor.Configuration.Quorums.IsAssigned ? WhyItGoesOn(survivor, found) : null);
         }
 
         foreach (NodeId node in others)
@@ -67,6 +68,15 @@ internal sealed class QuorumProbe(INodeRequests requests, NodeDirectory director
                     members.Add((replica.Replica, new LogPosition(replica.TailEpoch, replica.Appended), group.Configuration ?? survivor.Configuration));
                 }
             }
+        }
+
+        if (survivor.Configuration.Quorums.IsAssigned)
+        {
+            Assignment? known = others.Select(group => group.Assignment).Append(survivor.Assignment).MaxBy(each => each?.Version);
+            ReplicaId able = members.Find(member => member.Configuration.MayLead(member.Replica) && known?.IsEligible(member.Replica, member.Tail) != false).Replica;
+            return able.IsNone ? null
+                : known is null ? "the config group has not said which members are in sync: ask again, and if it has lost its quorum, recover it first"
+                : $"{able} is in sync and answers, so the config group can make it primary";
         }
 
         ReplicaId[] present = [.. members.Select(member => member.Replica)];

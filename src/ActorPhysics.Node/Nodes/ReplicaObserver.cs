@@ -1,7 +1,9 @@
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using Microsoft.Extensions.Logging;
@@ -9,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Passes what a replica does on to the log, the metrics, the config group and the outbox.</summary>
-internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IReplicaObserver, IHaltObserver
+internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IReplicaObserver, IHaltObserver, IAssignmentObserver
 {
     // With more groups than this, role changes are logged at debug level.
     private const int MaxGroupsLogged = 100;
@@ -57,6 +59,8 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
     }
 
     void IReplicaObserver.PeerRejected(NodeId peer, string reason) => NodeLog.PeerRejected(node.Logger, group.Name, peer.ToString(), reason);
+
+    public void Ask(AskConfigGroup request) => node.Assignments.Ask(Actor, request);
 
     public string QuarantineCommand(LogIndex entry) => group.QuarantineCommand(entry);
 

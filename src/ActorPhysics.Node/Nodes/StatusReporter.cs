@@ -40,6 +40,7 @@ internal sealed class StatusReporter(NodeCore node)
         {
             Nodes = [.. node.Directory.Nodes.Select(known => known with { Address = node.Directory.TextOf(known.Node, requester) })],
             ConfigGroup = node.Options.Config.Group,
+            SupportsAssignedAuthority = true,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.Replicas.Actors.Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,

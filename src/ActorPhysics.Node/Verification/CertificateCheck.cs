@@ -59,7 +59,8 @@ internal sealed class CertificateCheck(LogSummary[] logs, StoredState[] states, 
 
         if (Prove(at, owner, configuration => CommitCertificate.TryProve(commit, configuration, out CertificateRefusal? refusal) is null ? refusal : null) is { } quorums)
         {
-            Count(quorums.IsCommitQuorum(Members(quorums, log => log.EpochAt(index) == epoch)) ? null : NoQuorum);
+            MemberSet holders = Members(quorums, log => log.EpochAt(index) == epoch);
+            Count(quorums.IsCommitQuorum(holders) && commit.InSync.IsSubsetOf(holders) ? null : NoQuorum);
         }
     }
 
@@ -82,7 +83,8 @@ internal sealed class CertificateCheck(LogSummary[] logs, StoredState[] states, 
         }
         else if (Prove(at, owner, configuration => AuthorityCertificate.TryProve(election, configuration, out CertificateRefusal? refusal) is null ? refusal : null) is { } quorums)
         {
-            Count(quorums.IsElectionQuorum(Members(quorums, log => log.Votes.GetValueOrDefault(epoch) == election.Leader)) ? null : NoQuorum);
+            MemberSet voters = Members(quorums, log => log.Votes.GetValueOrDefault(epoch) == election.Leader);
+            Count((quorums.IsAssigned ? voters.Contains(quorums.PositionOf(election.Leader)) : quorums.IsElectionQuorum(voters)) ? null : NoQuorum);
         }
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 
 namespace ActorPhysics.Protocol.ControlPlane;
 
@@ -19,6 +20,7 @@ internal static class ConfigAnswers
         AskSpace ask => Space(state, ask),
         AskGroups ask => Groups(state, ask),
         AskHandoffs => new HandoffsAnswer([.. state.Handoffs.Values]),
+        AskAssignment ask => new AssignmentAnswer(state.AssignmentOf(ask.Group, ask.Incarnation)),
         _ => throw new InvariantViolationException("ClosedQueries", $"no answer to {query?.GetType().Name}"),
     };
 

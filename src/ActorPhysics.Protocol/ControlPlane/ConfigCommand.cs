@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Placement;
 
@@ -117,6 +118,9 @@ public sealed record ConfigResult(ConfigOutcome Outcome, ulong Change, string De
     public static ConfigResult Done { get; } = new(ConfigOutcome.Done, 0, "");
 
     public static ConfigResult Unchanged { get; } = new(ConfigOutcome.Unchanged, 0, "");
+
+    /// <summary>After a command about an assignment, whatever its outcome.</summary>
+    internal Assignment? Assignment { get; init; }
 
     public static ConfigResult Refused(string detail) => new(ConfigOutcome.Refused, 0, detail);
 

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Placement;
 
@@ -137,6 +138,8 @@ public sealed record ConfigParts
     public ImmutableArray<GroupRecord> Groups { get; init; } = [];
     public ImmutableArray<Handoff> Handoffs { get; init; } = [];
     internal ImmutableArray<CausalSpaceRecord> CausalSpaces { get; init; } = [];
+
+    internal ImmutableArray<Assignment> Assignments { get; init; } = [];
 
     /// <summary>The highest id ever given to a space; ids are used once.</summary>
     public SpaceId LastSpace { get; init; }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 
@@ -36,6 +37,9 @@ public sealed record ConfigState
     /// <summary>Deleted ones included.</summary>
     internal ImmutableSortedDictionary<SpaceId, CausalSpaceRecord> CausalSpaces { get; private init; } = ImmutableSortedDictionary<SpaceId, CausalSpaceRecord>.Empty;
 
+    /// <summary>Of primary-backup groups, also those of the settings: one for each incarnation that has had a primary.</summary>
+    internal ImmutableSortedDictionary<GroupId, ImmutableArray<Assignment>> Assignments { get; private init; } = ImmutableSortedDictionary<GroupId, ImmutableArray<Assignment>>.Empty;
+
     /// <summary>The handoffs under way.</summary>
     public ImmutableSortedDictionary<HandoffId, Handoff> Handoffs { get; private init; } = ImmutableSortedDictionary<HandoffId, Handoff>.Empty;
 
@@ -56,6 +60,7 @@ public sealed record ConfigState
         Nodes = [.. Nodes.Values],
         Spaces = [.. Spaces.Values.OrderBy(space => space.Space)],
         CausalSpaces = [.. CausalSpaces.Values],
+        Assignments = [.. Assignments.Values.SelectMany(ofGroup => ofGroup)],
         Groups = [.. Groups.Values],
         Handoffs = [.. Handoffs.Values],
         LastSpace = LastSpace,
@@ -79,6 +84,7 @@ public sealed record ConfigState
             Nodes = parts.Nodes.ToImmutableSortedDictionary(node => node.Node, node => node),
             Spaces = parts.Spaces.ToImmutableSortedDictionary(space => space.Description.Name, space => space, StringComparer.Ordinal),
             CausalSpaces = parts.CausalSpaces.ToImmutableSortedDictionary(space => space.Space, space => space),
+            Assignments = parts.Assignments.GroupBy(each => each.Group).ToImmutableSortedDictionary(ofGroup => ofGroup.Key, ofGroup => ofGroup.ToImmutableArray()),
             Groups = parts.Groups.ToImmutableSortedDictionary(group => group.Group, group => group),
             Handoffs = parts.Handoffs.ToImmutableSortedDictionary(handoff => handoff.Id, handoff => handoff),
             InMotion = [.. parts.Groups.Where(IsMoving).Select(group => group.Group)],
@@ -112,6 +118,8 @@ public sealed record ConfigState
         NoteServing serving => GroupRules.Serve(this, serving),
         NoteConfiguration note => GroupRules.Note(this, note),
         ForgetGroup forget => GroupRules.Forget(this, forget),
+        ClaimPrimary claim => AssignmentRules.Claim(this, claim),
+        ChangeInSync change => AssignmentRules.Change(this, change.Next),
         _ => (this, ConfigResult.Refused($"{command?.GetType().Name} is no command of this version")),
     };
 
@@ -168,6 +176,15 @@ public sealed record ConfigState
         LastSpace = space.Space.CompareTo(LastSpace) > 0 ? space.Space : LastSpace,
     };
 
+    internal Assignment AssignmentOf(GroupId group, GroupIncarnation incarnation) =>
+        Assignments.GetValueOrDefault(group, []).FirstOrDefault(each => each.Incarnation == incarnation)
+        ?? new Assignment(group, incarnation, Version: 0, LeaderEpoch.None, ReplicaId.None, [], Floor: default);
+
+    internal ConfigState With(Assignment next) => this with
+    {
+        Assignments = Assignments.SetItem(next.Group, Assignments.GetValueOrDefault(next.Group, []).RemoveAll(each => each.Incarnation == next.Incarnation).Add(next)),
+    };
+
     internal ConfigState With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Node, node) };
 
     internal ConfigState Without(NodeId node) => this with { Nodes = Nodes.Remove(node) };
@@ -188,7 +205,7 @@ public sealed record ConfigState
         LastChange = group.Move is { } move && move.Id.CompareTo(LastChange) > 0 ? move.Id : LastChange,
     };
 
-    internal ConfigState Without(GroupId group) => this with { Groups = Groups.Remove(group), InMotion = InMotion.Remove(group) };
+    internal ConfigState Without(GroupId group) => this with { Groups = Groups.Remove(group), InMotion = InMotion.Remove(group), Assignments = Assignments.Remove(group) };
 
     internal ConfigState With(Handoff handoff) => this with
     {

@@ -50,6 +50,6 @@ internal static class RestoredConfig
             Leaving = [],
             IsRestored = true,
         })];
-        return ConfigState.TryRestore(state.Parts with { Nodes = [], CausalSpaces = causal, Groups = groups.ToImmutable(), LastGroup = LastGroupBefore(generation) }, out refusal);
+        return ConfigState.TryRestore(state.Parts with { Nodes = [], Assignments = [], CausalSpaces = causal, Groups = groups.ToImmutable(), LastGroup = LastGroupBefore(generation) }, out refusal);
     }
 }

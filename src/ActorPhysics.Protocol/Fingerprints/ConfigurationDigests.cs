@@ -2,6 +2,7 @@ using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Protocol.Assignments;
 
 namespace ActorPhysics.Protocol.Fingerprints;
 
@@ -41,6 +42,19 @@ public static class ConfigurationDigests
         }
     }
 
+    internal static void AddAssignment(this StateDigest digest, Assignment? assignment)
+    {
+        digest.Add(assignment is not null);
+        if (assignment is not null)
+        {
+            digest.Add(assignment.Version);
+            digest.Add(assignment.Epoch);
+            digest.Add(assignment.Primary);
+            digest.Add(assignment.Floor);
+            digest.AddUnordered(assignment.InSync, static (each, member) => each.Add(member));
+        }
+    }
+
     private static void AddMembers(StateDigest digest, IEnumerable<Member> members) =>
         digest.AddUnordered(members, static (each, member) =>
         {
@@ -66,6 +80,11 @@ public static class ConfigurationDigests
                 digest.AddUnordered(flexible.Voters, static (each, voter) => each.Add(voter));
                 digest.Add(flexible.ElectionSize);
                 digest.Add(flexible.CommitSize);
+                break;
+            case AssignedRule assigned:
+                digest.Add(4UL);
+                digest.AddUnordered(assigned.Voters, static (each, voter) => each.Add(voter));
+                digest.Add(assigned.MinInSync);
                 break;
             default:
                 throw new NotSupportedException($"no digest of {rule.GetType().Name}");

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Replication;
 using ActorPhysics.Protocol.Line.Roles;
@@ -9,6 +10,14 @@ namespace ActorPhysics.Protocol.Line;
 /// <content>The ways from one role to another.</content>
 public sealed partial class LineReplica
 {
+    /// <inheritdoc cref="Role.Assignment"/>
+    internal Assignment? Assignment => _role?.Assignment;
+
+    /// <inheritdoc cref="Role.Obstacle"/>
+    internal string? Obstacle => _role?.Obstacle;
+
+    private bool IsAssigned => _state.Configuration.Quorums.IsAssigned;
+
     /// <inheritdoc/>
     public void Follow(LeaderEpoch epoch, ReplicaId leader, string reason)
     {
@@ -34,16 +43,29 @@ public sealed partial class LineReplica
     }
 
     /// <inheritdoc/>
-    public void StandForPreVote(string reason) => Become(new PreCandidateRole(_state, this), reason);
+    public void StandForPreVote(string reason) => Become(IsAssigned ? new PreClaimantRole(_state, this) : new PreCandidateRole(_state, this), reason);
 
     /// <inheritdoc/>
-    public void StandForElection(bool leadershipTransfer, string reason) => Become(new CandidateRole(_state, this, leadershipTransfer), reason);
+    public void StandForElection(bool leadershipTransfer, string reason) =>
+        Become(IsAssigned ? new ClaimantRole(_state, this, ReplicaId.None, _state.Now + _state.PeerTimeout) : new CandidateRole(_state, this, leadershipTransfer), reason);
+
+    /// <inheritdoc/>
+    void IRoleSwitch.Claim(ReplicaId suspect) => Become(new ClaimantRole(_state, this, suspect, handOverEnds: _state.Now), "it is in sync, and no member objects");
 
     /// <inheritdoc/>
     void IRoleSwitch.VoteFor(ReplicaId successor, LogPosition tail) => _voter.Vote(successor, _state.Epoch.Next, tail);
 
     /// <inheritdoc/>
-    void IRoleSwitch.Lead(AuthorityCertificate authority) => Become(new LeaderRole(_state, this, authority), $"elected: {authority}");
+    void IRoleSwitch.Lead(AuthorityCertificate authority, Assignment? assignment) =>
+        Become(new LeaderRole(_state, this, authority, assignment), assignment is null ? $"elected: {authority}" : $"assigned: {assignment}");
+
+    private void Retire(string reason)
+    {
+        _retired = true;
+        LeaveRole();
+        _applier.RefuseReads();
+        _state.Emit(new RoleChanged(LineRole.Retired, _state.Epoch, ReplicaId.None, reason));
+    }
 
     private void LeaveRole()
     {

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -71,7 +72,7 @@ public sealed partial class LineReplica : IRoleSwitch
     }
 
     /// <summary>What an operator sees.</summary>
-    public LineStatus Status => LineStatus.Of(_state, RoleKind, (_role as LeaderRole)?.Peers ?? []);
+    public LineStatus Status => LineStatus.Of(_state, RoleKind, (_role as LeaderRole)?.Peers ?? [], Assignment);
 
     public LineRole RoleKind => _retired ? LineRole.Retired : _role?.Kind ?? LineRole.Starting;
     public LeaderEpoch Epoch => _state.Epoch;
@@ -194,6 +195,9 @@ public sealed partial class LineReplica : IRoleSwitch
             case MembershipRequested change:
                 RefuseWithoutRole([change.Request]);
                 break;
+            case ConfigGroupAnswered answer:
+                _role?.OnConfigGroupAnswered(answer);
+                break;
             case ReplacementHosted hosted:
                 (_role as LeaderRole)?.OnReplacementHosted(hosted);
                 break;
@@ -270,14 +274,6 @@ public sealed partial class LineReplica : IRoleSwitch
         _state.Effects = effects;
         LeaveRole();
         _applier.Abandon();
-    }
-
-    private void Retire(string reason)
-    {
-        _retired = true;
-        LeaveRole();
-        _applier.RefuseReads();
-        _state.Emit(new RoleChanged(LineRole.Retired, _state.Epoch, ReplicaId.None, reason));
     }
 
     private void RetireAsLost(JournalDamage damage) => Retire($"{damage.Reason}; nobody knows what it promised, so it may come back only as a new member");

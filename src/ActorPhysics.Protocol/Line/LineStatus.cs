@@ -2,6 +2,7 @@ using System.ComponentModel;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Replication;
 using ActorPhysics.Protocol.Line.State;
 
@@ -35,7 +36,10 @@ public sealed record LineStatus(
     /// <summary>The newest snapshot and the entries that are kept: what a new replica is sent, at most.</summary>
     public long SizeBytes => SnapshotBytes + RetainedBytes;
 
-    internal static LineStatus Of(ReplicaState state, LineRole role, IReadOnlyList<PeerProgress> peers) => new(
+    /// <inheritdoc cref="LineReplica.Assignment"/>
+    internal Assignment? Assignment { get; init; }
+
+    internal static LineStatus Of(ReplicaState state, LineRole role, IReadOnlyList<PeerProgress> peers, Assignment? assignment) => new(
         state.Configuration.Group,
         state.Configuration.Incarnation,
         state.Self,
@@ -51,6 +55,7 @@ public sealed record LineStatus(
         [.. peers.Select(peer => new PeerStatus(peer.Peer, peer.Connected, peer.Mode, peer.Match, state.Log.End.DistanceFrom(peer.Match)))])
     {
         SnapshotBytes = (long)(state.Snapshot?.Header.LengthBytes ?? 0),
+        Assignment = assignment,
     };
 }
 

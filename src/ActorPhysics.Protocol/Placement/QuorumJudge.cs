@@ -48,7 +48,7 @@ internal sealed class QuorumJudge(ClusterView view, NodeBoard nodes)
             serving = nodes.Serves(voters[i]) ? serving.With(i) : serving;
         }
 
-        return system.IsElectionQuorum(serving) && system.IsCommitQuorum(serving);
+        return (system.IsAssigned || system.IsElectionQuorum(serving)) && system.IsCommitQuorum(serving);
     }
 
     /// <summary>The voters are given made-up names in the order of their places.</summary>

@@ -3,6 +3,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -16,7 +17,7 @@ namespace ActorPhysics.Protocol.Reads;
 /// The leader's proof that it still leads (Raft thesis §6.4): rounds of heartbeats, confirmed by a set that meets every election quorum. Reads
 /// that arrive while a round is under way share the next one. The same confirmations carry the lease.
 /// </summary>
-internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnlyList<PeerProgress> peers)
+internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnlyList<PeerProgress> peers, InSyncSet? inSync)
 {
     // Rounds not yet confirmed, with the time they were sent: a lease runs from the sending, not from the answer.
     private readonly Queue<(ReadRound Round, MonotonicTime SentAt)> _open = new();
@@ -88,7 +89,10 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
 
         var evidence = new LeaseEvidence(
             state.Configuration.Group, state.Configuration.Incarnation, state.Configuration.Epoch, state.Epoch, state.Self, _confirmed,
-            Confirmations(_confirmed), commit, _confirmedSentAt, state.Options.LeaseDuration, state.Options.ClockDrift, state.Now);
+            Confirmations(_confirmed), commit, _confirmedSentAt, state.Options.LeaseDuration, state.Options.ClockDrift, state.Now)
+        {
+            InSync = inSync?.Required ?? default,
+        };
         if (ReadCertificate.TryProve(evidence, state.Configuration) is { } certificate)
         {
             applier.AwaitRead(ReadLevel.Lease, requests, certificate.ReadIndex, certificate);
@@ -137,7 +141,7 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
             }
         }
 
-        return state.Configuration.Quorums.MeetsEveryElectionQuorum(confirmed);
+        return inSync?.Required.IsSubsetOf(confirmed) ?? state.Configuration.Quorums.MeetsEveryElectionQuorum(confirmed);
     }
 
     private CommitCertificate? OwnCommit() =>
@@ -147,7 +151,10 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
     {
         var evidence = new ReadIndexEvidence(
             state.Configuration.Group, state.Configuration.Incarnation, state.Configuration.Epoch, state.Epoch, state.Self, waiting.Round,
-            Confirmations(waiting.Round), commit);
+            Confirmations(waiting.Round), commit)
+        {
+            InSync = inSync?.Required ?? default,
+        };
         if (!waiting.Follower.IsNone)
         {
             state.SendNow(new ReadIndexAnswer(state.EnvelopeTo(waiting.Follower), waiting.Token, evidence));
@@ -174,9 +181,9 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
         return confirmations.ToImmutable();
     }
 
-    public LeaderReads Fork(ReplicaState forked, Applier forkedApplier, IReadOnlyList<PeerProgress> forkedPeers)
+    public LeaderReads Fork(ReplicaState forked, Applier forkedApplier, IReadOnlyList<PeerProgress> forkedPeers, InSyncSet? forkedSet)
     {
-        var fork = new LeaderReads(forked, forkedApplier, forkedPeers)
+        var fork = new LeaderReads(forked, forkedApplier, forkedPeers, forkedSet)
         {
             _confirmed = _confirmed,
             _confirmedSentAt = _confirmedSentAt,

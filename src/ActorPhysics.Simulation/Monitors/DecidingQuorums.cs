@@ -10,5 +10,5 @@ namespace ActorPhysics.Simulation.Monitors;
 internal static class DecidingQuorums
 {
     public static QuorumSystem Of(GroupConfiguration configuration) =>
-        configuration is { Stage: MembershipStage.Joint, Target: { } target } ? QuorumSystem.Create(target.Quorums) : configuration.Quorums;
+        configuration is { Stage: MembershipStage.Joint, Target: { } target, Quorums.IsAssigned: false } ? QuorumSystem.Create(target.Quorums) : configuration.Quorums;
 }

@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
@@ -80,6 +81,9 @@ internal sealed class Observatory
 
     /// <summary>Hears of every change of a role; null when nobody listens.</summary>
     public Action<Subject, LineRole>? RoleTaken { get; set; }
+
+    /// <summary>Hears of every entry whose result a client is told; null when nobody listens.</summary>
+    public Action<LogPosition>? Acknowledged { get; set; }
 
     public WorldTime Now => _events.Now;
     public TraceHash Hash => _hash;
@@ -225,6 +229,7 @@ internal sealed class Observatory
 
         if (reply is ClientReply.Applied applied)
         {
+            Acknowledged?.Invoke(applied.Place.Coordinate.Position);
             foreach (Monitor monitor in MonitorsOf(subject))
             {
                 monitor.Told(subject, applied.Frontier);

@@ -38,6 +38,8 @@ internal sealed class QuorumArithmetic
         bool elects = phase == QuorumPhase.Election;
         return rule switch
         {
+            // Any one voter may be the whole in-sync set. AssignmentJudge knows the real one.
+            AssignedRule or JointRule { New: AssignedRule } => AtLeast(quorums.All, 1),
             MajorityRule majority => AtLeast(SetOf(majority.Voters, quorums), majority.Voters.Length / 2 + 1),
             FlexibleRule flexible => AtLeast(SetOf(flexible.Voters, quorums), elects ? flexible.ElectionSize : flexible.CommitSize),
             ByzantineRule byzantine => AtLeast(SetOf(byzantine.Voters, quorums), (byzantine.Voters.Length + byzantine.Faults) / 2 + 1),

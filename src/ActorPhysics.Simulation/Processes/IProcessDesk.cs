@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Effects;
@@ -9,6 +10,9 @@ internal interface IProcessDesk
 {
     /// <summary>Who answers requests that did not come from a client of the simulation.</summary>
     IRequestReplies Door { get; }
+
+    /// <summary>Null in a world without a config group.</summary>
+    AssignmentClient? Assignments => null;
 
     /// <summary>A replica begins to live in the process.</summary>
     void Settled(SimulatedReplica replica);

@@ -1,9 +1,11 @@
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
@@ -13,7 +15,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Processes;
 
 /// <summary>The ports of one replica: its messages, answers and observations go out into the world.</summary>
-internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica) : ITransport<LineMessage>, IRequestReplies, IReplicaObserver
+internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica) : ITransport<LineMessage>, IRequestReplies, IReplicaObserver, IAssignmentObserver
 {
     /// <summary>The source of requests that no client made.</summary>
     public const ulong OperatorSource = 0;
@@ -141,6 +143,8 @@ internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica
             replica.Node.Levels?.Handler.OnCommandsApplied(replica.Actor!);
         }
     }
+
+    public void Ask(AskConfigGroup request) => replica.Node.Desk!.Assignments!.Ask(replica.Actor!, request);
 
     public void SnapshotFailed(Exception fault)
     {

@@ -31,6 +31,9 @@ public sealed record SpacePlan(
     /// <summary>When a second process takes over some of the entities, once. Null: two processes compete for all of them throughout.</summary>
     internal TimeSpan? TakeoverAt { get; init; }
 
+    /// <summary>Above 0, the space has assigned authority. The other spaces of the run stay elected.</summary>
+    public int MinInSync { get; init; }
+
     public int Nodes => World.Group.Nodes;
 }
 

@@ -145,6 +145,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         InitialShards = Plan.Shards,
         InitialSplits = Plan.Kind == ShardingKind.Hash ? [] : [.. SpaceGroups.SplitsOf(Plan)],
         Replicas = Plan.Replicas,
+        Quorums = Plan.MinInSync > 0 ? new Core.Quorums.AssignedShape(Plan.MinInSync) : Core.Quorums.MajorityShape.Instance,
     };
 
     /// <summary>The second space of transactions, which nobody but them uses.</summary>

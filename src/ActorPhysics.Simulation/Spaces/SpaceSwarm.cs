@@ -17,6 +17,7 @@ public static class SpaceSwarm
     private const ulong ControlPurpose = 8;
     private const ulong StreamsPurpose = 23;
     private const ulong TakeoverPurpose = 25;
+    private const ulong AssignedPurpose = 61;
 
     /// <summary>Half of the spaces are run by the shipped config group, the others by the stand-in, which asks for what that never would.</summary>
     public static SpacePlan Draw(ulong seed)
@@ -75,6 +76,43 @@ public static class SpaceSwarm
                 Clients = plan.World.Clients with { MisdirectedPercent = 0 },
                 Options = plan.World.Options with { SnapshotEveryBytes = 100_000_000 },
             },
+        };
+    }
+
+    /// <summary>A small primary-backup space under the shipped config group. Some seeds add moves and splits, transactions with an elected space, effects or levels.</summary>
+    public static SpacePlan DrawAssigned(ulong seed)
+    {
+        SeededRandom random = SeededRandom.For(seed, AssignedPurpose);
+        SpacePlan plan = DrawAny(seed, random, nodes: 3 + random.Below(2), TimeSpan.Zero);
+        int replicas = random.Pick([1, 2, 2, 2, 2, 3, 3, 3]);
+        ControlPlan control = ControlPlan.Draw(random, plan.World.FaultPhase);
+        SimulationPlan world = OutsideEffects.MayAdd(plan.World);
+
+        // Faults begin when the space is about to be founded.
+        TimeSpan start = (world.Options.ElectionTimeoutMinimum / 2) + (control.ReportInterval * 2);
+        bool idles = random.OneIn(4);
+        world = world with
+        {
+            Faults = [.. world.Faults.Select(fault => fault with { At = fault.At + start })],
+            FaultPhase = world.FaultPhase + start,
+            Clients = world.Clients with { Count = Math.Min(world.Clients.Count, 3), ThinkTime = world.Clients.ThinkTime * (idles ? 10 : 1) },
+            Options = world.Options with { QuiesceAfter = idles || random.OneIn(2) ? world.Options.HeartbeatInterval * 3 : null, LeaseReads = !random.OneIn(4) },
+            LivenessLimit = world.LivenessLimit + TimeSpan.FromSeconds(40),
+        };
+        plan = plan with
+        {
+            World = world with { Clients = world.Clients with { LeaseReadsPercent = world.Options.LeaseReads ? world.Clients.LeaseReadsPercent : 0 } },
+            Shards = 1,
+            Replicas = replicas,
+            MinInSync = random.OneIn(3) ? Math.Min(2, replicas) : 1,
+            Changes = [],
+            Control = control with { IsOfPolicy = true, Changes = random.OneIn(2) ? [] : [.. control.Changes.Where(change => change.Wish != ControlWish.CreateOther)] },
+        };
+        return random.Below(8) switch
+        {
+            0 or 1 => TransactionPlan.MayAdd(plan),
+            2 => plan with { World = Swarm.WithLevels(plan.World) },
+            _ => plan,
         };
     }
 

@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Wire.Protobuf;
 
 namespace ActorPhysics.Wire.Certificates;
@@ -62,6 +63,8 @@ internal sealed class CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
         {
             sink.Message<AcknowledgementEncoder, Acknowledgement>(AcknowledgementsField, acknowledgement);
         }
+
+        sink.UInt64(15, message.InSync.Bits);
     }
 
     /// <summary>Reads the nested message that <paramref name="reader"/> stands at. Null when it does not say of which group it is.</summary>
@@ -69,7 +72,7 @@ internal sealed class CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
     {
         Scope? scope = null;
         LogPosition frontier = default;
-        ulong leader = 0;
+        ulong leader = 0, inSync = 0;
         bool durable = false;
         ProtoReader fields = reader.Message();
         var acknowledgements = new Acknowledgement[fields.Count(AcknowledgementsField)];
@@ -83,6 +86,7 @@ internal sealed class CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
                 case 3: leader = fields.UInt64(); break;
                 case 4: durable = fields.Bool(); break;
                 case AcknowledgementsField: acknowledgements[next++] = ReadAcknowledgement(ref fields); break;
+                case 15: inSync = fields.UInt64(); break;
                 default: fields.Skip(); break;
             }
         }
@@ -93,7 +97,10 @@ internal sealed class CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
             : new CommitEvidence(
                 said.Group, said.Incarnation, said.ConfigEpoch, frontier, new ReplicaId(leader),
                 durable ? AcknowledgementMeaning.Durable : AcknowledgementMeaning.Appended,
-                System.Runtime.InteropServices.ImmutableCollectionsMarshal.AsImmutableArray(acknowledgements));
+                System.Runtime.InteropServices.ImmutableCollectionsMarshal.AsImmutableArray(acknowledgements))
+            {
+                InSync = new MemberSet(inSync),
+            };
     }
 
     private static Acknowledgement ReadAcknowledgement(ref ProtoReader reader)

@@ -131,6 +131,9 @@ internal static class ConfigurationMapping
             case MajorityRule majority:
                 message.Majority = new Protos.QuorumRule.Types.Voters { Replicas = { Ids(majority.Voters) } };
                 break;
+            case AssignedRule assigned:
+                message.Assigned = new Protos.QuorumRule.Types.Assigned { Replicas = { Ids(assigned.Voters) }, MinInSync = (uint)assigned.MinInSync };
+                break;
             case JointRule joint:
                 message.Joint = new Protos.QuorumRule.Types.Joint { Before = ToMessage(joint.Old), After = ToMessage(joint.New) };
                 break;
@@ -180,6 +183,8 @@ internal static class ConfigurationMapping
         {
             case Protos.QuorumRule.RuleOneofCase.Majority:
                 return new MajorityRule(Replicas(message.Majority.Replicas));
+            case Protos.QuorumRule.RuleOneofCase.Assigned:
+                return new AssignedRule(Replicas(message.Assigned.Replicas), Small(message.Assigned.MinInSync));
             case Protos.QuorumRule.RuleOneofCase.Joint:
                 QuorumRule? before = FromMessage(message.Joint.Before, depth + 1);
                 QuorumRule? after = FromMessage(message.Joint.After, depth + 1);

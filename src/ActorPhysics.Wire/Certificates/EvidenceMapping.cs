@@ -5,6 +5,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 using Google.Protobuf;
 
@@ -40,6 +41,7 @@ internal static class EvidenceMapping
             Scope = ToScope(evidence.Group, evidence.Incarnation, evidence.ConfigEpoch),
             LeaderEpoch = evidence.LeaderEpoch.Value,
             Leader = evidence.Leader.Value,
+            AssignmentVersion = evidence.AssignmentVersion,
         };
         foreach (Vote vote in evidence.Votes)
         {
@@ -57,7 +59,10 @@ internal static class EvidenceMapping
             new ConfigEpoch(scope.ConfigEpoch),
             new LeaderEpoch(message.LeaderEpoch),
             new ReplicaId(message.Leader),
-            [.. message.Votes.Select(vote => new Vote(new ReplicaId(vote.Voter), new LeaderEpoch(vote.Epoch), new ReplicaId(vote.Candidate)))]);
+            [.. message.Votes.Select(vote => new Vote(new ReplicaId(vote.Voter), new LeaderEpoch(vote.Epoch), new ReplicaId(vote.Candidate)))])
+        {
+            AssignmentVersion = message.AssignmentVersion,
+        };
 
     public static Protos.CommitEvidence? ToMessage(CommitEvidence? evidence)
     {
@@ -71,6 +76,7 @@ internal static class EvidenceMapping
             Scope = ToScope(evidence.Group, evidence.Incarnation, evidence.ConfigEpoch),
             Frontier = ToMessage(evidence.Frontier),
             Leader = evidence.Leader.Value,
+            InSync = evidence.InSync.Bits,
             Durable = evidence.Meaning == AcknowledgementMeaning.Durable,
         };
         foreach (Acknowledgement acknowledgement in evidence.Acknowledgements)
@@ -107,7 +113,10 @@ internal static class EvidenceMapping
             FromMessage(message.Frontier),
             new ReplicaId(message.Leader),
             message.Durable ? AcknowledgementMeaning.Durable : AcknowledgementMeaning.Appended,
-            acknowledgements.MoveToImmutable());
+            acknowledgements.MoveToImmutable())
+        {
+            InSync = new MemberSet(message.InSync),
+        };
     }
 
     public static Protos.ReadEvidence ToMessage(ReadEvidence evidence)
@@ -117,6 +126,7 @@ internal static class EvidenceMapping
             Scope = ToScope(evidence.Group, evidence.Incarnation, evidence.ConfigEpoch),
             LeaderEpoch = evidence.LeaderEpoch.Value,
             Leader = evidence.Leader.Value,
+            InSync = evidence.InSync.Bits,
             Round = evidence.Round.Value,
             Commit = ToMessage(evidence.Commit.Evidence),
         };
@@ -166,7 +176,7 @@ internal static class EvidenceMapping
             confirmation => new Confirmation(new ReplicaId(confirmation.Replica), new LeaderEpoch(confirmation.Epoch), new ReadRound(confirmation.Round)))];
         if (message.Lease is not { } lease)
         {
-            return new ReadIndexEvidence(group, incarnation, configEpoch, leaderEpoch, leader, round, confirmations, commit);
+            return new ReadIndexEvidence(group, incarnation, configEpoch, leaderEpoch, leader, round, confirmations, commit) { InSync = new MemberSet(message.InSync) };
         }
 
         if (lease.PromiseUs is < 0 or > MaximumPromiseUs || lease.SentAtUs is < 0 or > MaximumTimeUs)
@@ -177,7 +187,10 @@ internal static class EvidenceMapping
         return new LeaseEvidence(
             group, incarnation, configEpoch, leaderEpoch, leader, round, confirmations, commit,
             new MonotonicTime(lease.SentAtUs), TimeSpan.FromTicks(lease.PromiseUs * TimeSpan.TicksPerMicrosecond), new ClockDriftBound(lease.DriftPpm),
-            new MonotonicTime(lease.ServedAtUs));
+            new MonotonicTime(lease.ServedAtUs))
+        {
+            InSync = new MemberSet(message.InSync),
+        };
     }
 
     // An hour, and three thousand years: beyond them is nonsense, and sums could overflow.

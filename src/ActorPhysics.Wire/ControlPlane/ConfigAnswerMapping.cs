@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Space;
 
@@ -13,10 +14,11 @@ internal static class ConfigAnswerMapping
         Outcome = (Protos.Config.ConfigResult.Types.Outcome)result.Outcome,
         Change = result.Change,
         Detail = result.Detail,
+        Assignment = AssignmentMapping.ToMessage(result.Assignment),
     };
 
     public static ConfigResult FromMessage(Protos.Config.ConfigResult message, ConfigReading reading) =>
-        new(reading.Known((ConfigOutcome)message.Outcome), message.Change, message.Detail);
+        new(reading.Known((ConfigOutcome)message.Outcome), message.Change, message.Detail) { Assignment = AssignmentMapping.FromMessage(message.Assignment) };
 
     public static Protos.Config.ConfigQuery ToMessage(ConfigQuery query) => query switch
     {
@@ -25,6 +27,7 @@ internal static class ConfigAnswerMapping
         AskSpace ask => new() { AskSpace = new() { Name = ask.Name, Known = ask.Known.Value } },
         AskGroups ask => new() { AskGroups = new() { Space = ask.Space, From = ask.From.Value, Most = (uint)ask.Most } },
         AskHandoffs => new() { AskHandoffs = new() },
+        AskAssignment ask => new() { AskAssignment = new() { Group = ask.Group.Value, Incarnation = ask.Incarnation.Value } },
         _ => throw new ArgumentException($"no encoding for {query.GetType().Name}", nameof(query)),
     };
 
@@ -42,6 +45,8 @@ internal static class ConfigAnswerMapping
                 return new AskGroups(reading.Text(message.AskGroups.Space), new GroupId(message.AskGroups.From), reading.Number(message.AskGroups.Most));
             case Protos.Config.ConfigQuery.QueryOneofCase.AskHandoffs:
                 return new AskHandoffs();
+            case Protos.Config.ConfigQuery.QueryOneofCase.AskAssignment:
+                return new AskAssignment(reading.Group(message.AskAssignment.Group), new GroupIncarnation(message.AskAssignment.Incarnation));
             default:
                 reading.Refuse("the query is empty or unknown to this version");
                 return null;
@@ -62,6 +67,7 @@ internal static class ConfigAnswerMapping
         },
         GroupsAnswer groups => new() { GroupsAnswer = new() { Groups = { groups.Groups.Select(ConfigRecordMapping.ToMessage) }, More = groups.More } },
         HandoffsAnswer handoffs => new() { HandoffsAnswer = new() { Handoffs = { handoffs.Handoffs.Select(ConfigRecordMapping.ToMessage) } } },
+        AssignmentAnswer assigned => new() { AssignmentAnswer = AssignmentMapping.ToMessage(assigned.Assignment) },
         _ => throw new ArgumentException($"no encoding for {answer.GetType().Name}", nameof(answer)),
     };
 
@@ -83,6 +89,8 @@ internal static class ConfigAnswerMapping
                 return ConfigRecordMapping.All(message.HandoffsAnswer.Handoffs, reading, ConfigRecordMapping.FromMessage) is { } handoffs
                     ? new HandoffsAnswer(handoffs)
                     : null;
+            case Protos.Config.ConfigAnswer.AnswerOneofCase.AssignmentAnswer:
+                return new AssignmentAnswer(AssignmentMapping.FromMessage(message.AssignmentAnswer));
             default:
                 reading.Refuse("the answer is empty or unknown to this version");
                 return null;

@@ -1,3 +1,4 @@
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Space;
@@ -34,6 +35,8 @@ internal static class ConfigCommandMapping
             ChangeCausalMember = new() { Space = change.Space, Node = change.Node.Value, Change = (uint)change.Change, IfVersion = change.IfVersion },
         },
         ForgetGroup forget => new() { ForgetGroup = new() { Group = forget.Group.Value } },
+        ClaimPrimary claim => new() { ClaimPrimary = AssignmentMapping.ToMessage(claim) },
+        ChangeInSync change => new() { ChangeInSync = AssignmentMapping.ToMessage(change.Next) },
         _ => throw new ArgumentException($"no encoding for {command.GetType().Name}", nameof(command)),
     };
 
@@ -78,6 +81,10 @@ internal static class ConfigCommandMapping
             case Case.ChangeCausalMember:
                 Protos.Config.ChangeCausalMember change = message.ChangeCausalMember;
                 return new ChangeCausalMember(reading.Text(change.Space), reading.Node(change.Node), reading.Known((CausalMemberChange)reading.Number(change.Change)), change.IfVersion);
+            case Case.ClaimPrimary:
+                return AssignmentMapping.FromMessage(message.ClaimPrimary, reading);
+            case Case.ChangeInSync:
+                return new ChangeInSync(AssignmentMapping.FromMessage(message.ChangeInSync));
             case Case.ForgetGroup:
                 return new ForgetGroup(reading.Group(message.ForgetGroup.Group));
             default:

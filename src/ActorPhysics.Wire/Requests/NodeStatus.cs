@@ -5,9 +5,11 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Certificates;
+using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Space;
@@ -27,6 +29,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
 
     /// <summary>Why the node's disk counts as full; empty while there is room.</summary>
     public string DiskShortage { get; init; } = "";
+
+    /// <summary>False from a release without primary-backup groups.</summary>
+    internal bool SupportsAssignedAuthority { get; init; }
 
     /// <summary>Null unless it was asked for, and from an older node.</summary>
     internal NodeEvidence? Evidence { get; init; }
@@ -95,6 +100,12 @@ public sealed record GroupStatus(
 
     /// <summary>The quota that is reached, in words; empty while there is room.</summary>
     public string QuotaReached { get; init; } = "";
+
+    /// <summary>Under assigned authority: epoch, primary and in-sync set. The primary knows them, and so does a replica that looks for one. Otherwise null.</summary>
+    public Assignment? Assignment { get; init; }
+
+    /// <summary>Under assigned authority: what keeps the group from taking writes; empty if the replica knows of nothing.</summary>
+    public string Obstacle { get; init; } = "";
 
     /// <summary>How the replica's state differs from another member's at one index; empty if no difference is known.</summary>
     public string Divergence { get; init; } = "";
@@ -183,6 +194,7 @@ internal static class StatusMapping
             Software = status.Software,
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
+            SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
             GroupsStarted = (uint)status.GroupsStarted,
             GroupsToStart = (uint)status.GroupsToStart,
@@ -203,6 +215,7 @@ internal static class StatusMapping
         Nodes = [.. message.Nodes.Select(node => new ClusterNodeStatus(new NodeId(node.Node), node.Name, node.Address))],
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
+        SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
         GroupsToStart = (int)Math.Min(message.GroupsToStart, int.MaxValue),
@@ -228,6 +241,8 @@ internal static class StatusMapping
             SizeBytes = status.SizeBytes,
             StateBytes = status.StateBytes,
             QuotaReached = status.QuotaReached,
+            Assignment = AssignmentMapping.ToMessage(status.Assignment),
+            Obstacle = status.Obstacle,
             Activity = status.Activity?.ToMessage(),
             Divergence = status.Divergence,
             Evidence = status.Evidence?.ToMessage(),
@@ -258,6 +273,8 @@ internal static class StatusMapping
         SizeBytes = message.SizeBytes,
         StateBytes = message.StateBytes,
         QuotaReached = message.QuotaReached,
+        Assignment = AssignmentMapping.FromMessage(message.Assignment),
+        Obstacle = message.Obstacle,
         Activity = GroupActivity.FromMessage(message.Activity),
         Divergence = message.Divergence,
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),

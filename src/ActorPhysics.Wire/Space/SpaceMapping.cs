@@ -208,6 +208,8 @@ internal static class SpaceMapping
                 }
 
                 return new Protos.QuorumShape { Domains = message };
+            case AssignedShape assigned:
+                return new Protos.QuorumShape { Assigned = new() { MinInSync = (uint)assigned.MinInSync } };
             case ByzantineShape:
                 return new Protos.QuorumShape { Byzantine = new() };
             default:
@@ -223,6 +225,7 @@ internal static class SpaceMapping
         Protos.QuorumShape.ShapeOneofCase.Domains => new FailureDomainShape(
             message.Domains.HasElectionDomains ? Small(message.Domains.ElectionDomains) : null,
             message.Domains.HasCommitDomains ? Small(message.Domains.CommitDomains) : null),
+        Protos.QuorumShape.ShapeOneofCase.Assigned => new AssignedShape(Small(message.Assigned.MinInSync)),
         Protos.QuorumShape.ShapeOneofCase.Byzantine => ByzantineShape.Instance,
         _ => null,
     };

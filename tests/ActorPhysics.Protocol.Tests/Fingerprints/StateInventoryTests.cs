@@ -1,6 +1,7 @@
 using System.Reflection;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
@@ -29,6 +30,7 @@ public sealed class StateInventoryTests
         ["CandidateRole._due"] = "matters only with a load allowance",
         ["CandidateRole._votes"] = "the proofs of the set that is hashed",
         ["CandidateRole.leadershipTransfer"] = "used on entering the role, and by who guards the door",
+        ["ClaimantRole._isUnanswered"] = "only shown to operators",
         ["EntryRecords._items"] = "as JournalCursor._entryRecords",
         ["EntryRecords._lastBytes"] = "as JournalCursor._entryRecords",
         ["FollowerRole._expectsNoLeader"] = "matters only with a load allowance",
@@ -43,12 +45,16 @@ public sealed class StateInventoryTests
         ["HistoryLog.Runs"] = "follows from the entries",
         ["HistoryLog._head"] = "where the ring begins is no matter",
         ["HistoryLog._pruned"] = "only shown to operators",
+        ["InSyncSet.peers"] = "the leader's own, hashed there",
+        ["InSyncSet.state"] = "wiring",
         ["JournalCursor._entryRecords"] = "decides which durable records may be deleted; a journal tells the same before and after",
         ["LeaderReads.applier"] = "wiring",
+        ["LeaderReads.inSync"] = "the leader's own, hashed there",
         ["LeaderReads.peers"] = "the leader's own, hashed there",
         ["LeaderReads.state"] = "wiring",
         ["LeaderRole._held"] = "filled anew before each use",
         ["LeaderSilence.applier"] = "wiring",
+        ["LeaderSilence.inSync"] = "the leader's own, hashed there",
         ["LeaderSilence.peers"] = "the leader's own, hashed there",
         ["LeaderSilence.reads"] = "the leader's own, hashed there",
         ["LeaderSilence.repairs"] = "the leader's own, hashed there",
@@ -74,6 +80,8 @@ public sealed class StateInventoryTests
         ["PeerProgress.Position"] = "follows from the peer",
         ["PeerProgress.InFlightBytes"] = "the sum over the queue",
         ["PreCandidateRole._due"] = "matters only with a load allowance",
+        ["PreClaimantRole._due"] = "matters only with a load allowance",
+        ["PreClaimantRole._isUnanswered"] = "only shown to operators",
         ["RepairDesk.reads"] = "the leader's own, hashed there",
         ["RepairDesk.state"] = "wiring",
         ["RepairSeeker.state"] = "wiring",
@@ -110,6 +118,9 @@ public sealed class StateInventoryTests
         "FollowerRole._asleep", "FollowerRole._electionDue", "FollowerRole._reads", "FollowerRole._waitsInTurn",
         "ForwardedReads._asked", "ForwardedReads._askedAt", "ForwardedReads._next", "ForwardedReads._token",
         "Gateway._marks",
+        "ClaimantRole._promise", "ClaimantRole._request", "ClaimantRole.handOverEnds", "ClaimantRole.suspect", "LeaderRole._inSync",
+        "PreClaimantRole._assignment", "PreClaimantRole._granted", "PreClaimantRole._refused", "PreClaimantRole._request",
+        "InSyncSet.Current", "InSyncSet._disk", "InSyncSet._incomplete", "InSyncSet._isUnanswered", "InSyncSet._joining", "InSyncSet._proposed", "InSyncSet._request",
         "HistoryLog.Base", "HistoryLog._count", "HistoryLog._ring",
         "JournalCursor.Durable", "JournalCursor.Last", "JournalCursor._waiting", "JournalCursor._waitingHead",
         "LeaderReads.Sent", "LeaderReads._confirmed", "LeaderReads._confirmedSentAt", "LeaderReads._open", "LeaderReads._waiting",
@@ -135,7 +146,7 @@ public sealed class StateInventoryTests
     ];
 
     private static readonly Type[] Immutable =
-        [typeof(LineOptions), typeof(GroupConfiguration), typeof(SnapshotDescription), typeof(JournalDamage), typeof(ReplicaMetadata), typeof(LogEntry), typeof(LineMessage), typeof(HistoryEvent), typeof(LineEffect)];
+        [typeof(LineOptions), typeof(GroupConfiguration), typeof(SnapshotDescription), typeof(JournalDamage), typeof(ReplicaMetadata), typeof(Assignment), typeof(LogEntry), typeof(LineMessage), typeof(HistoryEvent), typeof(LineEffect)];
 
     [Fact]
     public void Every_field_of_the_state_has_its_place_in_the_inventory()

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -28,6 +29,9 @@ public sealed class ClosedHierarchyTests
 
     /// <summary>Scenarios have no host that measures load, memory or disk space; see <see cref="OverloadTests"/>.</summary>
     private static readonly Type[] OfOverload = [typeof(LoadChanged), typeof(SnapshotRequested), typeof(EntriesLoaded)];
+
+    /// <summary>Scenarios have no config group; see <see cref="AssignedTests"/>.</summary>
+    private static readonly Type[] OfAssignments = [typeof(AskConfigGroup), typeof(ConfigGroupAnswered)];
 
     private static readonly RequestToken Token = new(5, 5);
 
@@ -80,10 +84,10 @@ public sealed class ClosedHierarchyTests
         Assert.Empty(SubtypesOf<LineMessage>().Except(Scenarios.Value.ConsequentialMessages).Except(AfterOperatorMistakes));
 
     [Fact]
-    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(AfterOperatorMistakes).Except(OfHalts).Except(OfOverload));
+    public void Every_input_occurs_in_some_scenario() => Assert.Empty(SubtypesOf<LineInput>().Except(Scenarios.Value.Inputs).Except(OfAssignments).Except(AfterOperatorMistakes).Except(OfHalts).Except(OfOverload));
 
     [Fact]
-    public void Every_effect_is_produced_in_some_scenario() => Assert.Empty(SubtypesOf<LineEffect>().Except(Scenarios.Value.Effects).Except(AfterOperatorMistakes));
+    public void Every_effect_is_produced_in_some_scenario() => Assert.Empty(SubtypesOf<LineEffect>().Except(Scenarios.Value.Effects).Except(OfAssignments).Except(AfterOperatorMistakes));
 
     [Fact]
     public void Every_history_event_is_recorded_in_some_scenario()
@@ -156,6 +160,7 @@ public sealed class ClosedHierarchyTests
         yield return new MembershipRequested(now, Token, replica.Configuration.Epoch, new MembershipTarget(replica.Configuration.Members, replica.Configuration.Quorums.Rule));
         yield return new EntriesLoaded(now);
         yield return new LoadChanged(now, default);
+        yield return new ConfigGroupAnswered(now, new AskConfigGroup(Groups.Id, Groups.Incarnation), assignment: null);
         yield return new SnapshotRequested(now, isUrgent: false);
         yield return new ReplacementHosted(now, new ReplicaId(2), new ReplicaId(6));
         yield return new PeerConnected(now, new ReplicaId(2));

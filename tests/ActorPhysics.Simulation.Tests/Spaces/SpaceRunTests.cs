@@ -115,6 +115,14 @@ public sealed class SpaceRunTests
         }
     }
 
+    [Fact]
+    public void Primary_backup_spaces_lose_nothing_and_grow_their_in_sync_sets_back()
+    {
+        SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 30).Select(seed => SpaceSwarm.DrawAssigned((ulong)seed)));
+
+        Assert.True(happened["PrimaryAssigned"] > 60 && happened["InSyncChanged"] > 60, string.Join(", ", happened));
+    }
+
     /// <returns>How often each kind of thing happened.</returns>
     private static SortedDictionary<string, int> RunClean(IEnumerable<SpacePlan> plans)
     {

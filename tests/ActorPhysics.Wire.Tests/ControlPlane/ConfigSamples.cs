@@ -5,6 +5,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Placement;
@@ -48,6 +49,9 @@ internal static class ConfigSamples
         new TransferLeader(SomeGroup, new NodeId(4), new NodeId(5), PlacementReason.LeaderBalance),
     ];
 
+    public static Assignment Assigned { get; } =
+        new(SomeGroup, new GroupIncarnation(77), 6, new LeaderEpoch(4), new ReplicaId(2), [new(2), new(3)], new LogPosition(new LeaderEpoch(3), new LogIndex(9)));
+
     public static ImmutableArray<ConfigCommand> Commands { get; } =
     [
         new RegisterNode(new NodeId(7), "n7", "host.example:7007", new ZoneName("east"), 100),
@@ -72,12 +76,15 @@ internal static class ConfigSamples
         new FinishHandoff(new HandoffId(2)),
         new CancelHandoff(new HandoffId(2)),
         new ForgetGroup(SomeGroup),
+        new ClaimPrimary(SomeGroup, Assigned.Incarnation, new LeaderEpoch(5), new ReplicaId(3), Assigned.Floor, Assigned.InSync, Suspect: new ReplicaId(2)),
+        new ChangeInSync(Assigned),
         new ChangeCausalMember("carts", new NodeId(3), CausalMemberChange.Remove, IfVersion: 4),
     ];
 
     public static ImmutableArray<ConfigResult> Results { get; } =
     [
         ConfigResult.Done, ConfigResult.Unchanged, ConfigResult.Refused("no such space"), ConfigResult.Busy("h3 is under way"), ConfigResult.Began(ulong.MaxValue),
+        ConfigResult.Done with { Assignment = Assigned },
     ];
 
     public static ImmutableArray<ConfigQuery> Queries { get; } =
@@ -89,6 +96,7 @@ internal static class ConfigSamples
         new AskGroups("", default, 0),
         new AskGroups("accounts", SomeGroup, int.MaxValue),
         new AskHandoffs(),
+        new AskAssignment(SomeGroup, Assigned.Incarnation),
     ];
 
     public static ImmutableArray<Handoff> Handoffs { get; } =
@@ -118,6 +126,7 @@ internal static class ConfigSamples
         ],
         Groups = Groups,
         Handoffs = Handoffs,
+        Assignments = [Assigned],
         LastSpace = new SpaceId(4),
         LastGroup = new GroupId(SomeGroup.Value + 30),
         LastChange = new ChangeId(12),
@@ -135,6 +144,7 @@ internal static class ConfigSamples
         new GroupsAnswer(Groups, More: true),
         new GroupsAnswer([], More: false),
         new HandoffsAnswer(Handoffs),
+        new AssignmentAnswer(Assigned),
     ];
 
     public static GroupConfiguration Configuration(ulong epoch) => Configuration(SomeGroup, epoch);

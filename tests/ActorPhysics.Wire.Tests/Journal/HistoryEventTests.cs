@@ -21,6 +21,7 @@ public class HistoryEventTests
         new FailureDomainRule([.. Fabricator.Voters(6).Select((r, i) => new PlacedVoter(r, new FailureDomainId((ulong)(i % 3))))]),
         new FailureDomainRule([.. Fabricator.Voters(6).Select((r, i) => new PlacedVoter(r, new FailureDomainId((ulong)(i % 3))))], 3, 2),
         new ByzantineRule([.. Fabricator.Voters(4)], 1),
+        new AssignedRule([.. Fabricator.Voters(3)], 2),
         new JointRule(new MajorityRule([.. Fabricator.Voters(3)]), new MajorityRule([.. Fabricator.Voters(5)])));
 
     [Theory]
@@ -77,7 +78,7 @@ public class HistoryEventTests
     [MemberData(nameof(Rules))]
     public void Snapshot_header_with_any_configuration_survives(QuorumRule rule)
     {
-        FailureModel model = rule is ByzantineRule ? new Byzantine(1) : CrashStop.Instance;
+        FailureModel model = rule is ByzantineRule ? new Byzantine(1) : rule is AssignedRule ? CrashRecovery.Instance : CrashStop.Instance;
         GroupConfiguration configuration = Fabricator.SomeConfiguration(new RandomValues(3), rule, model);
         var position = new LogPosition(new LeaderEpoch(4), new LogIndex(9));
 

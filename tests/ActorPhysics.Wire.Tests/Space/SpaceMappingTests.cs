@@ -20,6 +20,7 @@ public class SpaceMappingTests
     public static TheoryData<QuorumShape> Shapes => new(
         MajorityShape.Instance,
         new FlexibleShape(4, 2),
+        new AssignedShape(2),
         new FailureDomainShape(),
         new FailureDomainShape(4, 3),
         new FailureDomainShape(CommitDomains: 3),
@@ -105,9 +106,9 @@ public class SpaceMappingTests
             InitialShards = 3,
             InitialSplits = [SpaceKey.OfText("g"), SpaceKey.OfText("p")],
             Replicas = 4,
-            Witnesses = 1,
+            Witnesses = shape is AssignedShape ? 0 : 1,
             Quorums = shape,
-            FailureModel = shape is ByzantineShape ? new Byzantine(1) : CrashStop.Instance,
+            FailureModel = shape is ByzantineShape ? new Byzantine(1) : shape is AssignedShape ? CrashRecovery.Instance : CrashStop.Instance,
         };
 
         Protos.SpaceSettings message = Protos.SpaceSettings.Parser.ParseFrom(SpaceMapping.ToMessage(settings).ToByteArray());

@@ -47,6 +47,9 @@ internal sealed class Findings(HoconObject? akkaDefaults = null)
 
     public void Saw(string key, SourceLocation location) => _locations[key] = location;
 
+    /// <summary>Whether an element of a list has this key from the list's defaults.</summary>
+    public bool IsInherited(string key, string defaultKey) => _locations.TryGetValue(defaultKey, out SourceLocation source) && source == _locations.GetValueOrDefault(key);
+
     public void Add(string key, SourceLocation location, string message)
     {
         _wrong.Add(key);

@@ -13,10 +13,11 @@ internal sealed partial class LeaderRole
         _authority = other._authority;
         _replicator = new Replicator(parts.State);
         _peers = other._peers.ConvertAll(static peer => peer.Fork());
-        _reads = other._reads.Fork(parts.State, parts.Roles.Applier, _peers);
+        _inSync = other._inSync?.Fork(parts.State, _peers);
+        _reads = other._reads.Fork(parts.State, parts.Roles.Applier, _peers, _inSync);
         _repairs = other._repairs.Fork(parts.State, _reads);
         _membership = new MembershipDriver(parts.State);
-        _silence = other._silence.Fork(parts.State, parts.Roles.Applier, _peers, _reads, _repairs);
+        _silence = other._silence.Fork(parts.State, parts.Roles.Applier, _peers, _reads, _repairs, _inSync);
         _held = [.. other._held];
         _transfer = other._transfer;
         _latestTime = other._latestTime;
@@ -42,5 +43,6 @@ internal sealed partial class LeaderRole
         _transfer?.DigestTo(digest);
         digest.Add(_latestTime.UnixMilliseconds);
         _wet.DigestTo(digest);
+        _inSync?.DigestTo(digest);
     }
 }

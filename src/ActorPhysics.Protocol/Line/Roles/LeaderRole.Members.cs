@@ -42,6 +42,16 @@ internal sealed partial class LeaderRole
 
     private void GoOnWithMembership()
     {
+        if (_inSync is { DelaysMembership: true })
+        {
+            if (_inSync.Successor is { } backup)
+            {
+                HandOver(backup.Peer);
+            }
+
+            return;
+        }
+
         if (_membership.NextStep(_peers) is { } next)
         {
             Configure(next, []);

@@ -6,6 +6,7 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -43,7 +44,7 @@ internal sealed partial class LeaderRole : Role
     private LogTime _latestTime;
     private readonly WetCommands _wet;
 
-    public LeaderRole(ReplicaState state, IRoleSwitch roles, AuthorityCertificate authority)
+    public LeaderRole(ReplicaState state, IRoleSwitch roles, AuthorityCertificate authority, Assignment? assignment)
         : base(state, roles)
     {
         _authority = authority;
@@ -51,10 +52,11 @@ internal sealed partial class LeaderRole : Role
         _peers = [.. state.Configuration.Members
             .Where(member => member.Replica != state.Self)
             .Select(ProgressOf)];
-        _reads = new LeaderReads(state, roles.Applier, _peers);
+        _inSync = assignment is null ? null : new InSyncSet(state, _peers, assignment);
+        _reads = new LeaderReads(state, roles.Applier, _peers, _inSync);
         _repairs = new RepairDesk(state, _reads);
         _membership = new MembershipDriver(state);
-        _silence = new LeaderSilence(state, roles.Applier, _peers, _reads, _repairs);
+        _silence = new LeaderSilence(state, roles.Applier, _peers, _reads, _repairs, _inSync);
         _wet = new WetCommands();
         _held = new LogIndex[state.Configuration.Quorums.Members.Length];
     }
@@ -110,6 +112,11 @@ internal sealed partial class LeaderRole : Role
             return;
         }
 
+        if (_inSync is not null && !StaysPrimary(_inSync))
+        {
+            return;
+        }
+
         if (!HasQuorum())
         {
             Roles.Follow(State.Epoch, ReplicaId.None, "no commit quorum was heard for an election timeout");
@@ -153,6 +160,7 @@ internal sealed partial class LeaderRole : Role
         {
             case AppendAccepted accepted:
                 _replicator.OnAccepted(peer, accepted);
+                OnProgressOf(peer.Peer);
                 AdvanceCommit();
                 if (Leads)
                 {
@@ -160,6 +168,9 @@ internal sealed partial class LeaderRole : Role
                 }
 
                 OrderTransfer();
+                break;
+            case AppendConflict conflict when _inSync?.Withholds(peer, conflict) == true:
+                ReviewInSync();
                 break;
             case AppendConflict conflict:
                 _replicator.OnConflict(peer, conflict);
@@ -199,6 +210,7 @@ internal sealed partial class LeaderRole : Role
 
     public override void OnDurable()
     {
+        OnProgressOf(State.Self);
         AdvanceCommit();
         OrderTransfer();
     }
@@ -216,6 +228,12 @@ internal sealed partial class LeaderRole : Role
         if (_transfer is not null || IsRemoved)
         {
             State.Emit(new RefuseRequests(write.Requests, Refusal.NotLeader, State.Self));
+            return;
+        }
+
+        if (_inSync?.Shortage is { } shortage)
+        {
+            State.Emit(new RefuseRequests(write.Requests, Refusal.Unavailable, State.Self, shortage));
             return;
         }
 
@@ -264,8 +282,15 @@ internal sealed partial class LeaderRole : Role
             return;
         }
 
+        if (_inSync?.Contains(target) == false)
+        {
+            State.Emit(new RefuseRequests([transfer.Request], Refusal.TransferFailed, State.Self, $"{target} is not in the in-sync set"));
+            return;
+        }
+
         Stir();
         _transfer = new LeadershipTransfer(transfer.Request, target, State.Now + State.PeerTimeout);
+        _inSync?.Review(always: true);
         _replicator.Feed(peer);
         OrderTransfer();
     }
@@ -279,68 +304,12 @@ internal sealed partial class LeaderRole : Role
         }
     }
 
-    public override void OnPeerConnected(ReplicaId peer)
-    {
-        if (_peers.Find(candidate => candidate.Peer == peer) is { } progress)
-        {
-            progress.Connected = true;
-            if (IsAsleep)
-            {
-                // What it missed while it was away is looked for when the group wakes.
-                _silence.AwaitWord();
-                progress.ForgetCommit();
-                if (progress.Mode == ReplicationMode.Replicate)
-                {
-                    progress.Probe(progress.Match.Next);
-                }
-            }
-            else
-            {
-                StartOver(progress);
-                Stir(isWork: false);
-            }
-        }
-    }
-
-    public override void OnPeerDisconnected(ReplicaId peer)
-    {
-        if (_peers.Find(candidate => candidate.Peer == peer) is { } progress)
-        {
-            progress.Connected = false;
-        }
-
-        if (IsAsleep && !_silence.ReachesQuorum)
-        {
-            // Check-quorum takes its course again.
-            Stir(isWork: false);
-        }
-    }
-
     public override void OnSnapshotChunkRead(SnapshotChunkRead chunk)
     {
         if (_peers.Find(candidate => candidate.Peer == chunk.Peer) is { } peer)
         {
             _replicator.OnChunkRead(peer, chunk);
         }
-    }
-
-    /// <summary>A peer may restart so quickly that no connection is seen to break; its new process is known by its run.</summary>
-    private void NoteRun(PeerProgress peer, ReplicaRun run)
-    {
-        bool restarted = peer.Run != default && run != peer.Run;
-        peer.Run = run;
-        if (restarted)
-        {
-            StartOver(peer);
-            Stir(isWork: false);
-        }
-    }
-
-    /// <summary>What was in flight died with the old connection or process (Pitfall 18), and so did what that process knew of the trunk.</summary>
-    private void StartOver(PeerProgress peer)
-    {
-        peer.ForgetCommit();
-        _replicator.Retry(peer);
     }
 
     private void OnConfirmation(PeerProgress peer, HeartbeatAnswer answer)
@@ -381,12 +350,14 @@ internal sealed partial class LeaderRole : Role
         }
 
         LogIndex frontier = State.Configuration.Quorums.CommitFrontier(_held);
+        frontier = _inSync?.CommitFrontier() ?? frontier;
         if (frontier <= State.Boundaries.Committed || State.Log.EpochAt(frontier) != State.Epoch)
         {
             return;
         }
 
         CommitEvidence evidence = CommitEvidence.Gather(State.Configuration, new LogPosition(State.Epoch, frontier), State.Self, _held);
+        evidence = _inSync is null ? evidence : evidence with { InSync = _inSync.Required };
         CommitCertificate certificate = CommitCertificate.TryProve(evidence, State.Configuration, out CertificateRefusal? refusal)
             ?? throw new InvariantViolationException("CertificateValidity", $"{frontier} is held by a commit quorum but proves no commit: {refusal}");
         State.Commit(certificate, LogMatch.OfLeader(_authority, State.Log.End));
@@ -462,7 +433,7 @@ internal sealed partial class LeaderRole : Role
 
     private void OrderTransfer()
     {
-        if (Leads && _transfer is { } transfer)
+        if (Leads && _transfer is { } transfer && _inSync?.MaySucceed(transfer.Target) != false)
         {
             OrderTransfer(transfer);
         }

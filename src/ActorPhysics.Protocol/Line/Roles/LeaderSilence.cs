@@ -2,6 +2,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -18,7 +19,7 @@ namespace ActorPhysics.Protocol.Line.Roles;
 /// whom the leader can reach, in place of heartbeats; it begins when all of those have agreed, so nobody waits for a sign of life that will not come.
 /// Nobody's promise ends early for it, and the lease is let go before the offer.
 /// </summary>
-internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOnlyList<PeerProgress> peers, LeaderReads reads, RepairDesk repairs)
+internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOnlyList<PeerProgress> peers, LeaderReads reads, RepairDesk repairs, InSyncSet? inSync)
 {
     // How many election timeouts a member whose connection is back may take to speak first.
     private const int ReturnPatience = 4;
@@ -46,13 +47,14 @@ internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOn
                 reached = peer.Connected && peer.Position >= 0 ? reached.With(peer.Position) : reached;
             }
 
-            return state.Configuration.Quorums.IsCommitQuorum(reached);
+            return inSync?.Required.IsSubsetOf(reached) ?? state.Configuration.Quorums.IsCommitQuorum(reached);
         }
     }
 
     private bool IsDue => state.Options.QuiesceAfter is { } patience
         && state.Now.Since(_busyAt) >= patience
         && state.IsLevel
+        && inSync is not { IsSettled: false }
         && state.LatestCommit?.Frontier == state.Log.Tail
         && state.Configuration.Stage == MembershipStage.Settled
         && state.Configuration.MayLead(state.Self)
@@ -147,6 +149,7 @@ internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOn
 
         if (IsAsleep)
         {
+            inSync?.OnWoken();
             foreach (PeerProgress peer in peers)
             {
                 // It was told to say nothing.
@@ -182,8 +185,8 @@ internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOn
         IsAsleep = IsDue;
     }
 
-    public LeaderSilence Fork(ReplicaState forked, Applier forkedApplier, IReadOnlyList<PeerProgress> forkedPeers, LeaderReads forkedReads, RepairDesk forkedRepairs) =>
-        new(forked, forkedApplier, forkedPeers, forkedReads, forkedRepairs)
+    public LeaderSilence Fork(ReplicaState forked, Applier forkedApplier, IReadOnlyList<PeerProgress> forkedPeers, LeaderReads forkedReads, RepairDesk forkedRepairs, InSyncSet? forkedSet) =>
+        new(forked, forkedApplier, forkedPeers, forkedReads, forkedRepairs, forkedSet)
         {
             _busyAt = _busyAt,
             _offeredAt = _offeredAt,

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -94,6 +95,16 @@ internal abstract class Role(ReplicaState state, IRoleSwitch roles)
     public virtual void OnMembership(MembershipRequested change) =>
         State.Emit(new RefuseRequests([change.Request], Refusal.NotLeader, State.Leader));
 
+    /// <summary>Under assigned authority: the assignment, if this role knows it.</summary>
+    public virtual Assignment? Assignment => null;
+
+    /// <summary>Under assigned authority: what keeps the group from taking writes, if this role knows.</summary>
+    public virtual string? Obstacle => null;
+
+    public virtual void OnConfigGroupAnswered(ConfigGroupAnswered answer)
+    {
+    }
+
     public virtual void OnPeerConnected(ReplicaId peer)
     {
     }
@@ -131,7 +142,10 @@ internal interface IRoleSwitch
     void VoteFor(ReplicaId successor, LogPosition tail);
 
     /// <summary>Lead the current epoch.</summary>
-    void Lead(Core.Certificates.AuthorityCertificate authority);
+    void Lead(Core.Certificates.AuthorityCertificate authority, Assignment? assignment = null);
+
+    /// <summary>Open the next epoch and ask the config group for it.</summary>
+    void Claim(ReplicaId suspect);
 
     Applier Applier { get; }
 }

@@ -5,6 +5,8 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
@@ -192,6 +194,14 @@ internal sealed class ReplicaState
     public Envelope EnvelopeTo(ReplicaId to) => new(Configuration.Group, Configuration.Incarnation, Self, Run, to, Epoch) { Stamp = Stamp };
 
     public void Emit(LineEffect effect) => Effects.Add(effect);
+
+    /// <returns>The request, by which its answer is recognized.</returns>
+    public AskConfigGroup AskConfigGroup(ConfigCommand? command)
+    {
+        var request = new AskConfigGroup(Configuration.Group, Configuration.Incarnation, command);
+        Emit(request);
+        return request;
+    }
 
     /// <summary>
     /// Sends without waiting for a record, unless the very epoch that the message names is not durable yet: before that the replica must not

@@ -23,6 +23,12 @@ internal sealed class Voter(ReplicaState state, IRoleSwitch roles)
             return;
         }
 
+        if (state.Configuration.Quorums.IsAssigned && !state.MayStand)
+        {
+            // One refusal holds a claim back, and this replica cannot become primary instead.
+            return;
+        }
+
         bool granted = request.ProspectiveEpoch > state.Epoch
             && request.ProspectiveEpoch > state.VoteFloor
             && state.MayVote

@@ -2,6 +2,7 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Sessions;
@@ -24,6 +25,9 @@ internal sealed class ConfigBook(SimulatedGroup group)
     private int _next;
 
     public ConfigState State { get; private set; } = ConfigState.Empty;
+
+    /// <summary>Every assignment that was ever decided.</summary>
+    public HashSet<Assignment> Assignments { get; } = [];
 
     /// <summary>How often each kind of change came to its end.</summary>
     public IReadOnlyDictionary<string, int> Ends => _ends;
@@ -73,6 +77,11 @@ internal sealed class ConfigBook(SimulatedGroup group)
             {
                 group.Observatory.Trace?.Note($"-- {place.Coordinate.Index}: {asked}");
                 Count(before, asked);
+                if (result.Assignment is { } assigned)
+                {
+                    Assignments.Add(assigned);
+                }
+
                 RequireOrder(before, asked);
                 RequireWhole(asked);
             }
@@ -91,6 +100,8 @@ internal sealed class ConfigBook(SimulatedGroup group)
             NoteNode { AbsentSince: not null } => "NodeAbsent",
             DrainNode { Drain: true } => "Drain",
             DeleteSpace => "SpaceDeleted",
+            ClaimPrimary => "PrimaryAssigned",
+            ChangeInSync => "InSyncChanged",
             _ => null,
         };
         if (kind is not null)

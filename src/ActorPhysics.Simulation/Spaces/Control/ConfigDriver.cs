@@ -20,6 +20,7 @@ internal sealed class ConfigDriver : ISpaceDriver
     private readonly SpaceRun _run;
     private readonly ControlPlan _plan;
     private readonly ConfigBook _book;
+    private readonly AssignmentJudge _assignments;
     private readonly SpaceOperator _operator;
     private readonly ReplicaMover _mover;
     private readonly SeededRandom _random;
@@ -29,6 +30,7 @@ internal sealed class ConfigDriver : ISpaceDriver
     {
         (_run, _plan, _random) = (run, plan, random);
         _book = new ConfigBook(run.Find(SpaceRun.ConfigGroup)!);
+        _assignments = new AssignmentJudge(run, _book);
         _operator = new SpaceOperator(run, _book, random.Fork());
         _mover = new ReplicaMover(run, random.Fork());
     }
@@ -81,7 +83,11 @@ internal sealed class ConfigDriver : ISpaceDriver
 
     public bool IsLiving(GroupId group) => group == SpaceRun.ConfigGroup || State.Groups.ContainsKey(group);
 
-    public void Watch() => _book.CatchUp();
+    public void Watch()
+    {
+        _book.CatchUp();
+        _assignments.Watch();
+    }
 
     /// <summary>What the operator was told is what was decided.</summary>
     public void Judge() => _operator.Judge();
@@ -158,7 +164,7 @@ internal sealed class ConfigDriver : ISpaceDriver
         return change.Wish switch
         {
             ControlWish.Grow => members.Length < 4 ? new AddReplica(group, to, MemberRole.Voter, Reason) : null,
-            ControlWish.Shrink => members.Length > 3 ? new RemoveReplica(group, from, Reason) : null,
+            ControlWish.Shrink => members.Length > _run.Plan.Replicas ? new RemoveReplica(group, from, Reason) : null,
             ControlWish.Transfer => new TransferLeader(group, from, members[_random.Below(members.Length)].Node, Reason),
             _ => new ReplaceReplica(group, from, to, Reason),
         };
@@ -182,6 +188,7 @@ internal sealed class ConfigDriver : ISpaceDriver
             : state.Nodes.Count < _run.Plan.Nodes ? $"only {state.Nodes.Count} nodes are registered"
             : state.Nodes.Values.FirstOrDefault(node => node.AbsentSince is not null) is { } absent ? $"{absent.Node} is taken for absent"
             : Undrained(state) is { } drain ? drain
+            : _assignments.Unfinished() is { } outOfSync ? outOfSync
             : _mover.Describe() is { } move ? move
             : Leftover() is { } leftover ? $"{leftover.Subject.Id} of {leftover.Group.Founding.Group}, which is over, lives on {leftover.Node.Node}"
             : null;

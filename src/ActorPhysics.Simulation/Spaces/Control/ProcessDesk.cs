@@ -51,6 +51,7 @@ internal sealed class ProcessDesk : IProcessDesk, INodeDirectory, ISupervisionLi
             Reported);
         _door = new ProcessDoor(node, new OrderDesk(SpaceRun.ConfigGroup, group => node.Find(group)?.Actor, _hosting, courier, () => _reporter, () => _actor));
         Requests.Door = _door;
+        Assignments = new AssignmentClient(Requests, SpaceRun.ConfigGroup, () => node.Space.Nodes.Select(known => known.Node).OrderBy(known => known != node.Node));
         _outboxes = node.Space.Outside is { } outside ? new OutboxActors(outside, Requests, loop, this, node.Effects) : null;
         _reporter.Start();
         if (node.Space.Plan.Transactions is { } transactions)
@@ -63,6 +64,8 @@ internal sealed class ProcessDesk : IProcessDesk, INodeDirectory, ISupervisionLi
     }
 
     public ProcessRequests Requests { get; }
+
+    public AssignmentClient Assignments { get; }
     public ProcessDoor OwnDoor => _door;
     public IRequestReplies Door => _door;
 
