@@ -9,6 +9,7 @@
 - { name: Evolve a machine, href: evolving-a-machine.md }
 - { name: Test a machine, href: testing-your-state-machine.md }
 - { name: Read and write levels, href: levels.md }
+- { name: Byzantine groups, href: byzantine.md }
 - { name: Causal spaces, href: causal-spaces.md }
 - { name: Transactions, href: transactions.md }
 - { name: Streams, href: streams.md }
@@ -60,6 +61,7 @@
     - href: design/akka-io.md
     - href: design/backup.md
     - href: design/bad-commands.md
+    - href: design/byzantine.md
     - href: design/causal.md
     - href: design/checking.md
     - href: design/disk-storage.md

@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli;
@@ -12,6 +13,8 @@ namespace ActorPhysics.Cli;
 internal sealed class ClusterAccess
 {
     private readonly TlsCommandLine _tls = new();
+    private readonly Option<string> _publicKeys = EnvironmentOption.Create("--public-keys", "For a Byzantine group: its public keys file, which also names the default group.");
+    private readonly Option<string> _signingKey = EnvironmentOption.Create("--signing-key", "For a Byzantine group: the client's private key.");
 
     public Option<string> Nodes { get; } = EnvironmentOption.Create(
         "--nodes", "Some nodes of the cluster as host:port, separated by commas; one that answers is enough.", "127.0.0.1:7101", "-n");
@@ -37,6 +40,9 @@ internal sealed class ClusterAccess
     {
         command.Options.Add(Nodes);
         _tls.AddTo(command, Nodes.Recursive);
+        _publicKeys.Recursive = _signingKey.Recursive = Nodes.Recursive;
+        command.Options.Add(_publicKeys);
+        command.Options.Add(_signingKey);
         command.Options.Add(TimeoutSeconds);
         if (withGroup)
         {
@@ -45,7 +51,8 @@ internal sealed class ClusterAccess
         }
     }
 
-    public GroupId GroupOf(ParseResult parsed) => new(parsed.GetValue(Group));
+    public GroupId GroupOf(ParseResult parsed) =>
+        parsed.GetResult(Group) is { Implicit: true } && parsed.GetValue(_publicKeys) is { Length: > 0 } keys ? GroupKeys.Load(keys).Group : new(parsed.GetValue(Group));
 
     /// <summary>Applies a kv command about a key in the space, where one is named, or the group.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> WriteAsync(ActorPhysicsClient client, ParseResult parsed, string key, ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
@@ -71,6 +78,12 @@ internal sealed class ClusterAccess
         const int PartsOfTimeout = 4;
         var timeout = TimeSpan.FromSeconds(parsed.GetValue(TimeoutSeconds));
         var options = new ClientOptions { Nodes = ParseNodes(parsed.GetValue(Nodes)!), Name = "actorphysics-cli", RequestTimeout = timeout, Tls = _tls.OptionsOf(parsed) };
+        options = (parsed.GetValue(_publicKeys) ?? "", parsed.GetValue(_signingKey) ?? "") switch
+        {
+            ("", "") => options,
+            ("", _) or (_, "") => throw new ArgumentException("a Byzantine group needs both --public-keys and --signing-key"),
+            var (keys, key) => options with { Credentials = [new GroupCredentials(GroupKeys.Load(keys), SigningKey.Load(key))] },
+        };
 
         // Who is told to try for long may find a busy machine on which connecting takes its time, too.
         return timeout / PartsOfTimeout > options.ConnectTimeout ? options with { ConnectTimeout = timeout / PartsOfTimeout } : options;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli;
 
@@ -8,6 +9,11 @@ namespace ActorPhysics.Cli;
 internal static class LocalClusterFiles
 {
     private const string CommonName = "cluster.conf";
+    private const string ByzantineSetting = $", failure-model = {LocalByzantineFiles.Model}";
+
+    public static bool Exist(string folder) => File.Exists(Path.Combine(folder, CommonName));
+
+    public static string NewClusterId() => $"local-{Guid.NewGuid():N}";
 
     /// <returns>The file of each node.</returns>
     public static string[] Write(string folder, int nodes, int basePort, string? include, bool withSpaces, int? httpPort = null)
@@ -16,7 +22,7 @@ internal static class LocalClusterFiles
         if (!File.Exists(common))
         {
             // Kept from run to run: the cluster's name is part of every data folder.
-            File.WriteAllText(common, Common(nodes, basePort, include, BackupFile.SettingsIn(folder), withSpaces));
+            File.WriteAllText(common, Common(nodes, basePort, include, BackupFile.SettingsIn(folder), withSpaces, LocalByzantineFiles.KeysIn(folder)));
         }
 
         var files = new string[nodes];
@@ -24,13 +30,13 @@ internal static class LocalClusterFiles
         {
             files[node - 1] = Path.Combine(folder, $"n{node}.conf");
             string http = httpPort is null ? "" : string.Create(CultureInfo.InvariantCulture, $"actorphysics.http.address = \"127.0.0.1:{httpPort + node - 1}\"\n");
-            File.WriteAllText(files[node - 1], OneNode(folder, node) + http);
+            File.WriteAllText(files[node - 1], OneNode(folder, node) + LocalByzantineFiles.SettingsOf(folder, node) + http);
         }
 
         return files;
     }
 
-    private static string Common(int nodes, int basePort, string? include, string? restored, bool withSpaces)
+    private static string Common(int nodes, int basePort, string? include, string? restored, bool withSpaces, KeyFolder? keys)
     {
         var text = new StringBuilder();
         text.Append("# A cluster of node processes on this machine. Written once; change it while the cluster is stopped.\n");
@@ -40,7 +46,11 @@ internal static class LocalClusterFiles
         }
         else if (withSpaces)
         {
-            text.Append(Groups(nodes));
+            text.Append(Groups(nodes, keys is null ? "" : ByzantineSetting));
+        }
+        else if (keys is not null)
+        {
+            text.Append($"actorphysics.groups = [ {{ id = 1, name = main{ByzantineSetting} }} ]\n");
         }
 
         if (include is not null)
@@ -49,7 +59,7 @@ internal static class LocalClusterFiles
         }
 
         text.Append("actorphysics {\n  cluster {\n");
-        text.Append(restored is null ? $"    id = \"local-{Guid.NewGuid():N}\"\n" : "").Append("    nodes = [\n");
+        text.Append(restored is null ? $"    id = \"{(keys is null ? NewClusterId() : GroupKeys.Load(keys.PublicKeys).Cluster)}\"\n" : "").Append("    nodes = [\n");
         for (int node = 1; node <= nodes; node++)
         {
             text.Append(CultureInfo.InvariantCulture, $"      {{ id = {node}, name = \"n{node}\", address = \"127.0.0.1:{basePort + node - 1}\" }}\n");
@@ -60,7 +70,7 @@ internal static class LocalClusterFiles
     }
 
     /// <summary>One group for keys of no space, on all nodes, and the config group on an odd number of them, five at most. What is included may say otherwise.</summary>
-    private static string Groups(int nodes)
+    private static string Groups(int nodes, string ofMain)
     {
         const int MostConfigMembers = 5;
         int members = Math.Min(nodes % 2 == 0 ? nodes - 1 : nodes, MostConfigMembers);
@@ -68,7 +78,7 @@ internal static class LocalClusterFiles
             actorphysics {
               config.group = 2
               groups = [
-                { id = 1, name = main, members = [{{Numbers(nodes)}}] }
+                { id = 1, name = main, members = [{{Numbers(nodes)}}]{{ofMain}} }
                 { id = 2, name = config, machine = config, members = [{{Numbers(members)}}] }
               ]
             }

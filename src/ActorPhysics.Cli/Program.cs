@@ -57,6 +57,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     BackupCommands.CreateBackup(),
     BackupCommands.CreateRestore(),
     VerifyCommand.Create(),
+    KeysCommand.Create(),
     QuarantineCommand.Create(),
     OutboxCommand.Create(),
     NodesCommand.Create(),

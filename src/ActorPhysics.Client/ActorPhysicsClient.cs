@@ -66,6 +66,9 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         options = options.WithFiniteTimeouts();
         options.Validate();
+
+        // Otherwise the first node to answer decides, and it may lie.
+        options = options is { Cluster.IsKnown: false, Credentials: [var first, ..] } ? options with { Cluster = first.PublicKeys.ClusterId } : options;
         var core = new ClientCore(options);
         try
         {
@@ -423,6 +426,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
             }
         }
 
+        troubles.AddRange(core.Options.Credentials.Take(1).Select(each => $"The public keys are those of cluster '{each.PublicKeys.Cluster}'."));
         throw new ClusterUnreachableException($"No node answered. {string.Join(" ", troubles)}");
     }
 }

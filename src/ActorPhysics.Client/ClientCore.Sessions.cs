@@ -1,3 +1,4 @@
+using ActorPhysics.Client.Bft;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
@@ -12,6 +13,8 @@ namespace ActorPhysics.Client;
 /// <summary>Sessions of the client, and the way of a request once it is numbered.</summary>
 internal sealed partial class ClientCore
 {
+    private Dictionary<GroupId, BftChannel> ByzantineGroups => field ??= Options.Credentials.ToDictionary(each => each.PublicKeys.Group, each => new BftChannel(this, each));
+
     /// <summary>The session for a group's commands; a new one when the last has expired.</summary>
     public ClientSession SessionWith(GroupId group)
     {
@@ -63,6 +66,12 @@ internal sealed partial class ClientCore
             // Numbered by a session that is gone, and never sent: the next session may number it anew.
             request.Sequence = default;
             Place(request);
+            return;
+        }
+
+        if (ByzantineGroups.TryGetValue(request.Group, out BftChannel? channel))
+        {
+            channel.TrySend(request, Now);
             return;
         }
 

@@ -24,6 +24,9 @@ public sealed record ClientOptions
     /// <summary>Without it only loopback addresses are dialled.</summary>
     public ClientTlsOptions? Tls { get; init; }
 
+    /// <summary>The keys for each Byzantine group that the client uses. They also name the expected cluster.</summary>
+    public ImmutableArray<GroupCredentials> Credentials { get; init; } = [];
+
     /// <summary>How long a request may take, retries included, unless the call says otherwise.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -90,6 +93,11 @@ public sealed record ClientOptions
         if (Nodes.IsDefaultOrEmpty)
         {
             throw new ArgumentException("At least one node is needed.", nameof(Nodes));
+        }
+
+        if (Credentials.IsDefault || Credentials.DistinctBy(each => each.PublicKeys.Group).Count() != Credentials.Length)
+        {
+            throw new ArgumentException("Each group has at most one entry.", nameof(Credentials));
         }
 
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(RequestTimeout, TimeSpan.Zero);

@@ -4,7 +4,7 @@ using ActorPhysics.Core.Coordinates;
 namespace ActorPhysics.Actors.Founding;
 
 /// <param name="IsFounder">Whether the node is one of the group's founding members.</param>
-internal sealed record ManifestGroup(GroupId Id, string Name, bool IsFounder);
+internal sealed record ManifestGroup(GroupId Id, string Name, bool IsFounder, bool IsByzantine = false);
 
 /// <summary>
 /// The settings that decide which stored data a node opens, as of its last successful start. A replica cannot notice an edit that keeps it from
@@ -33,6 +33,12 @@ internal sealed record NodeManifest(string Cluster, NodeId Node, GroupId ConfigG
             {
                 return $"Group '{group.Name}' had id {former.Id.Value} and has id {group.Id.Value} now, so it would start empty. Set id = {former.Id.Value}. "
                     + "To give the name to a new group, first start once without it.";
+            }
+
+            if (byId[group.Id].Any(before => before.IsByzantine != group.IsByzantine))
+            {
+                return $"Group '{group.Name}' was {(group.IsByzantine ? "not " : "")}founded with failure-model = byzantine, and a group's failure model never changes. "
+                    + "Put the setting back, and copy the data to a new group through a client.";
             }
 
             if (byId[group.Id].Any(before => before.IsFounder != group.IsFounder))
@@ -71,6 +77,12 @@ internal sealed record NodeManifest(string Cluster, NodeId Node, GroupId ConfigG
                 groups.Add(new ManifestGroup(new GroupId(reader.ReadUInt64()), reader.ReadString(), reader.ReadBoolean()));
             }
 
+            while (reader.BaseStream.Position < bytes.Length)
+            {
+                ulong byzantine = reader.ReadUInt64();
+                groups = groups.ConvertAll(group => group.Id.Value == byzantine ? group with { IsByzantine = true } : group);
+            }
+
             return manifest with { Groups = [.. groups] };
         }
         catch (Exception fault) when (fault is IOException or FormatException)
@@ -94,6 +106,12 @@ internal sealed record NodeManifest(string Cluster, NodeId Node, GroupId ConfigG
             writer.Write(group.Id.Value);
             writer.Write(group.Name);
             writer.Write(group.IsFounder);
+        }
+
+        // Last, so that the bytes are unchanged without such groups.
+        foreach (ManifestGroup group in Groups.Where(group => group.IsByzantine))
+        {
+            writer.Write(group.Id.Value);
         }
 
         return bytes.ToArray();

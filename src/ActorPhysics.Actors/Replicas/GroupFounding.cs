@@ -1,12 +1,10 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.ComponentModel;
-using System.Security.Cryptography;
-using System.Text;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Actors.Replicas;
 
@@ -18,12 +16,7 @@ public static class GroupFounding
     public static ReplicaId ReplicaOn(NodeId node) => new(node.Value);
 
     /// <summary>The number that stands for a name; never 0.</summary>
-    public static ulong NumberOf(string name)
-    {
-        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(Encoding.UTF8.GetBytes(name), hash);
-        return BinaryPrimitives.ReadUInt64LittleEndian(hash) | 1;
-    }
+    public static ulong NumberOf(string name) => NameHash.Of(name);
 
     /// <param name="cluster">Its name: groups of other clusters are other groups.</param>
     /// <param name="nodes">Each holds the replica of its own number.</param>

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
@@ -37,6 +38,11 @@ internal sealed class SystemClient
             Nodes = [.. settings.Nodes.Select(AddressOf)],
             NearestNode = settings.Nodes.Where(node => node.Node == settings.Node).Select(node => (NodeAddress?)AddressOf(node)).FirstOrDefault(),
             ConfigGroup = settings.ConfigGroup,
+            Credentials =
+            [
+                .. settings.Options.Groups.Where(group => group is { IsByzantine: true, ClientKey: not null })
+                    .Select(group => new GroupCredentials(GroupKeys.Load(group.PublicKeys!), SigningKey.Load(group.ClientKey!))),
+            ],
             AttemptTimeout = TimeSpan.FromSeconds(2),
             MaxPendingRequests = MaxPendingRequests,
             MaxPendingBytes = MaxPendingBytes,

@@ -117,7 +117,7 @@ internal sealed class AkkaOptionsReader
     {
         foreach ((int index, GroupSettings group) in options.Groups.Index())
         {
-            if (group is not { Quorum.Kind: QuorumKind.Majority, FailureModel: GroupFailureModel.CrashRecovery })
+            if (group is not { Quorum.Kind: QuorumKind.Majority, FailureModel: GroupFailureModel.CrashRecovery or GroupFailureModel.Byzantine })
             {
                 const string Problem = "quorum and failure-model are ignored: in Akka.NET a configured group is founded with majorities and crash-recovery; a space may have others";
                 options = options with

@@ -20,7 +20,7 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
         settings.Cluster,
         settings.Node,
         settings.ConfigGroup,
-        [.. settings.Groups.Select(group => new ManifestGroup(group.Id, group.Name, group.Members.Contains(settings.Node)))],
+        [.. settings.Options.Groups.Select(group => new ManifestGroup(group.Id, group.Name, group.Members.Contains(settings.Node), group.IsByzantine))],
         (uint)GroupFounding.NumberOf($"{settings.SnapshotStore} {system.Settings.Config.GetConfig(settings.SnapshotStore)?.Root}"));
 
     private NodeManifest? _ofNode;

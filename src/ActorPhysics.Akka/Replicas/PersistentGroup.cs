@@ -19,7 +19,7 @@ namespace ActorPhysics.Akka.Replicas;
 /// <summary>Runs each replica in a <see cref="ReplicaActor"/>, as a child of the node's actor.</summary>
 internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings Settings, NodeRoster Roster, ManifestStore Manifest, CancellationToken Stopping) : IReplicaFactory
 {
-    private readonly Dictionary<JournalStreamId, CausalStream> _causal = [];
+    private readonly Dictionary<JournalStreamId, AttachedStream> _attached = [];
     private int _children;
 
     /// <inheritdoc cref="JournalRegistry.Owners"/>
@@ -36,16 +36,17 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 
     public ReplicaStorage Open(JournalStreamId replica) => OfflineStream.Open((ExtendedActorSystem)Context.System, Settings, replica, Owners, Stopping);
 
-    public void Open(NodeCore node, HostedCausalReplica replica)
+    public void Open(NodeCore node, IAttachedReplica replica)
     {
-        if (_causal.Count == 0)
+        bool isCausal = replica is HostedCausalReplica;
+        if (isCausal && !_attached.Keys.Any(known => node.Registry.Causal.ContainsKey(known.Group)))
         {
             SystemChecks.WarnIfDowningEndsCausalReplica(Context.System, replica.Name);
         }
 
-        CausalStream stream = _causal[replica.Stream] = _causal.GetValueOrDefault(replica.Stream) ?? new CausalStream(replica.Name, replica.Stream);
-        Props props = Props.Create(() => new CausalReplicaActor(replica, stream, this)).WithDispatcher(PhysicsDispatcher.Id);
-        IActorRef child = Context.ActorOf(props, $"causal-{stream.Name}-{++_children}");
+        AttachedStream stream = _attached[replica.Stream] = _attached.GetValueOrDefault(replica.Stream) ?? new AttachedStream(replica.Name, replica.Stream);
+        Props props = Props.Create(() => new AttachedReplicaActor(replica, stream, this)).WithDispatcher(PhysicsDispatcher.Id);
+        IActorRef child = Context.ActorOf(props, $"{(isCausal ? "causal" : "byzantine")}-{stream.Name}-{++_children}");
         replica.OnEnded = _ => Context.Stop(child);
     }
 

@@ -25,20 +25,22 @@ internal static class ClusterCommand
         var host = new Option<NodeHost?>("--host") { Description = "Standalone nodes or Akka.NET actor systems. By default what --data holds, else standalone." };
         var journal = new Option<string?>("--journal") { Description = "With --host akka: SQLite or the write-ahead log. By default what --data holds, else sql." };
         journal.AcceptOnlyFromAmong("sql", "wal");
+        var model = new Option<string?>("--failure-model") { Description = "Of the main group. Byzantine needs 4 nodes or more, and makes keys. By default what --data holds, else crash-recovery." };
+        model.AcceptOnlyFromAmong(LocalByzantineFiles.DefaultModel, LocalByzantineFiles.Model);
         var command = new Command(
             "cluster",
             "Start node processes on loopback, print a line when they are ready, stop them on Ctrl-C. Example: actorphysics cluster --nodes 3 --data ./data --base-port 7101")
         {
-            nodes, data, basePort, config, restart, spaces, httpPort, format, host, journal,
+            nodes, model, data, basePort, config, restart, spaces, httpPort, format, host, journal,
         };
         command.SetAction((parsed, _) => RunAsync(
-            parsed.GetValue(nodes), parsed.GetValue(data)!, parsed.GetValue(basePort), parsed.GetValue(config), parsed.GetValue(restart), parsed.GetValue(spaces),
+            parsed.GetValue(nodes), parsed.GetValue(model), parsed.GetValue(data)!, parsed.GetValue(basePort), parsed.GetValue(config), parsed.GetValue(restart), parsed.GetValue(spaces),
             parsed.GetValue(httpPort), parsed.GetValue(format), LocalAkkaFiles.HostOf(parsed.GetValue(data)!, parsed.GetValue(host)), parsed.GetValue(journal)));
         return command;
     }
 
     private static async Task<int> RunAsync(
-        int count, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format, NodeHost host, string? journal)
+        int count, string? model, string data, int basePort, string? config, bool restart, bool withSpaces, int? httpPort, LogFormat format, NodeHost host, string? journal)
     {
         if (journal is not null && host != NodeHost.Akka)
         {
@@ -59,6 +61,7 @@ internal static class ClusterCommand
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using PosixSignalRegistration hungUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
+        LocalByzantineFiles.Prepare(data, count, model);
         Directory.CreateDirectory(data);
         string[] files = LocalClusterFiles.Write(Path.GetFullPath(data), count, basePort, config, withSpaces, httpPort);
         if (host == NodeHost.Akka)
@@ -69,7 +72,7 @@ internal static class ClusterCommand
         NodeProcess[] processes = [.. files.Select((file, index) => new NodeProcess($"n{index + 1}", file, restart, format: format) { Host = host })];
         Task<int>[] running = [.. processes.Select(process => process.RunAsync(stop.Token))];
         ImmutableArray<NodeAddress> addresses = [.. Enumerable.Range(0, count).Select(index => new NodeAddress("127.0.0.1", basePort + index))];
-        Task ready = AnnounceAsync(addresses, stop.Token);
+        Task ready = AnnounceAsync(addresses, LocalByzantineFiles.FlagsOf(data), stop.Token);
         Task<int> firstEnd = await Task.WhenAny(running).ConfigureAwait(false);
         int code = await firstEnd.ConfigureAwait(false);
         await stop.CancelAsync().ConfigureAwait(false);
@@ -84,14 +87,14 @@ internal static class ClusterCommand
         }
     }
 
-    private static async Task AnnounceAsync(ImmutableArray<NodeAddress> addresses, CancellationToken cancellation)
+    private static async Task AnnounceAsync(ImmutableArray<NodeAddress> addresses, string flags, CancellationToken cancellation)
     {
         string list = string.Join(",", addresses);
         while (!cancellation.IsCancellationRequested)
         {
             if (await IsReadyAsync(addresses, cancellation).ConfigureAwait(false))
             {
-                Console.WriteLine($"ready: --nodes {list}");
+                Console.WriteLine($"ready: --nodes {list}{flags}");
                 return;
             }
 

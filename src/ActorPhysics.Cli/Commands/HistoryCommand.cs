@@ -6,6 +6,7 @@ using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.History;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Membership;
+using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -57,7 +58,8 @@ internal static class HistoryCommand
     }
 
     private static int ShowStopped(string[] folders, string? group, bool asJson) => Show(
-        [.. JournalHistory.Read(folders).Where(tree => group is null || LiveHistory.IsNumbered(tree.Group, group))],
+        [.. JournalHistory.Read(folders, stream => Console.Error.WriteLine($"{stream} is left out: {BftRefusals.History}"))
+            .Where(tree => group is null || LiveHistory.IsNumbered(tree.Group, group))],
         [.. JournalHistory.ReadRecoveries(folders).Where(recovery => group is null || LiveHistory.IsNumbered(recovery.Group, group))],
         asJson,
         ifEmpty: group is null ? "the journals hold no history" : $"the journals hold no history of a group with the number {group}",

@@ -5,7 +5,9 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;
@@ -77,7 +79,8 @@ internal static class RecoverCommand
     }
 
     private static string? ObjectionTo(RecoverySurvey survey) =>
-        survey.Leader is { } leader ? $"group {survey.Group.Value} has a leader, {leader.Replica.Replica} on {leader.NodeName}: it has its quorum, there is nothing to recover"
+        survey.Survivors.Any(survivor => survivor.Group.Configuration?.FailureModel is Byzantine) ? BftRefusals.Recovery
+        : survey.Leader is { } leader ? $"group {survey.Group.Value} has a leader, {leader.Replica.Replica} on {leader.NodeName}: it has its quorum, there is nothing to recover"
         : survey.Survivors.IsEmpty ? $"no node that answers holds a replica of group {survey.Group.Value}"
         : survey.Best is null ? $"none of the replicas of group {survey.Group.Value} that answer can be recovered from: they are retired, damaged, stopped, or have no state"
         : null;

@@ -6,6 +6,7 @@ using ActorPhysics.Cli.Diagnose;
 using ActorPhysics.Cli.Mutants;
 using ActorPhysics.Cli.Simulate;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Simulation.Bft;
 using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Escrow;
 using ActorPhysics.Simulation.Monitors;
@@ -47,6 +48,10 @@ internal static class SimulateCommand
         command.Options.Add(assigned);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
         command.Options.Add(causal);
+        var byzantine = new Option<bool>("--byzantine") { Description = "Simulate a Byzantine group whose faulty members equivocate, withhold, replay, forge and offer false snapshots." };
+        var faulty = new Option<int?>("--faulty") { Description = "With --byzantine: how many of four members lie, from 0 to 3. With 2 or more a violation is expected." };
+        command.Options.Add(byzantine);
+        command.Options.Add(faulty);
         var escrow = new Option<bool>("--escrow") { Description = "Simulate an escrow ledger and its holders, which crash and return from old copies of their disks." };
         command.Options.Add(escrow);
         var logCache = new Option<bool>("--log-cache") { Description = "In runs of groups or spaces, keep only a few log entries in memory and read the others from the journal." };
@@ -54,10 +59,17 @@ internal static class SimulateCommand
         mutants.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
-            Option[] ofSearch = [causal, seed, seeds, minutes, threads, json];
-            if (parsed.GetValue(causal) && command.Options.Except(ofSearch).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } misfit)
+            int? liars = parsed.GetValue(faulty);
+            if (liars is < 0 or > 3 || (liars is not null && !parsed.GetValue(byzantine)))
             {
-                throw new ArgumentException($"--causal cannot be combined with {misfit.Name}");
+                throw new ArgumentException("--faulty needs --byzantine, and a number from 0 to 3");
+            }
+
+            Option<bool> alone = parsed.GetValue(byzantine) ? byzantine : causal;
+            Option[] ofSearch = [alone, faulty, seed, seeds, minutes, threads, json];
+            if (parsed.GetValue(alone) && command.Options.Except(ofSearch).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } misfit)
+            {
+                throw new ArgumentException($"{alone.Name} cannot be combined with {misfit.Name}");
             }
 
             if (parsed.GetValue(logCache) && command.Options.Except([.. ofSearch, logCache, measured, spaces, levels, trace, shiviz, shrink])
@@ -133,6 +145,12 @@ internal static class SimulateCommand
             }
 
             TimeSpan? limit = parsed.GetValue(minutes) is { } given ? TimeSpan.FromMinutes(given) : null;
+            if (parsed.GetValue(byzantine))
+            {
+                string flags = liars is null ? " --byzantine" : $" --byzantine --faulty {liars}";
+                return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), each => BftRun.Execute(each, liars)), range, limit, parsed.GetValue(json), flags, cancellation);
+            }
+
             if (parsed.GetValue(causal))
             {
                 return Search(new SeedSearch(range, Math.Max(1, parsed.GetValue(threads)), CausalRun.Execute), range, limit, parsed.GetValue(json), " --causal", cancellation);
@@ -244,7 +262,8 @@ internal static class SimulateCommand
         }
 
         string outputs = kind == " --assigned" ? $" --trace seed-{failure.Plan.Seed}.txt"
-            : kind is " --causal" or " --escrow" || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? "" : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
+            : kind is " --causal" or " --escrow" || kind.StartsWith(" --byzantine", StringComparison.Ordinal) || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? ""
+            : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");
     }
 }

@@ -8,6 +8,7 @@ using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -113,6 +114,8 @@ internal static class SpacesCommand
             space, mode.AcceptOnlyFromAmong("line", "causal"), machine, storage, shards, replicas, witnesses, ordered, splits, quorum, election, commit, crashStop,
             authority.AcceptOnlyFromAmong("elected", "assigned"), minInSync,
         });
+        var model = new Option<string?>("--failure-model") { Description = "Only a group in the settings can be byzantine." };
+        command.Add(model.AcceptOnlyFromAmong(LocalByzantineFiles.DefaultModel, LocalByzantineFiles.Model));
         command.Validators.Add(result =>
         {
             if (result.GetValue(quorum) == SpaceQuorumKind.Majority && (result.GetValue(election) ?? result.GetValue(commit)) is not null)
@@ -141,7 +144,8 @@ internal static class SpacesCommand
                 InitialSplits = [.. starts.Select(SpaceKey.OfText).Order()],
                 Replicas = parsed.GetValue(replicas),
                 Witnesses = parsed.GetValue(witnesses),
-                FailureModel = parsed.GetValue(crashStop) ? CrashStop.Instance : CrashRecovery.Instance,
+                FailureModel = parsed.GetValue(model) == LocalByzantineFiles.Model ? throw new ArgumentException(DesignPoint.FailureModel.Refusal(BftRefusals.Space))
+                    : parsed.GetValue(crashStop) ? CrashStop.Instance : CrashRecovery.Instance,
                 Quorums = isAssigned
                     ? new AssignedShape(parsed.GetValue(minInSync) ?? 1)
                     : new SpaceQuorumSettings { Kind = parsed.GetValue(quorum), Election = parsed.GetValue(election), Commit = parsed.GetValue(commit) }.ToShape(),

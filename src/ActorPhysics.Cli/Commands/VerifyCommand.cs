@@ -1,7 +1,10 @@
+using System.Buffers.Text;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Verification;
+using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -13,14 +16,27 @@ internal static class VerifyCommand
 
     public static Command Create()
     {
-        var paths = new Argument<string[]>("data") { Description = "Data folders, SQLite databases, snapshot files or backups of one cluster.", Arity = ArgumentArity.OneOrMore };
+        var paths = new Argument<string[]>("data") { Description = "Data folders, SQLite databases, snapshot files or backups of one cluster.", Arity = ArgumentArity.ZeroOrMore };
+        Option<string> publicKeys = EnvironmentOption.Create("--public-keys", "Check a Byzantine group's signatures with this public keys file.");
+        var certificate = new Option<string?>("--certificate") { Description = "Instead of data: a Byzantine group's commit certificate, in Base64 as --json prints it, or a file with it." };
         Option<bool> json = JsonText.Option();
         var command = new Command("verify", "Check copies of journals, snapshots and backups against their certificates and each other. Example: actorphysics verify data/n1 data/n2 data/n3")
         {
-            paths, json,
+            paths, publicKeys, certificate, json,
         };
         command.SetAction(parsed =>
         {
+            GroupKeys? keys = parsed.GetValue(publicKeys) is { Length: > 0 } file ? GroupKeys.Load(file) : null;
+            if ((parsed.GetValue(paths) is [_, ..]) == (parsed.GetValue(certificate) is not null))
+            {
+                throw new ArgumentException("specify either the data to verify or --certificate");
+            }
+
+            if (parsed.GetValue(certificate) is { } text)
+            {
+                return CheckCertificate(keys ?? throw new ArgumentException("--certificate needs --public-keys"), text, parsed.GetValue(json));
+            }
+
             using var data = new StoredData();
             foreach (string path in parsed.GetValue(paths)!.DistinctBy(path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), StringComparer.Ordinal))
             {
@@ -30,7 +46,12 @@ internal static class VerifyCommand
                 }
             }
 
-            var report = VerificationReport.Of(data);
+            if (keys is not null && !data.Journals.Exists(journal => journal.Stream.Group == keys.Group))
+            {
+                throw new ArgumentException($"the public keys are those of group {keys.Group.Value}, and the data has no journal of it");
+            }
+
+            var report = VerificationReport.Of(data, keys);
             if (parsed.GetValue(json))
             {
                 JsonText.Print(new JsonObject { ["groups"] = JsonText.ArrayOf(report.Groups, ToJson), ["contradictions"] = JsonText.ArrayOf(report.Contradictions, ToJson) });
@@ -43,6 +64,24 @@ internal static class VerifyCommand
             return report.Contradictions.Count == 0 ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
+    }
+
+    private static int CheckCertificate(GroupKeys keys, string text, bool json)
+    {
+        // Text pasted from JSON has its plus signs escaped.
+        text = (File.Exists(text) ? File.ReadAllText(text) : text).Replace(@"\u002B", "+", StringComparison.Ordinal);
+        LogIndex? index = keys.ProveCommit(Base64.IsValid(text) ? Convert.FromBase64String(text) : throw new ArgumentException("--certificate is neither Base64 nor a file of Base64"));
+        if (json)
+        {
+            JsonText.Print(new JsonObject { ["valid"] = index is not null, ["group"] = keys.Group.Value, ["index"] = index?.Value });
+        }
+        else
+        {
+            string members = $"members of group {keys.Group.Value} in cluster '{keys.Cluster}'";
+            Console.WriteLine(index is null ? $"invalid: it is not a commit certificate signed by {keys.Rules.QuorumSize} {members}" : $"valid: a quorum of the {members} committed index {index}");
+        }
+
+        return index is null ? ExitCodes.Failed : ExitCodes.Done;
     }
 
     private static bool TryAdd(StoredData data, string path, int depth)
@@ -109,7 +148,8 @@ internal static class VerifyCommand
         foreach (GroupVerdict group in report.Groups)
         {
             Console.WriteLine($"group {group.Group.Value}: {group.Logs} logs, {group.Entries} entries, {group.Snapshots} snapshots; "
-                + $"certificates: {group.Consistent} consistent, {group.Contradicted} contradicted, {group.Unverifiable.Values.Sum()} unverifiable");
+                + $"certificates: {group.Consistent} consistent, {group.Contradicted} contradicted, {group.Unverifiable.Values.Sum()} unverifiable"
+                + (group.Remark is null ? "" : $"\n  {group.Remark}"));
             foreach ((string reason, long count) in group.Unverifiable)
             {
                 Console.WriteLine($"  {count} unverifiable: {reason}");

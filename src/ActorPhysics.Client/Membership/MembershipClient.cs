@@ -1,7 +1,9 @@
 using System.Globalization;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
@@ -148,6 +150,11 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
         while (true)
         {
             MembershipView view = await DescribeAsync(cancellation).ConfigureAwait(false);
+            if (view.Configuration.FailureModel is Byzantine)
+            {
+                throw new RequestRefusedException(ResponseOutcome.Refused, BftRefusals.Membership);
+            }
+
             if ((view.IsCommitted && view.Stage != MembershipStage.Joint) || run.IsOver)
             {
                 return view;

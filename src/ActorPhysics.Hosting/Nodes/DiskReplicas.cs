@@ -4,7 +4,6 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Effects;
@@ -28,7 +27,7 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
 
     public ReplicaStorage Open(JournalStreamId replica) => new(_storage.Journal, _storage.Snapshots, _storage.HasRun(replica));
 
-    public void Open(NodeCore node, HostedCausalReplica replica)
+    public void Open(NodeCore node, IAttachedReplica replica)
     {
         replica.OnEnded = fault =>
         {

@@ -7,6 +7,7 @@ using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Membership;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Journal;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -18,7 +19,9 @@ public static class JournalHistory
     /// <param name="dataFolders">The data folders of the nodes; each adds what its replicas saw.</param>
     /// <returns>One tree per group, in ascending order.</returns>
     /// <exception cref="StorageException">A folder is in use, or holds no journal that can be read.</exception>
-    public static IReadOnlyList<HistoryTree> Read(IEnumerable<string> dataFolders)
+    public static IReadOnlyList<HistoryTree> Read(IEnumerable<string> dataFolders) => Read(dataFolders, skipByzantine: static _ => { });
+
+    internal static IReadOnlyList<HistoryTree> Read(IEnumerable<string> dataFolders, Action<JournalStreamId> skipByzantine)
     {
         ArgumentNullException.ThrowIfNull(dataFolders);
         var sightings = new SortedDictionary<GroupId, List<Sighting>>();
@@ -26,6 +29,12 @@ public static class JournalHistory
         {
             foreach (JournalReplay replay in NodeStorage.Inspect(folder).Where(replay => !CausalSpaceRecord.IsCausal(replay.Stream.Group)))
             {
+                if (replay.Records is [var first, ..] && BftCodec.DecodeRecord(first.Payload.Span) is not null)
+                {
+                    skipByzantine(replay.Stream);
+                    continue;
+                }
+
                 if (!sightings.TryGetValue(replay.Stream.Group, out List<Sighting>? seen))
                 {
                     sightings.Add(replay.Stream.Group, seen = []);

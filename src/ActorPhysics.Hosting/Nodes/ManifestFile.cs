@@ -13,7 +13,7 @@ internal sealed class ManifestFile(IDisk disk, string folder, NodeOptions option
         options.Cluster.Id,
         options.Node.Id,
         options.Config.Group,
-        [.. options.Groups.Select(group => new ManifestGroup(group.Id, group.Name, options.MembersOf(group).Contains(options.Node.Id)))]);
+        [.. options.Groups.Select(group => new ManifestGroup(group.Id, group.Name, options.MembersOf(group).Contains(options.Node.Id), group.IsByzantine))]);
 
     /// <exception cref="NodeStartException">The settings would hide data that is in the folder.</exception>
     public void Check()

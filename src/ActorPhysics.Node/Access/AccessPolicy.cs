@@ -26,8 +26,8 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         RequestKind.NodeReport => null,
         RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica or RequestKind.RetireGroup => "only nodes send that",
 
-        // The handler checks the role that the operation needs in its space.
-        RequestKind.Causal => RequireAnywhere(AccessRole.Read),
+        // The handler checks the role that the operation needs in its space or group.
+        RequestKind.Causal or RequestKind.Byzantine => RequireAnywhere(AccessRole.Read),
 
         // Every client needs these two to find leaders and shards.
         RequestKind.Status => RequireAnywhere(AccessRole.Read),

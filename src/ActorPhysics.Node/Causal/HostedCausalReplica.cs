@@ -14,7 +14,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Causal;
 
 /// <summary>One run of this node's replica of a causal space: it recovers, connects a <see cref="CausalDriver"/> to the node, and ends.</summary>
-internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICausalHost
+internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICausalHost, IAttachedReplica
 {
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(2);
@@ -45,10 +45,8 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
 
     public long SentBytes { get; private set; }
 
-    /// <summary>Set by the host, to hear of the end and of the fault that caused it, if any.</summary>
     public Action<Exception?>? OnEnded { get; set; }
 
-    /// <summary>Called by the host when the storage is open.</summary>
     public void Attach(IEventLoop loop, IJournal journal, ISnapshotStore snapshots)
     {
         var storage = new CausalStorage(Stream, journal, snapshots);
@@ -80,7 +78,6 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
         }
     }
 
-    /// <summary>Called by the host when the loop that it attached has ended.</summary>
     public void Detach(string reason, bool mayRestart)
     {
         _isLoopGone = true;

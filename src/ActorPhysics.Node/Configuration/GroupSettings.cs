@@ -4,6 +4,7 @@ using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Protocol.Bft;
 
 namespace ActorPhysics.Hosting.Configuration;
 
@@ -15,6 +16,9 @@ public enum GroupFailureModel
 
     /// <summary>A replica that stopped never comes back under its identity; an appended entry may be acknowledged.</summary>
     CrashStop,
+
+    /// <summary>Fewer than a third of the members may lie. Votes, requests and replies are signed.</summary>
+    Byzantine,
 }
 
 /// <summary>Where a group's leader gets its authority.</summary>
@@ -71,7 +75,19 @@ public sealed record GroupSettings
     /// <summary>The nodes that hold a replica; empty means every node of the cluster. See <see cref="NodeOptions.MembersOf"/>.</summary>
     public required ImmutableArray<NodeId> Members { get; init; }
 
-    public FailureModel ToFailureModel() => FailureModel == GroupFailureModel.CrashStop ? CrashStop.Instance : CrashRecovery.Instance;
+    /// <summary>For a Byzantine group: the file with the public keys of its members and clients.</summary>
+    public string? PublicKeys { get; init; }
+
+    /// <summary>For a Byzantine group: the file with this member's private key.</summary>
+    public string? SigningKey { get; init; }
+
+    /// <summary>For a Byzantine group: the file with the private key of an actor system's own client.</summary>
+    public string? ClientKey { get; init; }
+
+    internal bool IsByzantine => FailureModel == GroupFailureModel.Byzantine;
+
+    public FailureModel ToFailureModel() =>
+        IsByzantine ? new Byzantine(Math.Max(1, BftGroup.FaultsAmong(Members.Length))) : FailureModel == GroupFailureModel.CrashStop ? CrashStop.Instance : CrashRecovery.Instance;
 
     /// <summary>The config group is elected, whatever it inherits from the defaults.</summary>
     internal bool IsAssigned() => Authority == GroupAuthority.Assigned && Machine != ConfigSettings.MachineName;

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Protocol.Transactions;
 
@@ -27,6 +28,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
     {
         CheckCluster();
         CheckGroups();
+        BftSettingRules.Check(options, findings);
         CheckConfigGroup();
         CheckSpaces();
         AuthorityChecks.Run(options, findings);
@@ -210,7 +212,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             & RequirePresence(quorum, "zones", !quorum.Zones.IsEmpty, quorum.Kind == QuorumKind.Domains, quorum.Kind == QuorumKind.Domains, key)
             && RequireExactly(members, quorum.Weights.Keys, $"{key}.weights")
             && RequireExactly(members, quorum.Zones.Keys, $"{key}.zones");
-        if (isWhole && members.Count > 0 && members.Distinct().Count() == members.Count)
+        if (isWhole && !group.IsByzantine && members.Count > 0 && members.Distinct().Count() == members.Count)
         {
             // A replica is named after its node here, so that the counterexample can be read.
             QuorumRule rule = quorum.ToRule(members, node => new ReplicaId(node.Value));

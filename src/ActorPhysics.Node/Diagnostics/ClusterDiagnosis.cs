@@ -46,7 +46,8 @@ internal sealed record ClusterDiagnosis
         Dictionary<GroupId, GroupView> byId = groups.ToDictionary(group => group.Id);
         Suspicion[] suspicions =
         [
-            .. groups.SelectMany(SafetyRules.Check).Concat(NodeRules.Check(survey, CertificateWarning)).Concat(CausalRules.Check(survey))
+            .. groups.SelectMany(group => BftRules.AppliesTo(group) ? BftRules.Check(group) : SafetyRules.Check(group))
+                .Concat(NodeRules.Check(survey, CertificateWarning)).Concat(CausalRules.Check(survey))
                 .Concat(groups.SelectMany(group => new ProgressRules(group, survey, byId).Check())).DistinctBy(each => each.Key),
         ];
 
@@ -79,6 +80,11 @@ internal sealed record ClusterDiagnosis
         yield return $"{groups.Length} group(s): leader and quorum, progress of commits and followers, the trim cliff, membership changes, handoffs and transactions.";
         yield return $"{groups.Count(group => group.Replicas.Count(replica => replica.Group.Evidence is not null) > 1)} group(s): that the replicas agree on leaders, committed entries and configurations.";
         yield return $"{groups.Count(group => SafetyRules.CommonDigests(group).Any())} of {groups.Length} group(s): state digests at one index, which needs a canonical state and a recent digest.";
+        if (groups.Count(BftRules.AppliesTo) is > 0 and var byzantine)
+        {
+            yield return $"{byzantine} Byzantine group(s): conflicting signed votes, equal keys and certified checkpoints.";
+        }
+
         if (survey.Answers.SelectMany(status => status.Evidence?.Causal ?? []).DistinctBy(space => space.Group).Count() is > 0 and var causal)
         {
             yield return $"{causal} causal space(s): that the replicas serve and stability advances.";

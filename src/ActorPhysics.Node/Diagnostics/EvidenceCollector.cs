@@ -2,6 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
@@ -22,6 +23,7 @@ internal sealed class EvidenceCollector(NodeCore node)
         Evidence = new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
         {
             Causal = only == default ? [.. node.Registry.Causal.Values.Where(item => item.Space.IsServedBy(node.Id)).Select(item => EvidenceOf(item, withDesign))] : [],
+            Byzantine = [.. node.Byzantine.Members(only).Select(BftReports.EvidenceOf)],
             SlowWrite = Journal.SlowWrite,
             Certificate = _credentials is null ? null : FirstToExpire(_credentials.Current),
         },

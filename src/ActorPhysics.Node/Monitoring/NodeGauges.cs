@@ -1,9 +1,12 @@
 using System.Diagnostics.Metrics;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
 
@@ -21,10 +24,10 @@ internal sealed class NodeGauges(NodeCore node)
     public void AddTo(Meter meter)
     {
         meter.CreateObservableGauge("actorphysics.boundary", () => Read().SelectMany(Boundaries), "{index}", "The frontiers E, D, A, C, T and S of each replica.");
-        Add("leaders", "{replica}", "Replicas that lead.", Enumerable.Sum, sample => !sample.IsStopped && sample.Status.Role == LineRole.Leader ? 1 : 0);
-        Add("leaderless", "{replica}", "Replicas that are stopped or know no leader.", Enumerable.Sum, sample => sample.IsStopped || sample.Status.Leader == ReplicaId.None ? 1 : 0);
-        Add("replication.lag", "{entry}", "On a leader, the entries that its slowest follower lacks.", Enumerable.Max, sample => sample.Status.Peers.Select(peer => peer.LagEntries).DefaultIfEmpty().Max());
-        Add("disk.used", "By", "The newest snapshot and the retained log.", Enumerable.Sum, sample => sample.Status.SizeBytes);
+        Add("leaders", "{replica}", "Replicas that lead.", Enumerable.Sum, sample => sample.Leads ? 1 : 0);
+        Add("leaderless", "{replica}", "Replicas that are stopped or know no leader.", Enumerable.Sum, sample => sample.IsLeaderless ? 1 : 0);
+        Add("replication.lag", "{entry}", "On a leader, the entries that its slowest follower lacks.", Enumerable.Max, sample => sample.Lag);
+        Add("disk.used", "By", "The newest snapshot and the retained log.", Enumerable.Sum, sample => sample.SizeBytes);
         Add("outbox.pending", "{effect}", "Effects not yet delivered.", Enumerable.Sum, sample => sample.Pending);
         Add("outbox.dead", "{effect}", "Effects that were given up.", Enumerable.Sum, sample => sample.Dead);
         Add("outbox.age", "s", "The age of the effect that has waited longest.", Enumerable.Max, sample => sample.OutboxAgeSeconds);
@@ -38,7 +41,7 @@ internal sealed class NodeGauges(NodeCore node)
 
     private static IEnumerable<Measurement<long>> Boundaries(Sample sample)
     {
-        var at = sample.Status.Boundaries;
+        BoundariesView at = sample.Boundaries;
         (string Name, LogIndex Index)[] frontiers =
             [("E", at.Appended), ("D", at.Durable), ("A", at.Applied), ("C", at.Committed), ("T", at.TrimmedThrough.Index), ("S", at.StableRead)];
         return frontiers.Select(frontier => new Measurement<long>((long)frontier.Index.Value, sample.Tag, new KeyValuePair<string, object?>("frontier", frontier.Name)));
@@ -75,15 +78,26 @@ internal sealed class NodeGauges(NodeCore node)
         }
     }
 
-    private Sample[] Take() => [.. node.Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => SampleOf(group.Name, group.Actor!))];
+    private Sample[] Take() => [.. node.Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => SampleOf(group.Name, group.Actor!)), .. node.Byzantine.Members().Select(SampleOf)];
 
     private Sample SampleOf(string group, ReplicaActor replica)
     {
         double now = node.Clock.WallTime.UnixMilliseconds;
         double oldest = replica.Outbox.Pending.IsEmpty ? now : replica.Outbox.Pending.Values.First().Effect.EmittedAt.UnixMilliseconds;
+        (LineStatus status, bool isStopped) = (replica.Status, replica.IsStopped || replica.IsHalted);
         return new Sample(
-            new("group", group), replica.Status, replica.IsStopped || replica.IsHalted, replica.Outbox.Pending.Count, replica.Outbox.Dead.Count, Math.Max(0, now - oldest) / 1000);
+            new("group", group), status.Boundaries, !isStopped && status.Role == LineRole.Leader, isStopped || status.Leader == ReplicaId.None,
+            status.Peers.Select(peer => peer.LagEntries).DefaultIfEmpty().Max(), status.SizeBytes, replica.Outbox.Pending.Count, replica.Outbox.Dead.Count, Math.Max(0, now - oldest) / 1000);
     }
 
-    private sealed record Sample(KeyValuePair<string, object?> Tag, LineStatus Status, bool IsStopped, int Pending, int Dead, double OutboxAgeSeconds);
+    private Sample SampleOf(HostedBftMember member)
+    {
+        GroupStatus status = BftReports.StatusOf(node, member, requester: null);
+        return new Sample(
+            new("group", member.Name), member.Driver?.Boundaries ?? default, status.LeaderNode == node.Id, status.LeaderNode == default,
+            status.Replicas.Max(peer => peer.LagEntries), status.SizeBytes, member.Driver?.Executor.State.Outbox.Pending.Count ?? 0, Dead: 0, OutboxAgeSeconds: 0);
+    }
+
+    private sealed record Sample(
+        KeyValuePair<string, object?> Tag, BoundariesView Boundaries, bool Leads, bool IsLeaderless, double Lag, double SizeBytes, int Pending, int Dead, double OutboxAgeSeconds);
 }

@@ -55,7 +55,7 @@ internal sealed class GroupOrigins
     public GroupOrigins(NodeOptions options, ReplicaRegistry registry)
     {
         _registry = registry;
-        foreach (GroupSettings group in options.Groups)
+        foreach (GroupSettings group in options.Groups.Where(group => !group.IsByzantine))
         {
             _configured.Add(group.Id, GroupOrigin.Of(options, group));
         }

@@ -31,8 +31,9 @@ public static class GroupPlan
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(group);
         ImmutableArray<NodeId> nodes = options.MembersOf(group);
-        FailureModel model = group.ToFailureModel();
-        QuorumRule rule = group.IsAssigned() ? new AssignedRule([.. nodes.Select(GroupFounding.ReplicaOn)], group.MinInSync) : group.Quorum.ToRule(nodes, GroupFounding.ReplicaOn);
+        FailureModel model = (group with { Members = nodes }).ToFailureModel();
+        QuorumRule rule = group.IsByzantine ? new ByzantineRule([.. nodes.Select(GroupFounding.ReplicaOn)], model.ByzantineFaults)
+            : group.IsAssigned() ? new AssignedRule([.. nodes.Select(GroupFounding.ReplicaOn)], group.MinInSync) : group.Quorum.ToRule(nodes, GroupFounding.ReplicaOn);
         if (QuorumSystem.TryCreate(rule, model, out QuorumRefusal? refusal) is not { } quorums)
         {
             throw new NodeStartException(DesignPoint.CommitRules.Refusal($"group '{group.Name}' cannot have such quorums: {refusal!.Explanation}"));

@@ -11,6 +11,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Configuration;
@@ -52,6 +53,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
         Causal = new CausalSpaces(this);
+        Byzantine = new BftGroups(this);
         Startup = new StagedStart(this);
         Status = new StatusReporter(this);
         Metrics = new NodeMetrics(this);
@@ -130,6 +132,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public CausalSpaces Causal { get; }
 
+    public BftGroups Byzantine { get; }
+
     public StagedStart Startup { get; }
 
     public StatusReporter Status { get; }
@@ -186,6 +190,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Audit.Start();
         _replacer.Start();
         Causal.Start();
+        Byzantine.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))

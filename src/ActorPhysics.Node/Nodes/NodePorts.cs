@@ -2,7 +2,6 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
@@ -64,8 +63,8 @@ internal interface IReplicaFactory
     /// <summary>Opens a replica's data for blocking use off the loop. Write only while the replica does not run.</summary>
     ReplicaStorage Open(JournalStreamId replica);
 
-    /// <summary>Opens the storage of a causal replica, and then calls <see cref="HostedCausalReplica.Attach"/>. Used on the loop.</summary>
-    void Open(NodeCore node, HostedCausalReplica replica);
+    /// <summary>Opens the storage of a causal or Byzantine replica, and then calls <see cref="IAttachedReplica.Attach"/>. Used on the loop.</summary>
+    void Open(NodeCore node, IAttachedReplica replica);
 }
 
 /// <summary>One replica's journal and snapshots. The journal can be replayed once.</summary>

@@ -93,7 +93,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
     private void Dispatch(Requester requester, in ClientRequest request, RequestToken token)
     {
-        if (AdminRequests.Handles(request.Kind))
+        if (node.Byzantine.Handles(request))
+        {
+            node.Byzantine.Accept(requester, request, token);
+        }
+        else if (AdminRequests.Handles(request.Kind))
         {
             node.Admin.Accept(requester, request, token);
         }

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Wire.Requests;
 
@@ -22,6 +23,10 @@ internal sealed class StatusReporter(NodeCore node)
         {
             status = status with { Groups = [.. status.Groups.Select(group => group with { Design = new DesignCard(described).Answers() })] };
         }
+        else if (operation.WithDesign && only != default && node.Byzantine.Members(only).FirstOrDefault() is { } byzantine)
+        {
+            status = status with { Groups = [.. status.Groups.Select(group => group with { Design = BftReports.DesignOf(byzantine) })] };
+        }
 
         if (!operation.WithStateHash)
         {
@@ -31,12 +36,14 @@ internal sealed class StatusReporter(NodeCore node)
 
         IEnumerable<ReplicaActor> readable = node.Replicas.Actors
             .Where(replica => replica is { IsStopped: false, IsStateBroken: false, KeepsState: true } && (only == default || replica.Group == only));
-        node.Ports.Worker.Start(new HashJob(status, [.. readable.Select(replica => (replica, replica.CaptureState()))], answer), node.Loop);
+        IEnumerable<(ReplicaActor?, ReplicatedStateCapture)> members =
+            node.Byzantine.Members(only).Where(member => member.Driver is not null).Select(member => ((ReplicaActor?)null, member.Driver!.Executor.Capture()));
+        node.Ports.Worker.Start(new HashJob(status, [.. readable.Select(replica => (replica, replica.CaptureState())), .. members], answer), node.Loop);
     }
 
     /// <param name="requester">Decides which addresses of nodes the status names.</param>
     public NodeStatus Read(GroupId only = default, Requester? requester = null) =>
-        new(node.Id, node.Local.Cluster, node.Local.Run, node.Local.Software, [.. OriginsOf(only).Select(origin => StatusOf(origin, requester)).OfType<GroupStatus>()])
+        new(node.Id, node.Local.Cluster, node.Local.Run, node.Local.Software, [.. GroupsOf(only, requester)])
         {
             Nodes = [.. node.Directory.Nodes.Select(known => known with { Address = node.Directory.TextOf(known.Node, requester) })],
             ConfigGroup = node.Options.Config.Group,
@@ -46,6 +53,9 @@ internal sealed class StatusReporter(NodeCore node)
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,
         };
+
+    private IEnumerable<GroupStatus> GroupsOf(GroupId only, Requester? requester) => OriginsOf(only).Select(origin => StatusOf(origin, requester)).OfType<GroupStatus>()
+        .Concat(node.Byzantine.Members(only).Select(member => BftReports.StatusOf(node, member, requester))).OrderBy(group => group.Group);
 
     private IEnumerable<GroupOrigin> OriginsOf(GroupId only) => only == default ? node.Origins.All : node.Origins.TryFind(only, out GroupOrigin? origin) ? [origin] : [];
 
@@ -95,7 +105,7 @@ internal sealed class StatusReporter(NodeCore node)
     }
 
     private sealed class HashJob(
-        NodeStatus status, List<(ReplicaActor Replica, ReplicatedStateCapture Capture)> captures, Action<ReadOnlyMemory<byte>> answer) : IBackgroundJob
+        NodeStatus status, List<(ReplicaActor? Replica, ReplicatedStateCapture Capture)> captures, Action<ReadOnlyMemory<byte>> answer) : IBackgroundJob
     {
         private readonly List<(ReplicaActor Replica, InvariantViolationException Fault)> _broken = [];
         private NodeStatus _status = status;
@@ -103,15 +113,15 @@ internal sealed class StatusReporter(NodeCore node)
         public void Run()
         {
             var hashes = new SortedDictionary<GroupId, AppliedStateHash>();
-            foreach ((ReplicaActor replica, ReplicatedStateCapture capture) in captures)
+            foreach ((ReplicaActor? replica, ReplicatedStateCapture capture) in captures)
             {
                 using (capture)
                 {
                     try
                     {
-                        hashes.Add(replica.Group, new AppliedStateHash(capture.ComputeHash().Value, capture.Applied.Index));
+                        hashes.Add(capture.Applied.Group, new AppliedStateHash(capture.ComputeHash().Value, capture.Applied.Index));
                     }
-                    catch (InvariantViolationException fault)
+                    catch (InvariantViolationException fault) when (replica is not null)
                     {
                         // Hashing found the state damaged, so the replica must stop.
                         _broken.Add((replica, fault));

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Hosting.Verification;
 
@@ -16,7 +17,10 @@ internal sealed class GroupVerdict(GroupId group)
 
     public int Snapshots { get; init; }
 
-    public long Entries { get; init; }
+    public long Entries { get; set; }
+
+    /// <summary>What the verdict rests on, where the reader must know that.</summary>
+    public string? Remark { get; init; }
 
     public long Consistent { get; set; }
 
@@ -40,14 +44,16 @@ internal sealed class GroupVerdict(GroupId group)
 /// <summary>Checks copies of journals, snapshots and backups against each other, one group at a time. See docs/operations/verify.md.</summary>
 internal sealed record VerificationReport(IReadOnlyList<GroupVerdict> Groups, IReadOnlyList<Contradiction> Contradictions)
 {
-    public static VerificationReport Of(StoredData data)
+    public static VerificationReport Of(StoredData data, GroupKeys? trusted = null)
     {
         ILookup<GroupId, StoredJournal> journals = data.Journals.ToLookup(journal => journal.Stream.Group);
         ILookup<GroupId, StoredState> states = data.States.ToLookup(state => state.At.Group);
         GroupVerdict[] groups =
         [
             .. journals.Select(group => group.Key).Union(states.Select(group => group.Key)).Order()
-                .SelectMany(group => CausalSpaceRecord.IsCausal(group) ? [VerifyChecksums(group, [.. journals[group]], [.. states[group]])] : Verify(group, journals[group], [.. states[group]])),
+                .SelectMany(group => CausalSpaceRecord.IsCausal(group) ? [VerifyChecksums(group, [.. journals[group]], [.. states[group]])]
+                    : BftCheck.TryRun(group, [.. journals[group]], [.. states[group]], trusted) is { } signed ? [signed]
+                    : Verify(group, journals[group], [.. states[group]])),
         ];
         return new VerificationReport(groups, [.. groups.Select(group => group.First).OfType<Contradiction>(), .. data.Damage]);
     }

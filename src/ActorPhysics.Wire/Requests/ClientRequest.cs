@@ -56,7 +56,7 @@ public readonly ref struct ClientRequest
                 case Fields.PatienceMs:
                     patienceMs = reader.UInt32();
                     break;
-                case (int)RequestKind.ReplaceLostReplica or (int)RequestKind.Backup or (int)RequestKind.Causal:
+                case (int)RequestKind.ReplaceLostReplica or (int)RequestKind.Backup or (int)RequestKind.Causal or (int)RequestKind.Byzantine:
                 case >= (int)RequestKind.Command and <= (int)RequestKind.WeakWriteQuery:
                 case (int)RequestKind.History:
                     kind = (RequestKind)field;

@@ -19,10 +19,13 @@ internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<Nod
 
     public ImmutableArray<CausalEvidence> Causal { get; init; } = [];
 
+    public ImmutableArray<Protos.Bft.MemberEvidence> Byzantine { get; init; } = [];
+
     public static NodeEvidence? FromMessage(Protos.NodeEvidence? message) => message is null ? null
         : new(TimeSpan.FromMilliseconds(message.ElectionTimeoutMs), [.. message.UnlinkedNodes.Select(node => new NodeId(node))])
         {
             Causal = [.. message.Causal.Select(CausalEvidence.FromMessage)],
+            Byzantine = [.. message.Byzantine],
             SlowWrite = TimeSpan.FromMilliseconds(message.SlowWriteMs),
             Certificate = message.Certificate is { } certificate ? (certificate.Subject, TimeSpan.FromMinutes(certificate.MinutesLeft)) : null,
         };
@@ -32,6 +35,7 @@ internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<Nod
         ElectionTimeoutMs = (uint)ElectionTimeout.TotalMilliseconds,
         UnlinkedNodes = { Unlinked.Select(node => node.Value) },
         Causal = { Causal.Select(space => space.ToMessage()) },
+        Byzantine = { Byzantine },
         SlowWriteMs = (uint)SlowWrite.TotalMilliseconds,
         Certificate = Certificate is var (subject, left) ? new() { Subject = subject, MinutesLeft = int.CreateSaturating(Math.Floor(left.TotalMinutes)) } : null,
     };

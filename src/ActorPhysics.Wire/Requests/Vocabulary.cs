@@ -40,6 +40,7 @@ public enum RequestKind
     Backup = 31,
     History = 40,
     Causal = 50,
+    Byzantine = 60,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

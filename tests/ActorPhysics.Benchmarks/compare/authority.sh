@@ -1,10 +1,10 @@
 #!/bin/bash
 # Writes per second of 64 clients under each kind of authority, and their ratio to the first kind. The kinds take turns, and the median counts.
-#   authority.sh [--program PATH] [--host standalone|akka] [--seconds 10] [--warmup 5] [--rounds 3] [--kinds "elected assigned"]
+#   authority.sh [--program PATH] [--host standalone|akka] [--seconds 10] [--warmup 5] [--rounds 3] [--kinds "elected assigned byzantine"]
 # Without --program it publishes the Native AOT build, which has no Akka.NET host.
 set -euo pipefail
 source "$(dirname "$0")/cluster.sh"
-program= host=standalone seconds=10 warmup=5 rounds=3 kinds="elected assigned"
+program= host=standalone seconds=10 warmup=5 rounds=3 kinds="elected assigned byzantine"
 while [ $# -gt 0 ]; do
   case $1 in
     --program | --host | --seconds | --warmup | --rounds | --kinds) declare "${1#--}=${2:?$1 needs a value}"; shift 2 ;;
@@ -34,6 +34,7 @@ space() { # name options...
 # One function for each kind. With min-in-sync 2, no write counts that has only one copy.
 prepare_elected() { space elected --replicas 3; }
 prepare_assigned() { space assigned --authority assigned --replicas 2 --min-in-sync 2; }
+prepare_byzantine() { cluster byzantine --nodes 4 --failure-model byzantine; }
 
 declare -A flags_of
 load() { "$ours" bench write --clients 64 --json ${flags_of[$1]} "${@:2}"; }

@@ -1,0 +1,384 @@
+using System.Numerics;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Wire.Bft;
+
+namespace ActorPhysics.Actors.Bft;
+
+/// <summary>Where a <see cref="BftDriver"/> runs: a node or the simulator.</summary>
+internal interface IBftHost
+{
+    LogTime WallTime { get; }
+
+    /// <summary>May drop the message.</summary>
+    void Send(NodeId peer, byte[] message);
+
+    void Applied(CommittedBlock entry, int commands);
+
+    /// <summary>Callable from any thread.</summary>
+    void Warn(string problem);
+
+    /// <summary>The driver has stopped.</summary>
+    void Failed(Exception fault);
+}
+
+internal sealed record BftPorts(IEventLoop Loop, IBackgroundWorker Worker, IJournal Journal, ISnapshotStore Snapshots, IBftHost Host);
+
+/// <summary>Runs a <see cref="BftReplica"/>: its timer, writes, messages and state machine. It touches the journal only in turns of its own loop.</summary>
+internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILoopWork
+{
+    private const int MaxHeldEffects = 4096;
+    private const int MaxSnapshotsInProgress = 2;
+    private const long ApplyBytesPerTurn = 1024 * 1024;
+
+    private readonly MemberState _state;
+    private readonly BftPorts _ports;
+    private readonly BftJournal _journal;
+    private readonly BftSnapshots _snapshots;
+    private readonly StateTransfer _transfer;
+    private readonly PendingReplies _replies;
+    private readonly Queue<(BftEffect Effect, JournalSequence After)> _held = new();
+    private readonly Queue<BlockExecutor> _downloaded = new();
+    private JournalSequence _lastUrgent;
+    private JournalFault? _outcome;
+    private int _snapshotsInProgress;
+    private ulong _trimmed;
+    private bool _hasTicked;
+    private bool _isScheduled;
+    private bool _isStopped;
+
+    /// <summary>Recovers the member into an empty <paramref name="state"/>. Blocks.</summary>
+    /// <exception cref="InvalidDataException">The stored data does not fit the settings.</exception>
+    public BftDriver(MemberState state, StateMachineDefinition machine, BftPorts ports)
+    {
+        var stream = new JournalStreamId(state.Group.Id, GroupFounding.ReplicaOn(state.Self));
+        (_state, _ports, _journal, _replies) = (state, ports, new BftJournal(stream, ports.Journal), new PendingReplies(state));
+        _snapshots = new BftSnapshots(stream, ports.Snapshots, state.Group, machine);
+        _transfer = new StateTransfer(this, state, _snapshots);
+        Executor = Recover() ?? BlockExecutor.Empty(state.Group, machine);
+        Replica = new BftReplica(state);
+    }
+
+    public BftReplica Replica { get; }
+
+    public BlockExecutor Executor { get; private set; }
+
+    /// <summary>Why the journal takes nothing at present; null if it does.</summary>
+    public string? Stall { get; private set; }
+
+    /// <summary>The stable snapshot and the blocks after it.</summary>
+    public long SizeBytes => (_state.Stable?.State.LengthBytes ?? 0) + _state.After(_state.StableIndex).Sum(entry => entry.Block.SizeBytes);
+
+    public BoundariesView Boundaries => new(
+        Appended: new LogIndex(Math.Max(_journal.AppendedIndex, _state.Committed)),
+        Durable: new LogIndex(_journal.DurableIndex),
+        Applied: Executor.State.Applied.Index,
+        Committed: new LogIndex(_state.Committed),
+        TrimmedThrough: new LogPosition(default, new LogIndex(_trimmed)),
+        StableRead: LogIndex.Zero,
+        SnapshotThrough: new LogIndex(_trimmed));
+
+    /// <summary>Inputs are dropped while the disk or the machine is far behind, which bounds memory.</summary>
+    private bool IsBusy => Stall is not null || _held.Count + _state.Effects.Count > MaxHeldEffects || _journal.UnwrittenBytes > _state.Options.MaxPoolBytes;
+
+    public void Start() => TimerFired(default, 0);
+
+    public void Stop()
+    {
+        if (!_isStopped)
+        {
+            _isStopped = true;
+            _replies.GiveUp();
+        }
+    }
+
+    /// <summary>Closes the snapshots in transfer. Call it after <see cref="Stop"/>, on the worker.</summary>
+    public void Close()
+    {
+        _snapshots.CloseDownload();
+        foreach (NodeId peer in _state.Group.Members)
+        {
+            _snapshots.CloseUpload(peer);
+        }
+    }
+
+    /// <param name="answer">Called once if the request is accepted: with the signed reply, or with null if there will be none.</param>
+    public RequestAdmission Submit(SignedRequest request, Action<byte[]?> answer)
+    {
+        RequestAdmission admission = IsBusy || _isStopped ? RequestAdmission.Full : Replica.Submit(request, _ports.Host.WallTime);
+        if (admission == RequestAdmission.Accepted)
+        {
+            Step(() => _replies.Await(request.Digest, answer));
+        }
+
+        return admission;
+    }
+
+    /// <returns>False if the message was dropped unread or is malformed.</returns>
+    public bool Receive(NodeId from, ReadOnlySpan<byte> encoded)
+    {
+        if (IsBusy || encoded.Length > _state.Options.MaxMessageBytes || from == _state.Self || !_state.Group.Members.Contains(from) || BftCodec.DecodeMessage(encoded) is not { } message)
+        {
+            return false;
+        }
+
+        Step(message switch
+        {
+            BftMessage.FetchChunk fetch => () => _transfer.OnFetch(from, fetch),
+            BftMessage.Chunk chunk => () => _transfer.OnChunk(from, chunk),
+            _ => () => Replica.Receive(from, message, _ports.Host.WallTime),
+        });
+        return true;
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag) => Step(() =>
+    {
+        _ports.Loop.SetTimer(_ports.Loop.Now + _state.Options.Tick, this, tag);
+        _hasTicked = true;
+        _replies.Tick();
+        if (!IsBusy)
+        {
+            _transfer.Tick();
+            Replica.Tick(_ports.Host.WallTime);
+        }
+    });
+
+    /// <param name="then">Runs on the loop, with whether the work succeeded. A failure is logged.</param>
+    public void RunBlocking(Action work, Action<bool>? then = null) => _ports.Worker.Start(new Job(this, work, then), _ports.Loop);
+
+    /// <summary>Sends without waiting for the journal.</summary>
+    public void SendNow(BftMessage message, NodeId to)
+    {
+        byte[] encoded = BftCodec.Encode(message);
+        foreach (NodeId peer in _state.Group.Members)
+        {
+            if (to == default ? peer != _state.Self : peer == to)
+            {
+                _ports.Host.Send(peer, encoded);
+            }
+        }
+    }
+
+    /// <param name="restored">Null if the download failed.</param>
+    public void Downloaded(StableCheckpoint checkpoint, BlockExecutor? restored)
+    {
+        if (Replica.Downloaded(restored is null ? null : checkpoint))
+        {
+            _downloaded.Enqueue(restored!);
+        }
+    }
+
+    void IRunnable.Run()
+    {
+        _isScheduled = false;
+        Guard(Turn);
+    }
+
+    void IJournalCallback.Durable(PersistTicket ticket)
+    {
+        _outcome = null;
+        _ports.Loop.Post(this);
+    }
+
+    void IJournalCallback.Failed(PersistTicket ticket, JournalFault fault)
+    {
+        _outcome = fault;
+        _ports.Loop.Post(this);
+    }
+
+    void ILoopWork.RunOnLoop() => Step(() =>
+    {
+        Stall = _outcome is { IsRecoverable: false } ? throw new JournalFaultException(_outcome) : _outcome?.Detail;
+        _journal.Appended(isDurable: Stall is null);
+        if (Stall is not null)
+        {
+            _ports.Host.Warn(Stall);
+        }
+    });
+
+    private BlockExecutor? Recover()
+    {
+        List<BftRecord> records = _journal.Recover(_state.Identity, _ports.Host.Warn);
+        BftRecord.Checkpointed? stable = records.OfType<BftRecord.Checkpointed>().LastOrDefault();
+        BlockExecutor? restored = stable is null ? null : _snapshots.TryRestore(stable.Checkpoint.State);
+        if (restored is not null)
+        {
+            _state.Replay(stable!);
+        }
+        else if (stable is not null)
+        {
+            _ports.Host.Warn("the stable snapshot is missing or damaged; this member keeps its votes and fetches the state from the others");
+        }
+
+        records.FindAll(record => record is not BftRecord.Checkpointed).ForEach(_state.Replay);
+        if (!records.Contains(_state.Identity))
+        {
+            _state.Store(_state.Identity);
+        }
+
+        foreach (CommittedBlock entry in _state.After(_trimmed = _state.StableIndex))
+        {
+            _state.Effects.Enqueue(new BftEffect.Apply(entry));
+        }
+
+        return restored;
+    }
+
+    private void Step(Action input)
+    {
+        Guard(input);
+        Schedule();
+    }
+
+    private void Schedule()
+    {
+        if (!_isScheduled && !_isStopped)
+        {
+            _isScheduled = true;
+            _ports.Loop.Schedule(this);
+        }
+    }
+
+    private void Guard(Action work)
+    {
+        try
+        {
+            if (!_isStopped)
+            {
+                work();
+            }
+        }
+        catch (Exception fault)
+        {
+            Stop();
+            _ports.Host.Failed(fault);
+        }
+    }
+
+    private void Turn()
+    {
+        Replica.Flush(_ports.Host.WallTime);
+        while (_state.Effects.TryDequeue(out BftEffect? effect))
+        {
+            if (effect is BftEffect.Store store)
+            {
+                _journal.Add(store.Record);
+                _lastUrgent = store.IsUrgent ? _journal.Last : _lastUrgent;
+            }
+            else
+            {
+                _held.Enqueue((effect, _lastUrgent));
+            }
+        }
+
+        if (_hasTicked || (Stall is null && _lastUrgent > _journal.Durable))
+        {
+            _hasTicked = false;
+            _journal.Write(this);
+        }
+
+        long limit = Executor.LogBytes + ApplyBytesPerTurn;
+        while (_held.TryPeek(out var next) && next.After <= _journal.Durable && (next.Effect is not BftEffect.Apply || _snapshotsInProgress < MaxSnapshotsInProgress))
+        {
+            Run(_held.Dequeue().Effect);
+            if (Executor.LogBytes >= limit || _state.Effects.Count > 0)
+            {
+                Schedule();
+                return;
+            }
+        }
+    }
+
+    private void Run(BftEffect effect)
+    {
+        switch (effect)
+        {
+            case BftEffect.Send send:
+                SendNow(send.Message, send.To);
+                break;
+            case BftEffect.Apply apply:
+                Apply(apply.Entry);
+                break;
+            case BftEffect.Download download:
+                _transfer.Begin(download);
+                break;
+            case BftEffect.Install:
+                Executor = _downloaded.Dequeue();
+                _replies.GiveUp();
+                break;
+            case BftEffect.Trim trim:
+                _journal.Trim(_trimmed = trim.Through);
+                RunBlocking(() => _snapshots.Delete(index => index < trim.Through));
+                break;
+            default:
+                throw new ArgumentException($"{effect.GetType().Name} cannot be run", nameof(effect));
+        }
+    }
+
+    private void Apply(CommittedBlock entry)
+    {
+        (long bytes, ulong commands) = (Executor.LogBytes, Executor.Commands);
+        Executor.Apply(entry.Block, (request, results) => _replies.Add(request.Digest, entry.Certificate, results));
+        _ports.Host.Applied(entry, (int)(Executor.Commands - commands));
+
+        // A large state is written less often. The factor is a power of two, so members that disagree on it still share checkpoints.
+        long interval = _state.Options.CheckpointBytes;
+        interval <<= BitOperations.Log2((ulong)((_state.Stable?.State.LengthBytes ?? 0) / 2 / interval));
+        if (entry.Block.Index > _state.StableIndex && (bytes / interval != Executor.LogBytes / interval || entry.Block.Index % (ulong)_state.Options.CheckpointBlocks == 0))
+        {
+            TakeSnapshot();
+        }
+    }
+
+    private void TakeSnapshot()
+    {
+        ReplicatedStateCapture capture = Executor.Capture();
+        Action verify = capture.PrepareVerification();
+        StateSummary? saved = null;
+        _snapshotsInProgress++;
+        RunBlocking(Save, _ =>
+        {
+            _snapshotsInProgress--;
+            if (saved is null)
+            {
+                return;
+            }
+
+            Replica.Checkpoints.Taken(saved);
+            if (Replica.Checkpoints.Pending is { Count: CheckpointVotes.MaxPending } pending)
+            {
+                (ulong stable, ulong oldest) = (_state.StableIndex, pending[0].Index);
+                RunBlocking(() => _snapshots.Delete(index => index > stable && index < oldest));
+            }
+        });
+
+        void Save()
+        {
+            using (capture)
+            {
+                verify();
+                saved = _snapshots.Save(capture);
+            }
+        }
+    }
+
+    private sealed class Job(BftDriver driver, Action work, Action<bool>? then) : IBackgroundJob
+    {
+        private bool _hasFailed;
+
+        public void Run() => work();
+
+        public void Failed(Exception fault)
+        {
+            _hasFailed = true;
+            driver._ports.Host.Warn(fault.Message);
+        }
+
+        public void RunOnLoop() => driver.Step(() => then?.Invoke(!_hasFailed));
+    }
+}

@@ -1,0 +1,126 @@
+using ActorPhysics.Actors.Bft;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Bft;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
+using ActorPhysics.Wire.Transactions;
+
+namespace ActorPhysics.Hosting.Bft;
+
+/// <summary>The node's Byzantine groups. Every request for one comes here, so none reaches code that would trust a single node. Used on the loop.</summary>
+internal sealed class BftGroups(NodeCore node)
+{
+    // Null where this node is not a member.
+    private readonly Dictionary<GroupId, HostedBftMember?> _groups = node.Options.Groups.Where(group => group.IsByzantine)
+        .ToDictionary(group => group.Id, group => node.Options.MembersOf(group).Contains(node.Id) ? new HostedBftMember(node, group) : null);
+
+    /// <param name="only">One group, or <c>default</c> for all.</param>
+    public IEnumerable<HostedBftMember> Members(GroupId only = default) => _groups.Values.OfType<HostedBftMember>().Where(member => only == default || member.Stream.Group == only);
+
+    public void Start()
+    {
+        foreach (HostedBftMember member in Members())
+        {
+            member.Start();
+        }
+    }
+
+    public bool Handles(in ClientRequest request) => request.Kind == RequestKind.Byzantine
+        || (_groups.Count > 0 && request.Kind != RequestKind.Status && (request.Kind == RequestKind.Backup || _groups.ContainsKey(request.Group)));
+
+    public void Accept(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        bool isByzantine = _groups.TryGetValue(request.Group, out HostedBftMember? member);
+        if (request.Kind != RequestKind.Byzantine)
+        {
+            RefuseUnsigned(requester, request, token);
+        }
+        else if (requester.Node != default)
+        {
+            node.Router.Complete(token);
+            if (member?.Driver?.Receive(requester.Node, request.Operation) != true)
+            {
+                node.Metrics.MessageDropped();
+            }
+        }
+        else if (member is null)
+        {
+            Refuse(token, ResponseOutcome.BadRequest, $"the public keys do not fit: {(isByzantine ? $"{node.Id} is not a member" : $"group {request.Group.Value} is not a Byzantine group")}");
+        }
+        else if (BftCodec.DecodeMessage(request.Operation) is not BftMessage.Request { Signed: var signed })
+        {
+            Refuse(token, ResponseOutcome.BadRequest, "the signed request is malformed");
+        }
+        else if (Submit(requester, member, signed, token) is var (outcome, reason))
+        {
+            Refuse(token, outcome, reason);
+        }
+    }
+
+    private static bool HasCommand(SignedRequest request, Func<CommandView, bool> matches) => BftCodec.OperationsOf(request).Exists(encoded =>
+        ClientRequest.TryRead(encoded.Span, out ClientRequest operation) && operation.Kind == RequestKind.Command
+        && CommandView.TryRead(operation.Operation, out CommandView command, out _) && matches(command));
+
+    private static bool MayGrow(BftDriver driver, SignedRequest request) => HasCommand(request, command =>
+        command.Kind is CommandKind.User or CommandKind.Execute && driver.Executor.State.Validate(command) is null && driver.Executor.State.MayGrow(command));
+
+    /// <returns>Null if the member took the request.</returns>
+    private (ResponseOutcome Outcome, string Reason)? Submit(Requester requester, HostedBftMember member, SignedRequest request, RequestToken token)
+    {
+        if (requester.Access?.Require(HasCommand(request, _ => true) ? AccessRole.Write : AccessRole.Read, group: member.Name) is { } denial)
+        {
+            return (ResponseOutcome.NotAuthorized, denial);
+        }
+
+        if (member.Driver is not { } driver)
+        {
+            return (ResponseOutcome.Unavailable, member.EndedBecause ?? "the member is being recovered");
+        }
+
+        if (member.QuotaReached is { } quota && member.Keys.Rules.IsValid(request) && MayGrow(driver, request))
+        {
+            return (ResponseOutcome.BadRequest, $"Quota reached: {quota}. Reads and deletes still work.");
+        }
+
+        return driver.Submit(request, Answer) switch
+        {
+            RequestAdmission.Accepted => null,
+            RequestAdmission.TooLarge => (ResponseOutcome.TooLarge, "the request is larger than limits.max-command-bytes"),
+            RequestAdmission.Stale => (ResponseOutcome.NotAuthorized, "the signed request has expired: the client's clock must be within four minutes of the members'"),
+            RequestAdmission.Full => (ResponseOutcome.Overloaded, driver.Stall ?? "too many requests wait for a block"),
+            _ => (ResponseOutcome.NotAuthorized, member.Keys.HasClient(request.Client)
+                ? "the signature does not verify: the client has other public keys than the members"
+                : "the client's signing key is not listed as a client in the group's public keys"),
+        };
+
+        void Answer(byte[]? reply) =>
+            node.Router.Respond(token, reply is null ? ResponseOutcome.Unavailable : ResponseOutcome.Ok, reply is null ? "this member has no result" : "", result: reply);
+    }
+
+    private void RefuseUnsigned(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        if (requester.Node != default && request.Kind == RequestKind.Command && CommandView.TryRead(request.Operation, out CommandView command, out _)
+            && command.Kind is CommandKind.Probe or CommandKind.Finish)
+        {
+            // A node finishes an abandoned transaction that named this group. No part is ever prepared here, so the other groups can release their keys.
+            var answer = new System.Buffers.ArrayBufferWriter<byte>();
+            new TransactionAnswer(PartState.Aborted, default) { Reason = AbortReason.Refused, Detail = BftRefusals.Transactions }.WriteTo(answer);
+            node.Router.Respond(token, ResponseOutcome.Ok, "", result: answer.WrittenSpan);
+            return;
+        }
+
+        string? reason = BftRefusals.Of(request);
+        Refuse(token, reason is null ? ResponseOutcome.NotAuthorized : request.Kind == RequestKind.Command ? ResponseOutcome.BadRequest : ResponseOutcome.Refused, reason ?? BftRefusals.Unsigned);
+    }
+
+    private void Refuse(RequestToken token, ResponseOutcome outcome, string reason)
+    {
+        node.Metrics.RequestRefused(outcome);
+        node.Router.Respond(token, outcome, reason);
+    }
+}

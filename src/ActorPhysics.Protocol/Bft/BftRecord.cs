@@ -1,0 +1,30 @@
+namespace ActorPhysics.Protocol.Bft;
+
+/// <summary>What a member writes to its journal.</summary>
+internal abstract record BftRecord
+{
+    private BftRecord()
+    {
+    }
+
+    /// <summary>The first record. It is repeated before a trim, followed by all that must outlive the trim.</summary>
+    /// <param name="PublicKeys">The text of the public keys file.</param>
+    public sealed record Identity(Digest Domain, string Machine, string PublicKeys) : BftRecord;
+
+    public sealed record ViewEntered(ulong View) : BftRecord;
+
+    public sealed record ViewStarted(BftMessage.NewView Start) : BftRecord;
+
+    /// <summary>Precedes the records that name the block.</summary>
+    public sealed record BlockHeld(Block Block) : BftRecord;
+
+    public sealed record Prepared(Vote Vote) : BftRecord;
+
+    public sealed record Locked(QuorumCertificate Certificate) : BftRecord;
+
+    public sealed record Committed(QuorumCertificate Certificate) : BftRecord;
+
+    public sealed record Checkpointed(StableCheckpoint Checkpoint) : BftRecord;
+
+    public sealed record Equivocated(Equivocation Proof) : BftRecord;
+}

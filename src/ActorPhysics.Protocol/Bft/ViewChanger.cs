@@ -1,0 +1,158 @@
+using ActorPhysics.Core.Coordinates;
+
+namespace ActorPhysics.Protocol.Bft;
+
+/// <summary>Decides when a view ends, and starts the next one.</summary>
+internal sealed class ViewChanger(MemberState state, RequestPool pool)
+{
+    private const int MaxDoublings = 6;
+
+    // Without requests nobody waits, so a silent leader gets more time.
+    private const int IdleTimeouts = 2;
+
+    private readonly SortedDictionary<NodeId, Vote> _complaints = [];
+    private readonly SortedDictionary<NodeId, BftMessage.ViewChange> _changes = [];
+    private SignedRequest? _timed;
+    private int _waitedTicks;
+    private int _silentTicks;
+    private int _doublings;
+
+    /// <summary>On the leader that started the view: the block that it must propose first.</summary>
+    public Block? Inherited { get; private set; }
+
+    private BftGroup Group => state.Group;
+
+    public void Heard(NodeId from) => _silentTicks = from == state.Leader ? 0 : _silentTicks;
+
+    public void Tick()
+    {
+        if (state.IsViewStarted && (_timed is null || _timed != pool.Oldest))
+        {
+            (_timed, _waitedTicks, _doublings) = (pool.Oldest, 0, 0);
+        }
+
+        int timeout = state.Options.TimeoutTicks << _doublings;
+        _silentTicks = state.Leader == state.Self ? 0 : _silentTicks + 1;
+        if (++_waitedTicks > timeout || _silentTicks > IdleTimeouts * timeout)
+        {
+            Complain(state.View + 1);
+        }
+
+        if (_waitedTicks > 0 && _waitedTicks % (state.Options.TimeoutTicks / 2) == 0 && pool.Oldest is { } oldest)
+        {
+            state.Send(new BftMessage.Request(oldest));
+        }
+    }
+
+    public void Retransmit()
+    {
+        if (!state.IsViewStarted)
+        {
+            Complain(state.View);
+            ReportLock();
+        }
+
+        if (WantedBy(state.Self) > state.StartedView)
+        {
+            state.Send(new BftMessage.Votes([_complaints[state.Self]]));
+        }
+    }
+
+    /// <summary>Asks for a view. This promises nothing, so it is not stored.</summary>
+    public void Complain(ulong view)
+    {
+        if (view > WantedBy(state.Self))
+        {
+            state.Send(new BftMessage.Votes([_complaints[state.Self] = state.Sign(new Statement(StatementKind.Complaint, view, 0, default))]));
+            CountComplaints();
+        }
+    }
+
+    public void OnComplaint(Vote vote)
+    {
+        if (vote.Statement.View > Math.Max(state.View, WantedBy(vote.Author)) && Group.IsValid(vote))
+        {
+            _complaints[vote.Author] = vote;
+            CountComplaints();
+        }
+    }
+
+    public void OnViewChange(BftMessage.ViewChange change)
+    {
+        (Statement statement, NodeId author, _) = change.Report.Vote;
+        bool isNews = !_changes.TryGetValue(author, out BftMessage.ViewChange? known) || ViewOf(known) < statement.View || (ViewOf(known) == statement.View && !IsUsable(known));
+        if (isNews && statement.View > state.StartedView && Group.LeaderOf(statement.View) == state.Self && Group.IsValid(change.Report, statement.View)
+            && change.Report.Lock == (change.Lock?.Statement ?? default) && change.Block?.IsNamedBy(change.Report.Lock) != false
+            && (change.Lock is null || Group.IsValid(change.Lock, StatementKind.Prepare)))
+        {
+            _changes[author] = change;
+        }
+    }
+
+    public void OnNewView(BftMessage.NewView start)
+    {
+        if (start.View >= state.View && start.View > state.StartedView && Group.IsValid(start))
+        {
+            state.Store(new BftRecord.ViewStarted(start));
+            ResetTimers();
+        }
+    }
+
+    public void TryStartView()
+    {
+        if (state.IsViewStarted || state.Leader != state.Self)
+        {
+            return;
+        }
+
+        BftMessage.ViewChange[] changes = [.. _changes.Values.Where(change => ViewOf(change) == state.View && IsUsable(change))];
+        if (changes.Length >= Group.QuorumSize)
+        {
+            BftMessage.ViewChange highest = changes.Aggregate((best, change) => change.Report.Lock.Outranks(best.Report.Lock) ? change : best);
+            var start = new BftMessage.NewView(state.Sign(highest.Report.Lock.QuotedIn(StatementKind.NewView, state.View)), [.. changes.Select(change => change.Report)], highest.Lock);
+            Inherited = highest.Block;
+            _changes.Clear();
+            state.Store(new BftRecord.ViewStarted(start));
+            state.Send(start);
+            ResetTimers();
+        }
+    }
+
+    private static ulong ViewOf(BftMessage.ViewChange change) => change.Report.Vote.Statement.View;
+
+    /// <summary>A lock without its block could bind the view to a block that nobody supplies.</summary>
+    private bool IsUsable(BftMessage.ViewChange change) => change.Block is not null || change.Report.Lock.Index <= state.Committed;
+
+    private ulong WantedBy(NodeId member) => _complaints.GetValueOrDefault(member)?.Statement.View ?? 0;
+
+    private ulong WantedByAtLeast(int members) => Group.Members.Select(WantedBy).OrderDescending().ElementAt(members - 1);
+
+    private void CountComplaints()
+    {
+        Complain(WantedByAtLeast(Group.WeakQuorumSize));
+        if (WantedByAtLeast(Group.QuorumSize) is var view && view > state.View)
+        {
+            state.Store(new BftRecord.ViewEntered(view));
+            _doublings = Math.Min(_doublings + 1, MaxDoublings);
+            ResetTimers();
+            ReportLock();
+        }
+    }
+
+    private void ResetTimers() => (_timed, _waitedTicks, _silentTicks) = (pool.Oldest, 0, 0);
+
+    private void ReportLock()
+    {
+        QuorumCertificate? held = state.Lock;
+        Statement locked = held?.Statement ?? default;
+        var change = new BftMessage.ViewChange(new LockReport(state.Sign(locked.QuotedIn(StatementKind.ViewChange, state.View)), locked), held, state.Find(locked));
+        if (state.Leader == state.Self)
+        {
+            _changes[state.Self] = change;
+        }
+        else
+        {
+            state.Send(change, state.Leader);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Simulation.Storage;
+
+namespace ActorPhysics.Simulation.Bft;
+
+/// <summary>A machine across its processes. Twins are two sites with one node id and key.</summary>
+internal sealed class BftSite(int index, NodeId node, bool isFaulty)
+{
+    public int Index => index;
+
+    public NodeId Node => node;
+
+    /// <summary>It counts among the f: it lies, or may lose its disk.</summary>
+    public bool IsFaulty => isFaulty;
+
+    /// <summary>Null unless it lies.</summary>
+    public Liar? Liar { get; set; }
+
+    public bool IsTwin { get; set; }
+
+    /// <summary>A twin talks only to the sites on its side.</summary>
+    public bool Side { get; set; }
+
+    public DiskCondition Condition { get; } = new();
+
+    public SimulatedDisk Disk => field ??= new SimulatedDisk(Condition, watcher: null);
+
+    public BftProcess? Process { get; set; }
+
+    /// <summary>How far the judge has read the disk.</summary>
+    public JournalSequence Scanned { get; set; }
+
+    /// <summary>The highest view that the judge has found there.</summary>
+    public ulong DurableView { get; set; } = 1;
+}

@@ -1,0 +1,36 @@
+using ActorPhysics.Protocol.Bft;
+
+namespace ActorPhysics.Wire.Bft;
+
+/// <summary>One member's results for one request.</summary>
+internal sealed record SignedReply(Vote Vote, ReadOnlyMemory<byte> Results, QuorumCertificate Commit)
+{
+    public static Statement StatementOf(Digest request, ReadOnlySpan<byte> results, QuorumCertificate commit) =>
+        commit.Statement with { Kind = StatementKind.Reply, Digest = Digest.Of([], [request, Digest.Of(results), Digest.Of(BftCodec.Encode(commit))]) };
+}
+
+/// <summary>Collects the replies to one request until f + 1 members have signed the same results.</summary>
+internal sealed class ReplyTally(BftGroup group, SignedRequest request)
+{
+    private readonly List<SignedReply> _replies = [];
+
+    /// <returns>The agreed reply, with a valid commit certificate; null until there is one.</returns>
+    public SignedReply? Add(ReadOnlySpan<byte> encoded)
+    {
+        if (BftCodec.DecodeReply(encoded) is not { Vote: var vote } reply
+            || _replies.Exists(known => known.Vote.Author == vote.Author && known.Vote.Statement.Index == vote.Statement.Index)
+            || vote.Statement != SignedReply.StatementOf(request.Digest, reply.Results.Span, reply.Commit)
+            || !group.IsValid(vote))
+        {
+            return null;
+        }
+
+        _replies.Add(reply);
+        List<SignedReply> equal = _replies.FindAll(known => known.Vote.Statement.Index == vote.Statement.Index && known.Results.Span.SequenceEqual(reply.Results.Span));
+        return equal.Count < group.WeakQuorumSize ? null : equal.Find(known => group.IsValid(known.Commit, StatementKind.Commit, IsInAll));
+
+        // One of these members is honest and has checked its own certificate.
+        bool IsInAll(Vote signed) => equal.TrueForAll(known => Array.Exists(
+            known.Commit.Votes, other => (other.Statement, other.Author) == (signed.Statement, signed.Author) && other.Signature.Span.SequenceEqual(signed.Signature.Span)));
+    }
+}
