@@ -83,19 +83,20 @@ public static class SpaceSwarm
     public static SpacePlan DrawAssigned(ulong seed)
     {
         SeededRandom random = SeededRandom.For(seed, AssignedPurpose);
-        SpacePlan plan = DrawAny(seed, random, nodes: 3 + random.Below(2), TimeSpan.Zero);
+        SpacePlan plan = DrawAny(seed, random, nodes: 3 + random.Below(2), TimeSpan.FromSeconds(-3));
         int replicas = random.Pick([1, 2, 2, 2, 2, 3, 3, 3]);
         ControlPlan control = ControlPlan.Draw(random, plan.World.FaultPhase);
         SimulationPlan world = OutsideEffects.MayAdd(plan.World);
 
         // Faults begin when the space is about to be founded.
-        TimeSpan start = (world.Options.ElectionTimeoutMinimum / 2) + (control.ReportInterval * 2);
+        TimeSpan start = (world.Options.ElectionTimeoutMinimum / 2) + TimeSpan.FromMilliseconds(700);
         bool idles = random.OneIn(4);
         world = world with
         {
             Faults = [.. world.Faults.Select(fault => fault with { At = fault.At + start })],
             FaultPhase = world.FaultPhase + start,
-            Clients = world.Clients with { Count = Math.Min(world.Clients.Count, 3), ThinkTime = world.Clients.ThinkTime * (idles ? 10 : 1) },
+            CalmPhase = TimeSpan.Zero,
+            Clients = world.Clients with { Count = Math.Min(world.Clients.Count, 3), ThinkTime = (world.Clients.ThinkTime + world.Options.HeartbeatInterval) * (idles ? 6 : 1) },
             Options = world.Options with { QuiesceAfter = idles || random.OneIn(2) ? world.Options.HeartbeatInterval * 3 : null, LeaseReads = !random.OneIn(4) },
             LivenessLimit = world.LivenessLimit + TimeSpan.FromSeconds(40),
         };
@@ -106,7 +107,13 @@ public static class SpaceSwarm
             Replicas = replicas,
             MinInSync = random.OneIn(3) ? Math.Min(2, replicas) : 1,
             Changes = [],
-            Control = control with { IsOfPolicy = true, Changes = random.OneIn(2) ? [] : [.. control.Changes.Where(change => change.Wish != ControlWish.CreateOther)] },
+            Control = control with
+            {
+                IsOfPolicy = true,
+                ReportInterval = TimeSpan.FromMilliseconds(500),
+                Policy = control.Policy with { PlanEvery = TimeSpan.FromMilliseconds(200), AbsentAfter = TimeSpan.FromMilliseconds(1500) },
+                Changes = random.OneIn(2) ? [] : [.. control.Changes.Where(change => change.Wish != ControlWish.CreateOther).Select(change => change with { At = change.At + start })],
+            },
         };
         return random.Below(8) switch
         {
