@@ -42,7 +42,7 @@ internal sealed class EffectInterpreter(
     private GroupConfiguration _configuration = configurations.Newest;
 
     // States that stand ready until the end of the batch, when the effects that adopt them are interpreted; what is not adopted then never will be.
-    private readonly List<(SnapshotDescription Snapshot, ReplicatedState State)> _prepared = [];
+    private List<(SnapshotDescription Snapshot, ReplicatedState State)>? _prepared;
 
     public ReplicatedState State
     {
@@ -81,7 +81,9 @@ internal sealed class EffectInterpreter(
         {
             _toApply = null;
             Apply(apply);
-            ReleaseMemory();
+
+            // Back to the pool: thousands of silent replicas would keep theirs for nothing.
+            _results.Dispose();
         }
     }
 
@@ -94,16 +96,8 @@ internal sealed class EffectInterpreter(
         }
 
         AppendCollected();
-        _prepared.ForEach(static unwanted => unwanted.State.Close());
-        _prepared.Clear();
-        ReleaseMemory();
-    }
-
-    /// <summary>Back to the pool: thousands of silent replicas would keep theirs for nothing.</summary>
-    private void ReleaseMemory()
-    {
-        _results.Dispose();
-        _answer.Dispose();
+        _prepared?.ForEach(static unwanted => unwanted.State.Close());
+        _prepared = null;
     }
 
     /// <summary>Sends what waited for the records through this one.</summary>
@@ -112,9 +106,10 @@ internal sealed class EffectInterpreter(
         _durable = through > _durable ? through : _durable;
         while (_gated.TryPeek(out (RecordNumber After, IReadOnlyList<LineMessage> Messages) first) && first.After <= through)
         {
-            foreach (LineMessage message in _gated.Dequeue().Messages)
+            _gated.Dequeue();
+            for (int i = 0; i < first.Messages.Count; i++)
             {
-                Send(message);
+                Send(first.Messages[i]);
             }
         }
     }
@@ -129,7 +124,7 @@ internal sealed class EffectInterpreter(
     /// <summary>Ends a halt with a sound state.</summary>
     public void Resume(ReplicatedState sound) => (State, Halt) = (sound, null);
 
-    public void Prepare(SnapshotDescription snapshot, ReplicatedState prepared) => _prepared.Add((snapshot, prepared));
+    public void Prepare(SnapshotDescription snapshot, ReplicatedState prepared) => (_prepared ??= []).Add((snapshot, prepared));
 
     private void Interpret(LineEffect effect)
     {
@@ -147,6 +142,7 @@ internal sealed class EffectInterpreter(
                 break;
             case ServeReads serve:
                 Serve(serve);
+                _answer.Dispose();
                 break;
             case RefuseRequests refuse:
                 Refuse(refuse);
@@ -255,8 +251,9 @@ internal sealed class EffectInterpreter(
         LastCommit = apply.Certificate;
         int commands = 0;
         ScanQuarantines();
-        foreach (EntryToApply item in apply.Entries)
+        for (int i = 0; i < apply.Entries.Count; i++)
         {
+            EntryToApply item = apply.Entries[i];
             LogPosition position = item.Entry.Position;
             var at = new Coordinate(_configuration.Group, item.ConfigEpoch, position.Epoch, position.Index);
             if (item.Entry is not CommandEntry entry)
@@ -437,6 +434,7 @@ internal sealed class EffectInterpreter(
 
     private void Adopt(AdoptSnapshot adopt)
     {
+        _prepared ??= [];
         int ready = _prepared.FindIndex(prepared => prepared.Snapshot.IsSameAs(adopt.Snapshot));
         Invariant.Require(ready >= 0, "StateMachineSafety", adopt, static x => $"no state stands ready for the snapshot at {x.Snapshot.Position}");
         State = Begun(_prepared[ready].State, _configuration);

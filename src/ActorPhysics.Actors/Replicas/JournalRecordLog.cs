@@ -48,31 +48,29 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     public void Append(RecordNumber first, IReadOnlyList<HistoryEvent> records)
     {
         var sequence = new JournalSequence(first.Value);
-        var batch = new List<JournalRecord>(records.Count);
-        int bytes = 0;
-        foreach (HistoryEvent record in records)
+        var encoded = new JournalRecord[records.Count];
+        int start = 0, bytes = 0;
+        for (int i = 0; i < encoded.Length; i++)
         {
+            HistoryEvent record = records[i];
             ReadOnlyMemory<byte> head = HistoryEventCodec.Encode(record, out ReadOnlyMemory<byte> rest);
-            var encoded = new JournalRecord(head, rest, record.IsGuarded);
-            int cost = encoded.PayloadBytes + RecordOverheadBytes;
-            if (batch.Count > 0 && bytes + cost > journal.MaxAppendBytes)
+            encoded[i] = new JournalRecord(head, rest, record.IsGuarded);
+            int cost = encoded[i].PayloadBytes + RecordOverheadBytes;
+            if (i > start && bytes + cost > journal.MaxAppendBytes)
             {
-                sequence = Enqueue(sequence, batch);
-                bytes = 0;
+                sequence = Enqueue(sequence, encoded[start..i]);
+                (start, bytes) = (i, 0);
             }
 
-            batch.Add(encoded);
             bytes += cost;
         }
 
-        Enqueue(sequence, batch);
+        Enqueue(sequence, start == 0 ? encoded : encoded[start..]);
     }
 
     /// <returns>The sequence that follows.</returns>
-    private JournalSequence Enqueue(JournalSequence first, List<JournalRecord> batch)
+    private JournalSequence Enqueue(JournalSequence first, JournalRecord[] records)
     {
-        JournalRecord[] records = [.. batch];
-        batch.Clear();
         _open.Enqueue((first, records));
         if (!_waitingForSpace)
         {

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Line.State;
 
 namespace ActorPhysics.Actors.Replicas;
 
@@ -9,7 +10,7 @@ namespace ActorPhysics.Actors.Replicas;
 /// </summary>
 internal sealed class ReplicaNodes
 {
-    private readonly SortedDictionary<ReplicaId, NodeId> _nodes = [];
+    private (ReplicaId Key, NodeId Value)[] _nodes = [];
 
     public ReplicaNodes(ConfigurationTrail configurations)
     {
@@ -23,13 +24,19 @@ internal sealed class ReplicaNodes
     {
         foreach (Member member in configuration.Members)
         {
-            _nodes[member.Replica] = member.Node;
+            ReplicaMap.Set(ref _nodes, member.Replica, member.Node);
         }
     }
 
     /// <summary>A message came from there: what a configuration says counts for more.</summary>
-    public void Learn(ReplicaId replica, NodeId node) => _nodes.TryAdd(replica, node);
+    public void Learn(ReplicaId replica, NodeId node)
+    {
+        if (NodeOf(replica) == default)
+        {
+            ReplicaMap.Set(ref _nodes, replica, node);
+        }
+    }
 
     /// <summary><c>default</c> when nobody said.</summary>
-    public NodeId NodeOf(ReplicaId replica) => _nodes.GetValueOrDefault(replica);
+    public NodeId NodeOf(ReplicaId replica) => ReplicaMap.Get(_nodes, replica);
 }

@@ -10,7 +10,7 @@ public sealed partial class ReplicatedState
     internal int MachineVersion => _parts.Version.Current;
 
     /// <summary>Whether this build has a version that is not in force yet.</summary>
-    internal bool AwaitsRaise => MachineVersion < Definition.Version && IsVersioned;
+    internal bool AwaitsRaise => Definition.Version > 1 && MachineVersion < Definition.Version && IsVersioned;
 
     internal bool IsVersioned => Traits.Versions is not null;
 

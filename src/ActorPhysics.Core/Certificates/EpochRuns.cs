@@ -72,7 +72,7 @@ public sealed class EpochRuns : IEquatable<EpochRuns>
     {
         if (!Runs.IsEmpty && appended.Epoch == LastEpoch)
         {
-            Invariant.Require(appended.Index >= Runs[^1].First, InvariantNames.LogMatching, $"{appended} appended before its own run began");
+            Invariant.Require(appended.Index >= Runs[^1].First, InvariantNames.LogMatching, appended, static x => $"{x} appended before its own run began");
             return this;
         }
 

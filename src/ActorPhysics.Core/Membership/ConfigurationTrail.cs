@@ -14,7 +14,7 @@ public sealed class ConfigurationTrail
 {
     private readonly ImmutableArray<PlacedConfiguration> _placed;
 
-    private ConfigurationTrail(ImmutableArray<PlacedConfiguration> placed) => _placed = placed;
+    private ConfigurationTrail(ImmutableArray<PlacedConfiguration> placed) => (_placed, Newest, NewestFrom) = (placed, placed[^1].Configuration, placed[^1].From);
 
     /// <summary>The trail of an empty log, or of one that begins where this configuration is known to be in force.</summary>
     public static ConfigurationTrail Of(GroupConfiguration founding, LogIndex from = default)
@@ -24,7 +24,7 @@ public sealed class ConfigurationTrail
     }
 
     /// <summary>What the replica votes and counts with.</summary>
-    public GroupConfiguration Newest => _placed[^1].Configuration;
+    public GroupConfiguration Newest { get; }
 
     /// <summary>
     /// The configuration that the newest one replaces, which is on the trunk: none is proposed over a wet one. The newest itself when the log knows no
@@ -33,7 +33,7 @@ public sealed class ConfigurationTrail
     public GroupConfiguration BeforeNewest => _placed[Math.Max(0, _placed.Length - 2)].Configuration;
 
     /// <summary>Where the newest configuration stands in the log.</summary>
-    public LogIndex NewestFrom => _placed[^1].From;
+    public LogIndex NewestFrom { get; }
 
     /// <summary>All configurations that the log still knows, oldest first.</summary>
     public ImmutableArray<PlacedConfiguration> Placed => _placed;
@@ -41,7 +41,12 @@ public sealed class ConfigurationTrail
     /// <summary>The configuration in force at an index; the oldest known one when the index lies before it.</summary>
     public GroupConfiguration InForceAt(LogIndex index)
     {
-        for (int i = _placed.Length - 1; i > 0; i--)
+        if (NewestFrom <= index)
+        {
+            return Newest;
+        }
+
+        for (int i = _placed.Length - 2; i > 0; i--)
         {
             if (_placed[i].From <= index)
             {

@@ -7,12 +7,8 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Certificates;
 
 /// <summary>A position as fields of certificates.proto's <c>Position</c>.</summary>
-internal sealed class PositionCodec : IProtoEncoder<LogPosition>
+internal readonly struct PositionCodec : IProtoEncoder<LogPosition>
 {
-    private PositionCodec()
-    {
-    }
-
     public static void Encode<TSink>(ref TSink sink, in LogPosition message)
         where TSink : struct, IProtoSink, allows ref struct
     {
@@ -44,13 +40,9 @@ internal sealed class PositionCodec : IProtoEncoder<LogPosition>
 /// Commit evidence as fields of certificates.proto's <c>CommitEvidence</c>, without protoc's code: it travels with every batch and lies behind every
 /// batch in the journal.
 /// </summary>
-internal sealed class CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
+internal readonly struct CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
 {
     private const int AcknowledgementsField = 5;
-
-    private CommitEvidenceCodec()
-    {
-    }
 
     public static void Encode<TSink>(ref TSink sink, in CommitEvidence message)
         where TSink : struct, IProtoSink, allows ref struct
@@ -152,12 +144,8 @@ internal sealed class CommitEvidenceCodec : IProtoEncoder<CommitEvidence>
         }
     }
 
-    private sealed class AcknowledgementEncoder : IProtoEncoder<Acknowledgement>
+    private readonly struct AcknowledgementEncoder : IProtoEncoder<Acknowledgement>
     {
-        private AcknowledgementEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in Acknowledgement message)
             where TSink : struct, IProtoSink, allows ref struct
         {

@@ -71,22 +71,14 @@ public static class ProofCodec
     }
 
     /// <summary>A <c>Proof</c> of kind commit: every batch needs one.</summary>
-    private sealed class CommitProofEncoder : IProtoEncoder<(CommitEvidence Commit, EpochRuns Runs)>
+    private readonly struct CommitProofEncoder : IProtoEncoder<(CommitEvidence Commit, EpochRuns Runs)>
     {
-        private CommitProofEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in (CommitEvidence Commit, EpochRuns Runs) message)
             where TSink : struct, IProtoSink, allows ref struct => sink.Message<ContentEncoder, (CommitEvidence, EpochRuns)>(1, message);
     }
 
-    private sealed class ContentEncoder : IProtoEncoder<(CommitEvidence Commit, EpochRuns Runs)>
+    private readonly struct ContentEncoder : IProtoEncoder<(CommitEvidence Commit, EpochRuns Runs)>
     {
-        private ContentEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in (CommitEvidence Commit, EpochRuns Runs) message)
             where TSink : struct, IProtoSink, allows ref struct
         {

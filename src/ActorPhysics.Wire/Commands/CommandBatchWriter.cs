@@ -13,7 +13,7 @@ namespace ActorPhysics.Wire.Commands;
 public sealed class CommandBatchWriter
 {
     internal const int CommandField = 1;
-    private const int InitialBytes = 4096;
+    private const int InitialBytes = 512;
 
     private readonly PooledBuffer _bytes = new(InitialBytes, maxBytes: Array.MaxLength);
 

@@ -228,12 +228,8 @@ public static class HistoryEventCodec
             }
             : null;
 
-    private sealed class EventEncoder : IProtoEncoder<HistoryEvent>
+    private readonly struct EventEncoder : IProtoEncoder<HistoryEvent>
     {
-        private EventEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in HistoryEvent message)
             where TSink : struct, IProtoSink, allows ref struct
         {
@@ -248,12 +244,8 @@ public static class HistoryEventCodec
         }
     }
 
-    private sealed class EntriesEncoder : IProtoEncoder<EntriesAppended>
+    private readonly struct EntriesEncoder : IProtoEncoder<EntriesAppended>
     {
-        private EntriesEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in EntriesAppended message)
             where TSink : struct, IProtoSink, allows ref struct
         {
@@ -264,12 +256,8 @@ public static class HistoryEventCodec
         }
     }
 
-    private sealed class TrunkEncoder : IProtoEncoder<TrunkExtended>
+    private readonly struct TrunkEncoder : IProtoEncoder<TrunkExtended>
     {
-        private TrunkEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in TrunkExtended message)
             where TSink : struct, IProtoSink, allows ref struct
         {

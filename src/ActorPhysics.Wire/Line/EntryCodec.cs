@@ -12,15 +12,11 @@ namespace ActorPhysics.Wire.Line;
 /// Log entries as fields of line.proto's <c>LogEntry</c>. Batches of commands, which are nearly all entries, are written and read without protoc's code and
 /// copied at most once; a batch stands behind the other fields, so that what precedes it can be encoded by itself.
 /// </summary>
-internal sealed class EntryCodec : IProtoEncoder<CommandEntry>
+internal readonly struct EntryCodec : IProtoEncoder<CommandEntry>
 {
     private const int PositionField = 1;
     private const int CommandsField = 3;
     private const int BatchField = 1;
-
-    private EntryCodec()
-    {
-    }
 
     public static void Encode<TSink>(ref TSink sink, in CommandEntry message)
         where TSink : struct, IProtoSink, allows ref struct
@@ -137,12 +133,8 @@ internal sealed class EntryCodec : IProtoEncoder<CommandEntry>
         return copy;
     }
 
-    private sealed class BatchEncoder : IProtoEncoder<CommandEntry>
+    private readonly struct BatchEncoder : IProtoEncoder<CommandEntry>
     {
-        private BatchEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in CommandEntry message)
             where TSink : struct, IProtoSink, allows ref struct
         {

@@ -30,8 +30,9 @@ public static class LineMessageCodec
         ArgumentNullException.ThrowIfNull(frames);
         if (ReplicationCodec.Encodes(message))
         {
-            frames.Reserve(FrameKind.LineMessages, ProtoSize.Delimited(MessagesField, ProtoSize.Of<ReplicationCodec, LineMessage>(message)));
-            ProtoEncoding.AppendField<ReplicationCodec, LineMessage>(frames.Output, MessagesField, message);
+            int length = ProtoSize.Of<ReplicationCodec, LineMessage>(message);
+            frames.Reserve(FrameKind.LineMessages, ProtoSize.Delimited(MessagesField, length));
+            ProtoEncoding.AppendCounted<ReplicationCodec, LineMessage>(frames.Output, MessagesField, message, length);
             return;
         }
 

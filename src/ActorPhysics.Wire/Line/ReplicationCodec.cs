@@ -12,7 +12,7 @@ namespace ActorPhysics.Wire.Line;
 /// The messages that replicas exchange for every batch, as fields of line.proto's <c>LineMessage</c>, without protoc's code: nothing is made but what the
 /// protocol keeps. All others, and appends with entries that are no commands, go through <see cref="LineMessageCodec"/>'s mapping.
 /// </summary>
-internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
+internal readonly struct ReplicationCodec : IProtoEncoder<LineMessage>
 {
     private const int AppendEntriesField = 16;
     private const int AppendAcceptedField = 17;
@@ -20,10 +20,6 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
     private const int HeartbeatAnswerField = 20;
 
     private const int EntriesField = 2;
-
-    private ReplicationCodec()
-    {
-    }
 
     /// <summary>Whether <see cref="Encode"/> knows the message.</summary>
     public static bool Encodes(LineMessage message) => message switch
@@ -160,12 +156,8 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         return reader.Failed ? null : number;
     }
 
-    private sealed class AppendEncoder : IProtoEncoder<AppendEntries>
+    private readonly struct AppendEncoder : IProtoEncoder<AppendEntries>
     {
-        private AppendEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in AppendEntries message)
             where TSink : struct, IProtoSink, allows ref struct
         {
@@ -182,12 +174,8 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         }
     }
 
-    private sealed class HeartbeatEncoder : IProtoEncoder<Heartbeat>
+    private readonly struct HeartbeatEncoder : IProtoEncoder<Heartbeat>
     {
-        private HeartbeatEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in Heartbeat message)
             where TSink : struct, IProtoSink, allows ref struct
         {
@@ -202,12 +190,8 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
         }
     }
 
-    private sealed class HeartbeatAnswerEncoder : IProtoEncoder<HeartbeatAnswer>
+    private readonly struct HeartbeatAnswerEncoder : IProtoEncoder<HeartbeatAnswer>
     {
-        private HeartbeatAnswerEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in HeartbeatAnswer message)
             where TSink : struct, IProtoSink, allows ref struct
         {
@@ -217,12 +201,8 @@ internal sealed class ReplicationCodec : IProtoEncoder<LineMessage>
     }
 
     /// <summary>A message whose only field is a number.</summary>
-    private sealed class NumberEncoder : IProtoEncoder<ulong>
+    private readonly struct NumberEncoder : IProtoEncoder<ulong>
     {
-        private NumberEncoder()
-        {
-        }
-
         public static void Encode<TSink>(ref TSink sink, in ulong message)
             where TSink : struct, IProtoSink, allows ref struct => sink.UInt64(1, message);
     }

@@ -5,14 +5,10 @@ using ActorPhysics.Wire.Protobuf;
 namespace ActorPhysics.Wire.Line;
 
 /// <summary>line.proto's <c>SenderStamp</c>. Every message has one, so it is read and written without allocating.</summary>
-internal sealed class SenderStampCodec : IProtoEncoder<SenderStamp>
+internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
 {
     /// <summary>Its field in <c>LineMessage</c>.</summary>
     public const int Field = 7;
-
-    private SenderStampCodec()
-    {
-    }
 
     public static void Encode<TSink>(ref TSink sink, in SenderStamp message)
         where TSink : struct, IProtoSink, allows ref struct

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 
 namespace ActorPhysics.Wire.Protobuf;
 
@@ -27,6 +28,7 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
 
     /// <summary>Moves to the next field. After it exactly one value is taken, or <see cref="Skip"/> is called.</summary>
     /// <returns>False at the end of the bytes, or when they are malformed.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Next(out int field)
     {
         field = 0;
@@ -193,15 +195,22 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
         return !Failed;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong Varint()
     {
-        ReadOnlySpan<byte> rest = _bytes[_position..];
-        if (!rest.IsEmpty && rest[0] < 0x80)
+        int position = _position;
+        if ((uint)position < (uint)_bytes.Length && _bytes[position] is < 0x80 and var only)
         {
-            _position++;
-            return rest[0];
+            _position = position + 1;
+            return only;
         }
 
+        return LongVarint();
+    }
+
+    private ulong LongVarint()
+    {
+        ReadOnlySpan<byte> rest = _bytes[_position..];
         ulong value = 0;
         int longest = Math.Min(rest.Length, LongestVarintBytes);
         for (int i = 0; i < longest; i++)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.ComponentModel;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace ActorPhysics.Wire.Protobuf;
@@ -38,7 +39,7 @@ public interface IProtoSink
         where TMessage : allows ref struct;
 }
 
-/// <summary>How a <typeparamref name="TMessage"/> becomes fields.</summary>
+/// <summary>How a <typeparamref name="TMessage"/> becomes fields. An encoder that is a struct gets code of its own, and is faster.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IProtoEncoder<TMessage>
     where TMessage : allows ref struct
@@ -54,6 +55,7 @@ public struct ProtoCounter : IProtoSink
     /// <summary>The bytes counted so far.</summary>
     public int Bytes { get; private set; }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void UInt64(int field, ulong value)
     {
         if (value != 0)
@@ -62,6 +64,7 @@ public struct ProtoCounter : IProtoSink
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void PresentUInt64(int field, ulong value) => Bytes += ProtoSize.Tag(field) + ProtoSize.Varint(value);
 
     public void Fixed64(int field, ulong value) => Bytes += value == 0 ? 0 : ProtoSize.Tag(field) + sizeof(ulong);
@@ -95,12 +98,14 @@ public struct ProtoCounter : IProtoSink
 public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
 {
     private const int TagTypeBits = 3;
+    private const int MaxMovedBytes = 2048;
 
     private readonly Span<byte> _destination = destination;
 
     /// <summary>How many bytes were written.</summary>
     public int Position { get; private set; }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void UInt64(int field, ulong value)
     {
         if (value != 0)
@@ -109,6 +114,7 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
         }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void PresentUInt64(int field, ulong value)
     {
         Tag(field, WireType.Varint);
@@ -153,8 +159,26 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
         where TEncoder : IProtoEncoder<TMessage>
         where TMessage : allows ref struct
     {
-        Delimiter(field, ProtoSize.Of<TEncoder, TMessage>(message));
+        if (_destination.Length - Position > MaxMovedBytes)
+        {
+            Delimiter(field, ProtoSize.Of<TEncoder, TMessage>(message));
+            TEncoder.Encode(ref this, message);
+            return;
+        }
+
+        // Counting again at every level of nesting costs more than moving a short message whose length needs a second byte.
+        Tag(field, WireType.LengthDelimited);
+        int lengthAt = Position++;
         TEncoder.Encode(ref this, message);
+        int length = Position - lengthAt - 1;
+        if (length >= 0x80)
+        {
+            _destination.Slice(lengthAt + 1, length).CopyTo(_destination[(lengthAt + 2)..]);
+        }
+
+        Position = lengthAt;
+        Varint((uint)length);
+        Position += length;
     }
 
     /// <summary>Announces a bytes field whose content is written behind this writer's part by other means.</summary>
@@ -164,9 +188,23 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
         Varint((uint)length);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Tag(int field, WireType type) => Varint(((uint)field << TagTypeBits) | (uint)type);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Varint(ulong value)
+    {
+        if (value < 0x80)
+        {
+            _destination[Position++] = (byte)value;
+        }
+        else
+        {
+            LongVarint(value);
+        }
+    }
+
+    private void LongVarint(ulong value)
     {
         int position = Position;
         while (value >= 0x80)
@@ -184,11 +222,14 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ProtoSize
 {
-    public static int Tag(int field) => Varint((ulong)field << 3);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int Tag(int field) => (uint)field < 16 ? 1 : Varint((ulong)field << 3);
 
-    public static int Varint(ulong value) => ((BitOperations.Log2(value | 1) * 9) + 73) / 64;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int Varint(ulong value) => ((BitOperations.Log2(value | 1) * 9) + 73) >> 6;
 
     /// <summary>A bytes, string or message field whose content has <paramref name="length"/> bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Delimited(int field, int length) => checked(Tag(field) + Varint((uint)length) + length);
 
     public static int Of<TEncoder, TMessage>(in TMessage message)
@@ -211,7 +252,7 @@ public static class ProtoEncoding
         where TMessage : allows ref struct
     {
         int bytes = ProtoSize.Of<TEncoder, TMessage>(message);
-        var writer = new ProtoWriter(output.GetSpan(bytes));
+        var writer = new ProtoWriter(output.GetSpan(bytes)[..bytes]);
         TEncoder.Encode(ref writer, message);
         output.Advance(bytes);
     }
@@ -219,11 +260,18 @@ public static class ProtoEncoding
     /// <summary>Appends a message as one field of an enclosing message, which is how a batch is written element by element.</summary>
     public static void AppendField<TEncoder, TMessage>(IBufferWriter<byte> output, int field, in TMessage message)
         where TEncoder : IProtoEncoder<TMessage>
+        where TMessage : allows ref struct =>
+        AppendCounted<TEncoder, TMessage>(output, field, message, ProtoSize.Of<TEncoder, TMessage>(message));
+
+    /// <summary>As <see cref="AppendField"/>, for a message whose length is known.</summary>
+    internal static void AppendCounted<TEncoder, TMessage>(IBufferWriter<byte> output, int field, in TMessage message, int length)
+        where TEncoder : IProtoEncoder<TMessage>
         where TMessage : allows ref struct
     {
-        int bytes = ProtoSize.Delimited(field, ProtoSize.Of<TEncoder, TMessage>(message));
-        var writer = new ProtoWriter(output.GetSpan(bytes));
-        writer.Message<TEncoder, TMessage>(field, message);
+        int bytes = ProtoSize.Delimited(field, length);
+        var writer = new ProtoWriter(output.GetSpan(bytes)[..bytes]);
+        writer.Delimiter(field, length);
+        TEncoder.Encode(ref writer, message);
         output.Advance(bytes);
     }
 

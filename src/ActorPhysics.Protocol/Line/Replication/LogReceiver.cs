@@ -83,8 +83,9 @@ internal sealed class LogReceiver(ReplicaState state, LeaderEpoch epoch)
     private static bool IsWellFormed(AppendEntries append)
     {
         LogPosition previous = append.Previous;
-        foreach (LogEntry entry in append.Entries)
+        for (int i = 0; i < append.Entries.Count; i++)
         {
+            LogEntry entry = append.Entries[i];
             if (entry.Position.Index != previous.Index.Next || entry.Position.Epoch < previous.Epoch || entry.Position.Epoch > append.Envelope.Epoch)
             {
                 return false;

@@ -13,7 +13,7 @@ namespace ActorPhysics.Protocol.Line.State;
 /// </summary>
 internal sealed class Gateway(ReplicaState state)
 {
-    private readonly SortedDictionary<ReplicaId, JournalMark> _marks = [];
+    private (ReplicaId Key, JournalMark Value)[] _marks = [];
 
     // Peers whose mismatch was reported and who have not been admitted since.
     private ImmutableSortedSet<ReplicaId> _rejected = [];
@@ -53,7 +53,7 @@ internal sealed class Gateway(ReplicaState state)
         ReplicaId peer = message.Envelope.From;
         if (LineageRules.Mismatch(state, message.Envelope.Stamp, IsOfLeader(message)) is not { } reason)
         {
-            _rejected = _rejected.Remove(peer);
+            _rejected = _rejected.IsEmpty ? _rejected : _rejected.Remove(peer);
             return true;
         }
 
@@ -69,7 +69,7 @@ internal sealed class Gateway(ReplicaState state)
     private bool IsFromNewestRun(in Envelope envelope)
     {
         SenderStamp stamp = envelope.Stamp;
-        _marks.TryGetValue(envelope.From, out JournalMark known);
+        JournalMark known = ReplicaMap.Get(_marks, envelope.From);
         if (known.IsAheadOf(envelope.FromRun, stamp))
         {
             if (stamp.IsPresent)
@@ -82,7 +82,7 @@ internal sealed class Gateway(ReplicaState state)
 
         if (envelope.FromRun != known.Run || stamp.Durable > known.Durable)
         {
-            _marks[envelope.From] = new JournalMark(envelope.FromRun, stamp.Nonce, stamp.Durable);
+            ReplicaMap.Set(ref _marks, envelope.From, new JournalMark(envelope.FromRun, stamp.Nonce, stamp.Durable));
         }
 
         return true;
@@ -108,16 +108,7 @@ internal sealed class Gateway(ReplicaState state)
         }
     }
 
-    public Gateway Fork(ReplicaState forked)
-    {
-        var fork = new Gateway(forked) { _rejected = _rejected };
-        foreach ((ReplicaId replica, JournalMark mark) in _marks)
-        {
-            fork._marks.Add(replica, mark);
-        }
-
-        return fork;
-    }
+    public Gateway Fork(ReplicaState forked) => new(forked) { _marks = ((ReplicaId, JournalMark)[])_marks.Clone(), _rejected = _rejected };
 
     public void DigestTo(StateDigest digest) =>
         digest.AddUnordered(_marks, static (each, known) =>
