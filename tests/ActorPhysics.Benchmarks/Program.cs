@@ -31,6 +31,12 @@ if (args is ["ddata", var keys, var seconds, .. var tuning])
     return 0;
 }
 
+if (args is ["loops", var loopCounts, var hashCounts, var secondsPerRow])
+{
+    await LoopScaling.RunAsync(loopCounts, hashCounts, TimeSpan.FromSeconds(double.Parse(secondsPerRow, CultureInfo.InvariantCulture)));
+    return 0;
+}
+
 if (args is ["churn", var elements])
 {
     await SetChurn.RunAsync(int.Parse(elements, CultureInfo.InvariantCulture));

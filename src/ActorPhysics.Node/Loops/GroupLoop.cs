@@ -9,7 +9,6 @@ namespace ActorPhysics.Hosting.Loops;
 /// <summary>A thread that runs some of a node's replicas. It has no sockets, and exchanges queued calls with the <see cref="NodeLoop"/>.</summary>
 internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
 {
-    // A pause waits for the end of an iteration.
     private const int MaxTurns = 64;
     private const long MaxInputBytes = 8 * 1024 * 1024;
 
@@ -169,15 +168,23 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
             }
 
             _input.Run(_sockets);
-            _runnables.RunTurns(MaxTurns, _sockets);
+            RunTurns();
             Output.Publish();
             for (int left = _afterOutput.Count; left > 0; left--)
             {
                 _sockets.RunGuarded(_afterOutput.Dequeue());
             }
 
-            _runnables.RunTurns(MaxTurns, _sockets);
+            RunTurns();
             FinishWork();
+        }
+    }
+
+    private void RunTurns()
+    {
+        for (int left = MaxTurns; left > 0 && _runnables.Count > 0 && !Gate.ShouldYield; left--)
+        {
+            _runnables.RunTurns(1, _sockets);
         }
     }
 

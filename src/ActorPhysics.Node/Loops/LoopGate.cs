@@ -8,10 +8,14 @@ internal sealed class LoopGate
 {
     private readonly object _monitor = new();
     private volatile bool _hasWork = true;
+    private volatile bool _isPaused;
     private bool _isRunning;
-    private bool _isPaused;
+    private bool _mayYield;
     private bool _isOwedIteration;
     private bool _isClosed;
+
+    /// <summary>Whether the group loop should end its iteration early. The first one after a pause runs in full.</summary>
+    public bool ShouldYield => _mayYield && _isPaused;
 
     /// <summary>Ends the group loop's iteration and waits for its next. False once the gate is closed.</summary>
     public bool AwaitIteration()
@@ -25,6 +29,7 @@ internal sealed class LoopGate
                 Monitor.Wait(_monitor);
             }
 
+            _mayYield = !_isOwedIteration;
             (_hasWork, _isOwedIteration, _isRunning) = (false, false, !_isClosed);
             Interlocked.MemoryBarrier();
             return _isRunning;

@@ -17,6 +17,7 @@ public sealed class SeveralLoopsTests
         await Task.WhenAll(Enumerable.Range(1, 3).Select(node => cluster.StartEditedAsync(node, $"node.loops = {node}")));
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await WriteAsync(client, "a");
+        await ReadOwnWritesAsync(client.WithSession(new CausalSession(CausalToken.Empty)));
 
         await cluster.StopAsync(2);
         await WriteAsync(client, "b");
@@ -54,6 +55,15 @@ public sealed class SeveralLoopsTests
     public void Every_event_of_a_replica_is_carried_to_the_node() => Assert.All(
         typeof(ReplicaObserver).GetInterfaces().SelectMany(port => typeof(QueuedObserver).GetInterfaceMap(port).TargetMethods),
         method => Assert.Equal(typeof(QueuedObserver), method.DeclaringType));
+
+    private static Task ReadOwnWritesAsync(ActorPhysicsClient session) => Task.WhenAll(Groups.Select(async group =>
+    {
+        foreach (ReadLevel level in (ReadLevel[])[ReadLevel.Causal, ReadLevel.Quorum])
+        {
+            Assert.NotNull((await session.PutAsync("own", $"{level}", group)).Token);
+            Assert.Equal($"{level}", (await session.GetAsync("own", level, group)).Result);
+        }
+    }));
 
     private static Task WriteAsync(ActorPhysicsClient client, string key) => Task.WhenAll(Groups.Select(async group =>
     {
