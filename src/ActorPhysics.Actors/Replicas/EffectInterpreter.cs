@@ -33,10 +33,12 @@ internal sealed class EffectInterpreter(
     private readonly QuarantineIndex _quarantines = new(engine.Log);
     private LogIndex _restored = state.Applied.Index;
     private readonly Queue<(RecordNumber After, IReadOnlyList<LineMessage> Messages)> _gated = new();
-    private readonly List<HistoryEvent> _records = [];
     private readonly AppliedBatch _results = new();
     private readonly PooledBuffer _answer = new(maxBytes: Array.MaxLength);
-    private RecordNumber _firstRecord;
+
+    // The batch's records. They are copied only if a second step adds some.
+    private Persist? _firstPersist;
+    private List<HistoryEvent>? _allRecords;
     private RecordNumber _durable;
     private readonly ReplicaNodes _nodes = new(configurations);
     private GroupConfiguration _configuration = configurations.Newest;
@@ -207,12 +209,15 @@ internal sealed class EffectInterpreter(
 
     private void Collect(Persist persist)
     {
-        if (_records.Count == 0)
+        if (_firstPersist is null)
         {
-            _firstRecord = persist.First;
+            _firstPersist = persist.Records.Count > 0 ? persist : null;
+        }
+        else if (persist.Records.Count > 0)
+        {
+            (_allRecords ??= [.. _firstPersist.Records]).AddRange(persist.Records);
         }
 
-        _records.AddRange(persist.Records);
         if (persist.ThenSend.Count == 0)
         {
             return;
@@ -228,14 +233,14 @@ internal sealed class EffectInterpreter(
 
     private void AppendCollected()
     {
-        if (_records.Count == 0)
+        if (_firstPersist is not { } first)
         {
             return;
         }
 
-        HistoryEvent[] records = [.. _records];
-        _records.Clear();
-        ports.Log.Append(_firstRecord, records);
+        IReadOnlyList<HistoryEvent> records = _allRecords ?? first.Records;
+        (_firstPersist, _allRecords) = (null, null);
+        ports.Log.Append(first.First, records);
     }
 
     private void Send(LineMessage message)

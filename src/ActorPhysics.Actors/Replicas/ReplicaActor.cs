@@ -69,6 +69,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private bool _doorOpen;
     private bool _waitsToApply;
 
+    // Whether the batch held more than replication, which leaves the state's size as it is.
+    private bool _mayNeedCompaction;
+
     public ReplicaActor(ActorSettings settings, ReplicaSettings replica, RecoveredState recovered, ReplicaHost host, ulong randomSeed)
         : base(settings)
     {
@@ -289,6 +292,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     protected override void Receive(ReplicaMail message)
     {
         _load?.Observe(message, _engine);
+        _mayNeedCompaction |= message is not (PeerMail or JournalMail);
         switch (message)
         {
             case PeerMail peer:
@@ -353,7 +357,12 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     protected override void EndOfBatch()
     {
         _machineTimer?.Review();
-        _compactor?.Review(Loop.Now);
+        if (_mayNeedCompaction)
+        {
+            _mayNeedCompaction = false;
+            _compactor?.Review(Loop.Now);
+        }
+
         _engine.Dispatch();
         if (!ReferenceEquals(_engine.Configurations.Newest, _members))
         {

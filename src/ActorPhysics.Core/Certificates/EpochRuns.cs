@@ -13,9 +13,13 @@ public readonly record struct EpochRun(LeaderEpoch Epoch, LogIndex First);
 /// </summary>
 public sealed class EpochRuns : IEquatable<EpochRuns>
 {
+    // Nearly every lookup ends here, without reading the array.
+    private readonly EpochRun _last;
+
     private EpochRuns(ImmutableArray<EpochRun> runs)
     {
         Runs = runs;
+        _last = runs.IsEmpty ? default : runs[^1];
     }
 
     /// <summary>The runs of an empty log.</summary>
@@ -25,7 +29,7 @@ public sealed class EpochRuns : IEquatable<EpochRuns>
     public ImmutableArray<EpochRun> Runs { get; }
 
     /// <summary>The epoch of the newest run, <see cref="LeaderEpoch.None"/> when there is none.</summary>
-    public LeaderEpoch LastEpoch => Runs.IsEmpty ? LeaderEpoch.None : Runs[^1].Epoch;
+    public LeaderEpoch LastEpoch => _last.Epoch;
 
     /// <summary>The runs, or null with a reason when they are not ascending or name index 0 or epoch 0.</summary>
     public static EpochRuns? TryCreate(ImmutableArray<EpochRun> runs, out string? refusal)
@@ -52,6 +56,11 @@ public sealed class EpochRuns : IEquatable<EpochRuns>
             return LeaderEpoch.None;
         }
 
+        if (_last != default && _last.First <= index)
+        {
+            return _last.Epoch;
+        }
+
         for (int i = Runs.Length - 1; i >= 0; i--)
         {
             if (Runs[i].First <= index)
@@ -70,9 +79,9 @@ public sealed class EpochRuns : IEquatable<EpochRuns>
     /// <exception cref="InvariantViolationException">The entry is of an older epoch than the log's end: logs do not go back in time.</exception>
     public EpochRuns With(LogPosition appended)
     {
-        if (!Runs.IsEmpty && appended.Epoch == LastEpoch)
+        if (_last != default && appended.Epoch == LastEpoch)
         {
-            Invariant.Require(appended.Index >= Runs[^1].First, InvariantNames.LogMatching, appended, static x => $"{x} appended before its own run began");
+            Invariant.Require(appended.Index >= _last.First, InvariantNames.LogMatching, appended, static x => $"{x} appended before its own run began");
             return this;
         }
 

@@ -243,20 +243,21 @@ public sealed class HistoryLog
             return [];
         }
 
-        var slice = new List<LogEntry>((int)Math.Min((ulong)maximumEntries, End.DistanceFrom(first) + 1));
+        var slice = new LogEntry[Math.Min((ulong)maximumEntries, End.DistanceFrom(first) + 1)];
+        int count = 0;
         long bytes = 0;
-        for (LogIndex index = first; index <= End && slice.Count < maximumEntries && Find(index) is { } entry; index = index.Next)
+        for (LogIndex index = first; count < slice.Length && Find(index) is { } entry; index = index.Next)
         {
             bytes += entry.SizeBytes;
-            if (slice.Count > 0 && bytes > maximumBytes)
+            if (count > 0 && bytes > maximumBytes)
             {
                 break;
             }
 
-            slice.Add(entry);
+            slice[count++] = entry;
         }
 
-        return slice;
+        return count == slice.Length ? slice : slice[..count];
     }
 
     private LogEntry At(int offset) => _ring[(_head + offset) & (_ring.Length - 1)];

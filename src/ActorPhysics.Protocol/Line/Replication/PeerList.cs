@@ -7,6 +7,20 @@ namespace ActorPhysics.Protocol.Line.Replication;
 /// <summary>What a leader asks of all its peers together.</summary>
 internal static class PeerList
 {
+    /// <summary>Null for a replica that is no peer.</summary>
+    public static PeerProgress? Of(this List<PeerProgress> peers, ReplicaId replica)
+    {
+        foreach (PeerProgress peer in peers)
+        {
+            if (peer.Peer == replica)
+            {
+                return peer;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>The connected peer that may lead, with the longest log of those that were heard lately, or else of all; null when there is none.</summary>
     public static PeerProgress? MostAdvanced(this List<PeerProgress> peers, ReplicaState state)
     {

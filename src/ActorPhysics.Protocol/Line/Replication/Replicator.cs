@@ -137,9 +137,9 @@ internal sealed class Replicator(ReplicaState state)
     {
         IReadOnlyList<LogEntry> entries = state.Log.Slice(peer.Next, state.Options.MaximumBatchEntries, state.Options.MaximumBatchBytes);
         int bytes = 0;
-        foreach (LogEntry entry in entries)
+        for (int i = 0; i < entries.Count; i++)
         {
-            bytes += entry.SizeBytes;
+            bytes += entries[i].SizeBytes;
         }
 
         LogIndex last = previous.Index.Plus((ulong)entries.Count);

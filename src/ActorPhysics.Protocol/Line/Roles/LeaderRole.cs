@@ -148,7 +148,7 @@ internal sealed partial class LeaderRole : Role
 
     public override void OnPeerMessage(LineMessage message)
     {
-        if (_peers.Find(candidate => candidate.Peer == message.Envelope.From) is not { } peer)
+        if (_peers.Of(message.Envelope.From) is not { } peer)
         {
             return;
         }

@@ -274,8 +274,9 @@ internal sealed class ReplicaState
     /// <summary>Appends to the log and to the journal.</summary>
     public void Append(IReadOnlyList<LogEntry> entries)
     {
-        foreach (LogEntry entry in entries)
+        for (int i = 0; i < entries.Count; i++)
         {
+            LogEntry entry = entries[i];
             Log.Append(entry);
             Log.Pages?.Add(entry, Journal.Last.Next);
             if (entry is ConfigurationEntry configured)
