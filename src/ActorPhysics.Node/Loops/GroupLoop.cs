@@ -101,14 +101,14 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
 
     public void PublishInput() => _input.Publish();
 
-    /// <summary>Delivers the queued input, so that nothing done in the pause overtakes it.</summary>
-    public void OnPaused(MonotonicTime now)
+    /// <summary>The loop takes its queued input first, so that nothing done in the pause overtakes that.</summary>
+    public void RequestPause()
     {
-        Now = now;
         _input.Publish();
-        _input.Run(_sockets);
-        Output.Publish();
+        Gate.RequestPause(hasInput: _input.Bytes > 0);
     }
+
+    public void OnPaused(MonotonicTime now) => Now = now;
 
     /// <summary>Ends an iteration or a pause.</summary>
     public void FinishWork()

@@ -2,7 +2,7 @@ namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>
 /// Lets a group loop sleep until it has work, and lets the node loop pause it between iterations. Neither starves the other: a loop with work gets an
-/// iteration between any two pauses, and a pause waits for one iteration at most.
+/// iteration between any two pauses, and later ones yield to a pause that waits.
 /// </summary>
 internal sealed class LoopGate
 {
@@ -12,6 +12,7 @@ internal sealed class LoopGate
     private bool _isRunning;
     private bool _mayYield;
     private bool _isOwedIteration;
+    private bool _mustTakeInput;
     private bool _isClosed;
 
     /// <summary>Whether the group loop should end its iteration early. The first one after a pause runs in full.</summary>
@@ -24,13 +25,13 @@ internal sealed class LoopGate
         {
             _isRunning = false;
             Monitor.PulseAll(_monitor);
-            while (!_isClosed && !_isOwedIteration && (_isPaused || !_hasWork))
+            while (!_isClosed && !_isOwedIteration && !_mustTakeInput && (_isPaused || !_hasWork))
             {
                 Monitor.Wait(_monitor);
             }
 
             _mayYield = !_isOwedIteration;
-            (_hasWork, _isOwedIteration, _isRunning) = (false, false, !_isClosed);
+            (_hasWork, _isOwedIteration, _mustTakeInput, _isRunning) = (false, false, false, !_isClosed);
             Interlocked.MemoryBarrier();
             return _isRunning;
         }
@@ -51,11 +52,16 @@ internal sealed class LoopGate
         }
     }
 
-    public void RequestPause()
+    /// <param name="hasInput">Whether the loop must begin one more iteration first.</param>
+    public void RequestPause(bool hasInput)
     {
         lock (_monitor)
         {
-            _isPaused = true;
+            (_isPaused, _mustTakeInput) = (true, hasInput);
+            if (hasInput)
+            {
+                Monitor.PulseAll(_monitor);
+            }
         }
     }
 
@@ -63,7 +69,7 @@ internal sealed class LoopGate
     {
         lock (_monitor)
         {
-            while (_isRunning || (_isOwedIteration && !_isClosed))
+            while (_isRunning || ((_isOwedIteration || _mustTakeInput) && !_isClosed))
             {
                 Monitor.Wait(_monitor);
             }

@@ -122,7 +122,7 @@ internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
 
     private void BeginPause()
     {
-        Array.ForEach(_loops, loop => loop.Gate.RequestPause());
+        Array.ForEach(_loops, loop => loop.RequestPause());
         Array.ForEach(_loops, loop => loop.Gate.AwaitPause());
         (IsPaused, _pausedAt) = (true, MonotonicClock.Read());
         Array.ForEach(_loops, loop => loop.OnPaused(_pausedAt));
