@@ -67,6 +67,7 @@
     - href: design/disk-storage.md
     - href: design/escrow.md
     - href: design/exploration.md
+    - href: design/group-loops.md
     - href: design/identity.md
     - href: design/journal.md
     - href: design/log-cache.md

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>
-/// One process of a cluster: an event loop with the replicas' actors, the connections and the timers; a journal with its log thread; a worker
+/// One process of a cluster: event loops with the replicas' actors, the connections and the timers; a journal with its log thread; a worker
 /// for snapshots. It starts from its data folder and stops by handing leadership over and flushing.
 /// </summary>
 public sealed class Node : IAsyncDisposable, IMonitoredNode

@@ -29,7 +29,7 @@ namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>
 /// What a node does, in either host: it hosts replicas, serves requests and admin calls, reports to the config group, delivers effects and finishes
-/// abandoned transactions. Used on the loop, once that runs.
+/// abandoned transactions. Used on the loop, once that runs. See docs/design/group-loops.md for who may touch a replica.
 /// </summary>
 internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 {
