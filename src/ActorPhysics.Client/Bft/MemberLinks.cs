@@ -10,11 +10,12 @@ namespace ActorPhysics.Client.Bft;
 internal sealed class MemberLinks(ClientCore core, BftGroup group)
 {
     private static readonly TimeSpan RedialPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan DiscoveryPause = TimeSpan.FromSeconds(2);
 
     // All guarded by the gate.
     private readonly Dictionary<NodeLink, NodeAddress[]> _told = [];
     private readonly Dictionary<NodeLink, MonotonicTime> _failedAt = [];
-    private bool _hasAsked;
+    private MonotonicTime _nextDiscovery;
 
     /// <summary>Calls <paramref name="send"/> for each connection, now or once it is made. Call without the gate.</summary>
     public void ForEach(Action<NodeConnection> send, bool isRetry)
@@ -25,7 +26,10 @@ internal sealed class MemberLinks(ClientCore core, BftGroup group)
         {
             seeds = [.. core.Links.Where(link => link.IsConfigured)];
             links = [.. seeds.Union(_told.Values.SelectMany(addresses => addresses).Select(core.LinkTo).OfType<NodeLink>())];
-            (asks, _hasAsked) = (isRetry || !_hasAsked, true);
+
+            // A member that is not reached may be the leader, which then gets each request only when the others forward it.
+            asks = isRetry || (core.Now >= _nextDiscovery && !group.Members.All(member => Array.Exists(links, link => link.Connection?.Node == member)));
+            _nextDiscovery = asks ? core.Now + DiscoveryPause : _nextDiscovery;
         }
 
         Array.ForEach(links, link => _ = SendAsync(link, send));

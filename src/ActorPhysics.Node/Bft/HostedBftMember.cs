@@ -32,7 +32,10 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
         {
             (Keys, _key) = (GroupKeys.Load(group.PublicKeys!), SigningKey.Load(group.SigningKey!));
             Machine = node.Catalog.Find(group.Machine, keys: null, out string? complaint) ?? throw Unfit(complaint);
-            Machine.CheckAtStart(hasData: false);
+            if (Machine.CheckAtStart(hasData: false) is { } warning)
+            {
+                Warn(warning);
+            }
         }
         catch (Exception fault) when (fault is ArgumentException or NotSupportedException)
         {
