@@ -36,7 +36,7 @@ internal sealed class BftRun
         _clock = new SimulatedClock(Events, TimeSpan.Zero, partsPerMillion: 0);
         int members = faulty is null && Random.OneIn(8) ? Random.Pick([5, 7]) : BftGroup.MinMembers;
         Group = new BftGroup(new GroupId(1), default, [.. Enumerable.Range(1, members).Select(node => new NodeId((ulong)node))], new SimulatedKeys(members));
-        Options = new BftOptions { TimeoutTicks = 6, BatchBytes = Random.Pick([200, 4000]), CheckpointBytes = Random.Pick([2000, 4000, 100_000]), ChunkBytes = Random.Pick([200, 4000]) };
+        Options = new BftOptions { TimeoutTicks = 6, BatchBytes = Random.Pick([200, 4000]), CheckpointBytes = Random.Pick([1000, 2500, 100_000]), ChunkBytes = Random.Pick([200, 4000]) };
         Weather = new DiskWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), TimeSpan.FromMilliseconds(Random.Pick([2, 30])));
         Sites = DrawSites(faulty ?? Group.Faults, mayLoseDisks: faulty is null);
         var links = new NetworkWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), Random.Pick([0, 30_000]), 0, Reorders: Random.OneIn(2), Encodes: true);
@@ -144,6 +144,13 @@ internal sealed class BftRun
             After(Random.Between(TimeSpan.Zero, FaultTime), () => inject(Random.Pick(Sites)));
         }
 
+        if (Random.OneIn(4))
+        {
+            // Cut off until the healing, it falls behind the checkpoints.
+            Count("long-partition");
+            Array.ForEach(LinksOf(Random.Pick(Sites)), link => Network.Cut(link.From, link.To));
+        }
+
         RunUntil(() => Events.Now.SinceBeginning > FaultTime);
     }
 
@@ -179,7 +186,7 @@ internal sealed class BftRun
         [
             ("crash", site => Restart(site)),
             ("crash-all", _ => Array.ForEach(Sites, site => Restart(site))),
-            ("partition", site => Cut([.. Sites.SelectMany(other => new[] { (site.Index, other.Index), (other.Index, site.Index) })])),
+            ("partition", site => Cut(LinksOf(site))),
             ("split", _ => Cut([.. from one in Sites from other in Sites where one.Side != other.Side select (one.Index, other.Index)])),
             ("one-way-cut", site => Cut([(site.Index, Random.Below(Sites.Length))])),
             ("change-of-side", site => site.Side ^= !site.IsTwin),
@@ -196,6 +203,8 @@ internal sealed class BftRun
 
         return kinds;
     }
+
+    private (int From, int To)[] LinksOf(BftSite site) => [.. Sites.SelectMany(other => new[] { (site.Index, other.Index), (other.Index, site.Index) })];
 
     private void Cut((int From, int To)[] links) => ForAWhile(isCut =>
     {

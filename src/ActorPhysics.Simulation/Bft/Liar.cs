@@ -118,7 +118,7 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
         BftMessage.ViewChange change when Does(Lies.Forgery, 2) => [FalseViewChange(change.Report.Vote.Statement.View)],
         BftMessage.NewView start when start.Vote.Author == site.Node && Does(Lies.Forgery, 2) => [.. HideLock(start), start],
         BftMessage.Status { Stable: { } stable } status when Does(Lies.FalseSnapshot, 1) =>
-            [status with { Trimmed = status.Committed, Stable = Random.OneIn(4) ? FalseCheckpoint(stable.State) : stable }],
+            [status with { Trimmed = status.Committed, Stable = Random.OneIn(3) ? FalseCheckpoint(stable.State) : stable }],
         BftMessage.Chunk chunk when Does(Lies.FalseSnapshot, 1) => [chunk with { Content = FalseSnapshot(chunk.Index).Skip((int)chunk.Offset).Take(chunk.Content.Length).ToArray() }],
         BftMessage.Blocks { Items: [var first, ..] } when Does(Lies.Forgery, 2) => [new BftMessage.Blocks([first with { Block = Propose(first.Certificate.Statement, first.Block.Requests).Block }])],
         _ => [message],
@@ -145,14 +145,9 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
 
     private Vote[] InAllNames(Statement statement) => [.. run.Group.Members.Select(member => Sign(statement) with { Author = member })];
 
-    private Vote[] FalseQuorum(Statement statement) => Random.Below(3) switch
-    {
-        0 => InAllNames(statement),
-        1 => [.. run.Group.Members.Select(_ => Sign(statement))],
-        _ => [Sign(statement)],
-    };
+    private Vote[][] FalseQuorums(Statement statement) => [InAllNames(statement), [.. run.Group.Members.Select(_ => Sign(statement))], [Sign(statement)]];
 
-    private QuorumCertificate FalseCertificate(Statement statement) => new(statement, FalseQuorum(statement));
+    private QuorumCertificate FalseCertificate(Statement statement) => new(statement, Random.Pick(FalseQuorums(statement)));
 
     private BftMessage Invent()
     {
@@ -183,13 +178,14 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
     private BftMessage[] HideLock(BftMessage.NewView start)
     {
         BftMessage.Proposal own = Propose(start.Floor with { View = start.View }, [.. _requests.TakeLast(1)]);
-        BftMessage.NewView forged = Random.Below(3) switch
-        {
-            0 => start with { Lock = null },
-            1 => start with { Lock = FalseCertificate(own.Vote.Statement) },
-            _ => start with { Lock = null, Reports = [.. FalseQuorum(default(Statement).QuotedIn(StatementKind.ViewChange, start.View)).Select(vote => new LockReport(vote, default))] },
-        };
-        return [forged with { Vote = Sign(forged.Floor.QuotedIn(StatementKind.NewView, start.View)) }, own];
+        BftMessage.NewView[] forged =
+        [
+            start with { Lock = null },
+            start with { Lock = FalseCertificate(own.Vote.Statement) },
+            .. FalseQuorums(default(Statement).QuotedIn(StatementKind.ViewChange, start.View))
+                .Select(votes => start with { Lock = null, Reports = [.. votes.Select(vote => new LockReport(vote, default))] }),
+        ];
+        return [.. forged.Select(each => each with { Vote = Sign(each.Floor.QuotedIn(StatementKind.NewView, start.View)) }), own];
     }
 
     private StableCheckpoint FalseCheckpoint(StateSummary honest)
