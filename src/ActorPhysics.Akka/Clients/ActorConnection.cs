@@ -22,6 +22,9 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
     /// <summary>Whether the node has said that a batch may be for several groups. Release 0.1.0 routes it as a whole.</summary>
     public bool MixesGroups { get; set; }
 
+    /// <summary>Whether the node's last message answered several requests.</summary>
+    public bool HasManyCallers { get; set; }
+
     public void Flush()
     {
         List<(GroupId Group, ReadOnlyMemory<byte> Request)> queued;
@@ -58,7 +61,12 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
     protected override void Write(PendingRequest request, in ClientRequest envelope)
     {
-        if (_queued.Count == 0)
+        if (_queued.Count == 0 && HasManyCallers)
+        {
+            // The callers that the last responses woke are in the thread pool's queue. A flush behind them takes their next requests along.
+            Core.Runtime.Post(() => linkActor.Tell(this, ActorRefs.NoSender));
+        }
+        else if (_queued.Count == 0)
         {
             linkActor.Tell(this, ActorRefs.NoSender);
         }

@@ -23,9 +23,11 @@ internal sealed class LinkActor(IActorRef ownNode) : UntypedActor
                 connection.Flush();
                 break;
             case NodeResponse response:
+                _connection?.HasManyCallers = false;
                 Deliver(response);
                 break;
             case ResponseBatch batch:
+                _connection?.HasManyCallers = true;
                 foreach (NodeResponse response in batch.Responses)
                 {
                     Deliver(response);
