@@ -31,7 +31,7 @@ internal sealed class SqliteGroupCommit(PluginDatabase journal, TimeSpan timeout
         return plugin.GetConfig("event-adapter-bindings")?.AsEnumerable().Any() != true
             && !plugin.HasPath("default.journal.columns")
             && Array.TrueForAll(
-                ["table-mapping", "table-compatibility-mode", "serializer", "default.schema-name", "default.journal.use-writer-uuid-column"],
+                ["table-mapping", "table-compatibility-mode", "default.schema-name", "default.journal.use-writer-uuid-column"],
                 key => plugin.GetString(key) is not { } value || value == defaults.GetString(key));
     }
 
