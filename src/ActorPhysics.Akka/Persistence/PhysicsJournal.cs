@@ -83,6 +83,17 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         }
     }
 
+    /// <summary>A recovery asks for everything up to the highest number. Other readers bound their requests themselves.</summary>
+    public override Task ReplayMessagesAsync(
+        IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback)
+    {
+        return max == long.MaxValue && toSequenceNr < long.MaxValue
+            ? new WindowedReplay(ReplayAsync).RunAsync(fromSequenceNr, toSequenceNr, recoveryCallback)
+            : ReplayAsync(fromSequenceNr, toSequenceNr, recoveryCallback);
+
+        Task ReplayAsync(long from, long to, Action<IPersistentRepresentation> visit) => base.ReplayMessagesAsync(context, persistenceId, from, to, max, visit);
+    }
+
     protected override bool AroundReceive(Receive receive, object message)
     {
         switch (message)
