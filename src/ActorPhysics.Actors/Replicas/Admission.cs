@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -13,6 +14,7 @@ using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Space;
+using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Actors.Replicas;
 
@@ -31,6 +33,9 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
     // The last report of each peer that is connected.
     private readonly Dictionary<ReplicaId, HostReport> _peers = [];
+
+    // Peers whose last report, also before a lost connection, said that they can share keys.
+    private readonly HashSet<ReplicaId> _sharing = [];
 
     // Peers whose shortage was reported before the group went quiescent, and how long their next report is awaited.
     private readonly HashSet<ReplicaId> _staleShortages = [];
@@ -68,6 +73,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         if (!_peers.TryGetValue(peer, out HostReport known) || known != report)
         {
             _peers[peer] = report;
+            _ = report.SharesKeys ? _sharing.Add(peer) : _sharing.Remove(peer);
             _isAnyPeerShort = _peers.Values.Any(each => !each.HasRoom);
         }
     }
@@ -79,8 +85,13 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     public void RefreshReport()
     {
         CapacityReading reading = ports.Capacity?.Reading ?? CapacityReading.Ample;
-        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, reading.MemoryShortage is not null, reading.DiskShortage is not null);
+        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, reading.MemoryShortage is not null, reading.DiskShortage is not null) { SharesKeys = true };
     }
+
+    /// <summary>Whether a part may be logged as one that shares keys. Until every member can apply that, it locks them exclusively.</summary>
+    public bool MayShareKeys(in CommandView command) =>
+        command.Kind is CommandKind.Execute or CommandKind.Prepare && engine.State.Machine is KvMachine && PartOrderCodec.HasCommandWithoutResult(command.Payload)
+        && engine.Configurations.Newest.Members.All(member => member.Replica == self || _sharing.Contains(member.Replica));
 
     /// <summary>Logs a higher machine version once every member has reported it.</summary>
     public void RaiseVersionIfSupported()

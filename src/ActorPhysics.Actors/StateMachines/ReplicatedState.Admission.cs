@@ -70,11 +70,11 @@ public sealed partial class ReplicatedState
     }
 
     /// <summary>The keys of a part. Null when the part fails whatever is locked.</summary>
-    internal PartKeys? KeysOf(PartOrder part)
+    internal PartKeys? KeysOf(PartOrder part, bool sharesKeys)
     {
         try
         {
-            return Judge.FindKeys(part, out PartKeys keys) is null ? keys : null;
+            return Judge.FindKeys(part, out PartKeys keys, sharesKeys) is null ? keys : null;
         }
         catch (Exception)
         {

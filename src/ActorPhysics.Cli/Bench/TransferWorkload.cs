@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Cli.Bench;
 
 /// <summary>Transfers from one account to others: within one group, or, in a space, all of them in different shards as far as there are so many.</summary>
-internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int accounts, int parties) : IWorkload
+internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int accounts, int parties, bool readsBalances) : IWorkload
 {
     // Nobody opens accounts: an absent one has 0, and all have credit.
     private const long Credit = -1_000_000_000_000;
@@ -17,7 +17,7 @@ internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int ac
 
     private ShardMap? _map;
 
-    public string Name { get; } = $"transfer, {accounts} accounts{(place.Space is { } space ? $" of {space}" : "")}";
+    public string Name { get; } = $"transfer, {accounts} accounts{(place.Space is { } space ? $" of {space}" : "")}, {(readsBalances ? "with" : "without")} balances";
 
     public IReadOnlyList<string> Operations { get; } = ["transfer"];
 
@@ -77,9 +77,11 @@ internal sealed class TransferWorkload(KvPlace place, KeyChooser chooser, int ac
         return name;
     }
 
-    private TransactionStep Add(KvSpaceClient? space, string account, long amount, long? atLeast) => space is not null
-        ? space.Add(account, amount, atLeast)
-        : TransactionStep.Do(place.Group, KvCommands.Add(account, amount, atLeast));
+    private TransactionStep Add(KvSpaceClient? space, string account, long amount, long? atLeast)
+    {
+        TransactionStep step = space?.Add(account, amount, atLeast) ?? TransactionStep.Do(place.Group, KvCommands.Add(account, amount, atLeast));
+        return readsBalances ? step : step.WithoutResult();
+    }
 
     private bool IsNeighbour(string one, string other) =>
         _map is { } map && map.Shards.Length >= parties && map.Find(SpaceKey.OfText(one)).Group == map.Find(SpaceKey.OfText(other)).Group;

@@ -67,12 +67,13 @@ internal static class BenchCommand
         var accounts = new Option<int>("--accounts") { Description = "How many accounts, at least 2.", DefaultValueFactory = _ => 100_000 };
         var parties = new Option<int>("--parties") { Description = "How many accounts take part in a transfer, from 2 to 100: one pays all others.", DefaultValueFactory = _ => 2 };
         var theta = new Option<double>("--theta") { Description = "The Zipf skew of account choice: 0 is uniform, 0.99 is highly skewed.", DefaultValueFactory = _ => 0 };
+        var balances = new Option<bool>("--balances") { Description = "Each transfer also returns the new balances, so it locks its accounts exclusively." };
         var command = new Command(
             "transfer",
             "Run transfer transactions within a group, or across shards with --space, then verify the total balance. "
             + "Example: actorphysics bench transfer --space bank --accounts 100000 --clients 64 --theta 0.5")
         {
-            accounts, parties, theta,
+            accounts, parties, theta, balances,
         };
         var load = new LoadCommandLine();
         load.AddTo(command, parsed =>
@@ -80,7 +81,8 @@ internal static class BenchCommand
             int count = Math.Max(parsed.GetValue(accounts), 2);
             double skew = Math.Clamp(parsed.GetValue(theta), 0, 0.9999);
             var place = new KvPlace(load.Access.GroupOf(parsed), parsed.GetValue(load.Access.Space));
-            return new TransferWorkload(place, skew == 0 ? new UniformKeys(count) : new ZipfianKeys(count, skew), count, Math.Clamp(parsed.GetValue(parties), 2, Math.Min(count, MostParties)));
+            return new TransferWorkload(
+                place, skew == 0 ? new UniformKeys(count) : new ZipfianKeys(count, skew), count, Math.Clamp(parsed.GetValue(parties), 2, Math.Min(count, MostParties)), parsed.GetValue(balances));
         });
         return command;
     }

@@ -73,6 +73,7 @@ internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime ru
                 return reply;
             }
 
+            payload = answer.IsNearBound ? TransactionCodec.Encode(order with { WithoutResult = default }) : payload;
             bool isNewHolder = answer.Holder != holder.Id;
             holder = isNewHolder ? (answer.Holder, Clock.GetTimestamp()) : holder;
             if (answer.Obstacle == TransactionObstacle.Locked && (order.Id.Transaction.IsOlderThan(answer.Holder) || Clock.GetElapsedTime(holder.Since) > PatienceWithOlder))

@@ -41,6 +41,7 @@ internal sealed record TransactionParts(TransactionHandle Handle, ImmutableArray
             {
                 places.Add((number, own.Commands.Count));
                 own.Commands.Add(step.Command!.Value);
+                own.WithoutResult.Add(step.IsWithoutResult ? (byte)1 : (byte)0);
             }
         }
 
@@ -50,19 +51,27 @@ internal sealed record TransactionParts(TransactionHandle Handle, ImmutableArray
             new TransactionHandle(id, anchors),
             [
                 .. parts.Select((part, number) => new PartOrder(
-                    new TransactionPartId(id, new PartNumber((uint)number)), part.Anchor.Key, [.. part.Checks], [.. part.Commands], told) { Snapshot = snapshot }),
+                    new TransactionPartId(id, new PartNumber((uint)number)), part.Anchor.Key, [.. part.Checks], [.. part.Commands], told)
+                {
+                    Snapshot = snapshot,
+                    WithoutResult = part.WithoutResult.Contains(1) ? part.WithoutResult.ToArray() : default,
+                }),
             ],
             places.DrainToImmutable());
     }
 
     /// <summary>The results of all commands in the order of the steps; empty where a part's are not known.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Collect(ImmutableArray<ReadOnlyMemory<byte>>[] byPart) =>
-        Places.All(place => place.Place < byPart[place.Part].Length) ? [.. Places.Select(place => byPart[place.Part][place.Place])] : [];
+        Places.All(place => place.Place < byPart[place.Part].Length)
+            ? [.. Places.Select(place => Orders[place.Part].WantsResultOf(place.Place) ? byPart[place.Part][place.Place] : default)]
+            : [];
 
     private sealed record Part(PartAnchor Anchor)
     {
         public List<TransactionCheck> Checks { get; } = [];
 
         public List<ReadOnlyMemory<byte>> Commands { get; } = [];
+
+        public List<byte> WithoutResult { get; } = [];
     }
 }

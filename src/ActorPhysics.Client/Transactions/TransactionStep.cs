@@ -24,6 +24,14 @@ public sealed class TransactionStep
     /// <summary>Null for a command.</summary>
     internal TransactionCheck? Check { get; private init; }
 
+    internal bool IsWithoutResult { get; private init; }
+
+    /// <summary>
+    /// The same step with an empty entry in <see cref="TransactionOutcome.Results"/>. An objection still aborts the transaction. Such <c>kv</c> adds
+    /// do not wait for each other on a hot key.
+    /// </summary>
+    public TransactionStep WithoutResult() => new(Space, Group, Key) { Command = Command, Check = Check, IsWithoutResult = true };
+
     /// <summary>A command for the group that owns the key. If its state machine objects to it, nothing of the transaction takes effect.</summary>
     /// <param name="space">The key's space.</param>
     /// <param name="key">The key that the command is about.</param>

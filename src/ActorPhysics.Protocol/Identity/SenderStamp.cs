@@ -19,6 +19,9 @@ internal readonly record struct SenderStamp(uint Nonce, RecordNumber Recovered, 
 internal readonly record struct HostReport(int MachineVersion, bool LacksMemory, bool LacksDisk)
 {
     public bool HasRoom => !LacksMemory && !LacksDisk;
+
+    /// <summary>Whether its build can apply parts that share keys.</summary>
+    public bool SharesKeys { get; init; }
 }
 
 /// <summary>Hashes of the settings on which the replicas of a group must agree. A hash of 0 matches any other.</summary>

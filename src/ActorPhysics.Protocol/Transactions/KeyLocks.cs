@@ -6,7 +6,7 @@ using ActorPhysics.Core.Transactions;
 namespace ActorPhysics.Protocol.Transactions;
 
 /// <summary>
-/// Which keys prepared parts hold: one writer, or any number of readers. Who is told to hold a key depends on who holds it, never on the order in which they
+/// Which keys prepared parts hold: one writer, any number of readers, or any number of adds. Who is told to hold a key depends on who holds it, never on the order in which they
 /// came, so that a replica which began from a snapshot tells the same.
 /// </summary>
 internal sealed class KeyLocks
@@ -24,11 +24,20 @@ internal sealed class KeyLocks
     /// <summary>Who keeps the key as it is, the oldest of them; null when anybody may change it.</summary>
     public TransactionPartId? HolderOf(ReadOnlySpan<byte> key) => _bytes.TryGetValue(key, out KeyLock? held) ? held.Writer ?? held.Readers.Min : null;
 
+    public IList<SharedAdd>? AddsOn(SpaceKey key) => _locks.GetValueOrDefault(key)?.Adds?.Values;
+
     public void Take(PreparedPart part)
     {
         foreach (SpaceKey key in part.Written)
         {
-            bool isFree = _locks.TryAdd(key, new KeyLock { Writer = part.Id });
+            SharedAdd? add = SharedAdd.Find(part.Shared.AsSpan(), key);
+            if (add is not null && _locks.GetValueOrDefault(key)?.Adds is { } others)
+            {
+                others.Add(part.Id, add);
+                continue;
+            }
+
+            bool isFree = _locks.TryAdd(key, add is null ? new KeyLock { Writer = part.Id } : new KeyLock { Adds = new(1) { [part.Id] = add } });
             Invariant.Require(isFree, "TransactionAtomicity", (part.Id, key), static x => $"{x.Id} writes {x.key}, which another transaction holds");
         }
 
@@ -49,7 +58,14 @@ internal sealed class KeyLocks
     {
         foreach (SpaceKey key in part.Written)
         {
-            _locks.Remove(key);
+            if (_locks[key].Adds is { Count: > 1 } adds)
+            {
+                adds.Remove(part.Id);
+            }
+            else
+            {
+                _locks.Remove(key);
+            }
         }
 
         foreach (SpaceKey key in part.Read)
@@ -65,7 +81,10 @@ internal sealed class KeyLocks
 
     private sealed class KeyLock
     {
-        public TransactionPartId? Writer { get; init; }
+        /// <summary>Of a shared key, the oldest.</summary>
+        public TransactionPartId? Writer { get => field ?? Adds?.GetKeyAtIndex(0); init; }
+
+        public SortedList<TransactionPartId, SharedAdd>? Adds { get; init; }
 
         public SortedSet<TransactionPartId> Readers { get; } = [];
     }

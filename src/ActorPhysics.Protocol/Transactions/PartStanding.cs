@@ -69,6 +69,9 @@ public sealed record PreparedPart(
 {
     /// <summary>The part's own key.</summary>
     public SpaceKey Key => Parts[(int)Id.Part.Value].Key;
+
+    /// <summary>The commands that share their keys, sorted by key. Their results are empty, and they take effect where the part is finished.</summary>
+    internal ImmutableArray<SharedAdd> Shared { get; init; } = [];
 }
 
 /// <summary>How a part ended.</summary>

@@ -24,6 +24,11 @@ public sealed record PartOrder(
 {
     /// <summary>Under snapshot isolation, the moment since which nobody else may have written the keys of the commands; otherwise <c>default</c>.</summary>
     public LogTime Snapshot { get; init; }
+
+    /// <summary>One byte for each command, 1 if the caller does not want its result. Empty if it wants all.</summary>
+    internal ReadOnlyMemory<byte> WithoutResult { get; init; }
+
+    internal bool WantsResultOf(int command) => command >= WithoutResult.Length || WithoutResult.Span[command] == 0;
 }
 
 /// <summary>The decision, for one part.</summary>

@@ -81,6 +81,9 @@ public sealed class TransactionTable
     /// <summary>Who keeps the key as it is; null when anybody may change it.</summary>
     public TransactionPartId? HolderOf(ReadOnlySpan<byte> key) => _locks.HolderOf(key);
 
+    /// <summary>The adds that share the key; null if it is free or held in another way.</summary>
+    internal IList<SharedAdd>? AddsOn(SpaceKey key) => _locks.AddsOn(key);
+
     /// <summary>A prepared part that is known to hold a lock.</summary>
     public PreparedPart this[TransactionPartId prepared] => _prepared[prepared];
 

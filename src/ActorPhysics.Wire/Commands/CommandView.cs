@@ -10,6 +10,9 @@ namespace ActorPhysics.Wire.Commands;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct CommandView
 {
+    // Part of the encoded kind, so that an older build halts at such a command. It would skip a field, and vote differently.
+    private const uint SharingBit = 64;
+
     /// <summary>The session's id, or the nonce of an open command.</summary>
     public SessionId Session { get; init; }
     public CommandSequence Sequence { get; init; }
@@ -21,6 +24,9 @@ public readonly ref struct CommandView
 
     /// <summary>The leader decoded the payloads before it proposed the command, so a replica that cannot decode them must not refuse them.</summary>
     public bool IsValidated { get; init; }
+
+    /// <summary>Set by the leader on an <c>Execute</c> or <c>Prepare</c>: its adds without a result may share their keys.</summary>
+    internal bool SharesKeys { get; init; }
 
     /// <summary>The nonce of an open command.</summary>
     public SessionNonce Nonce => new(Session.Value);
@@ -50,6 +56,8 @@ public readonly ref struct CommandView
             }
         }
 
+        bool sharesKeys = (CommandKind)(kind ^ SharingBit) is CommandKind.Execute or CommandKind.Prepare;
+        kind ^= sharesKeys ? SharingBit : 0;
         command = new CommandView
         {
             Session = new SessionId(session),
@@ -58,6 +66,7 @@ public readonly ref struct CommandView
             Kind = (CommandKind)kind,
             Payload = payload,
             IsValidated = isValidated,
+            SharesKeys = sharesKeys,
         };
         refusal = reader.Failed ? "The command is malformed."
             : kind > (uint)CommandKind.TrackWrites ? $"Command kind {kind} is unknown."
@@ -84,7 +93,7 @@ public readonly ref struct CommandView
             sink.UInt64(2, message.Sequence.Value);
             sink.UInt64(3, message.CompletedThrough.Value);
             sink.Bytes(4, message.Payload);
-            sink.UInt64(5, (uint)message.Kind);
+            sink.UInt64(5, (uint)message.Kind | (message.SharesKeys ? SharingBit : 0));
             sink.UInt64(6, message.IsValidated ? 1u : 0u);
         }
     }

@@ -23,6 +23,7 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
         sink.UInt64(8, (uint)message.Host.MachineVersion);
         sink.UInt64(9, message.Host.LacksMemory ? 1u : 0u);
         sink.UInt64(10, message.Host.LacksDisk ? 1u : 0u);
+        sink.UInt64(11, message.Host.SharesKeys ? 1u : 0u);
     }
 
     public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
@@ -67,6 +68,9 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
                     break;
                 case 10:
                     host = host with { LacksDisk = fields.Bool() };
+                    break;
+                case 11:
+                    host = host with { SharesKeys = fields.Bool() };
                     break;
                 default:
                     fields.Skip();

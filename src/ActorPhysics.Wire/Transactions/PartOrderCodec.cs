@@ -14,6 +14,7 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
     private const int CommandsField = 5;
     private const int PartsField = 6;
     private const int SnapshotField = 7;
+    private const int WithoutResultField = 8;
 
     private PartOrderCodec()
     {
@@ -41,7 +42,10 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
         }
 
         sink.UInt64(SnapshotField, message.Snapshot.UnixMilliseconds);
+        sink.Bytes(WithoutResultField, message.WithoutResult.Span);
     }
+
+    public static bool HasCommandWithoutResult(ReadOnlySpan<byte> message) => new ProtoReader(message).Count(WithoutResultField) > 0;
 
     /// <summary>Reads a part; null when the bytes are none. Its commands and checks lie in this memory.</summary>
     public static PartOrder? Read(ReadOnlyMemory<byte> message)
@@ -51,6 +55,7 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
         uint part = 0;
         SpaceKey key = default;
         LogTime snapshot = default;
+        ReadOnlyMemory<byte> withoutResult = default;
         var checks = new TransactionCheck[reader.Count(ChecksField)];
         var commands = new ReadOnlyMemory<byte>[reader.Count(CommandsField)];
         var parts = new PartAnchor[reader.Count(PartsField)];
@@ -65,6 +70,7 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
                 case ChecksField: checks[check++] = ReadCheck(ref reader, message); break;
                 case CommandsField: commands[command++] = TransactionFields.ReadMemory(ref reader, message); break;
                 case PartsField: parts[anchor++] = TransactionFields.ReadAnchor(ref reader); break;
+                case WithoutResultField: withoutResult = TransactionFields.ReadMemory(ref reader, message); break;
                 case SnapshotField:
                     snapshot = new LogTime(reader.UInt64());
                     break;
@@ -80,6 +86,7 @@ internal sealed class PartOrderCodec : IProtoEncoder<PartOrder>
             ImmutableCollectionsMarshal.AsImmutableArray(parts))
         {
             Snapshot = snapshot,
+            WithoutResult = withoutResult,
         };
     }
 

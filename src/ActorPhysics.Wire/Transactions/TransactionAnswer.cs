@@ -44,6 +44,9 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
     /// <summary>Others wait for the part's keys, or it waited itself. The leader adds this to its reply; it is not replicated.</summary>
     internal bool IsContended { get; init; }
 
+    /// <summary>The part failed the escrow test, so only an exclusive lock can decide its vote.</summary>
+    internal bool IsNearBound { get; init; }
+
     public void WriteTo(IBufferWriter<byte> output) => ProtoEncoding.Append<Encoder, TransactionAnswer>(output, this);
 
     /// <summary>Appends it to the result of a <see cref="Commands.CommandKind.Conclude"/>.</summary>
@@ -82,7 +85,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
         ulong time = 0, logTime = 0;
         uint state = 0, reason = 0, obstacle = 0;
         string detail = "";
-        bool isContended = false;
+        bool isContended = false, isNearBound = false;
         TransactionId holder = default;
         var results = new ReadOnlyMemory<byte>[reader.Count(ResultsField)];
         var holderParts = new PartAnchor[reader.Count(HolderPartsField)];
@@ -101,6 +104,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
                 case HolderPartsField: holderParts[anchor++] = TransactionFields.ReadAnchor(ref reader); break;
                 case 9: logTime = reader.Fixed64(); break;
                 case 10: isContended = reader.Bool(); break;
+                case 11: isNearBound = reader.Bool(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -113,6 +117,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
             Detail = detail,
             Obstacle = (TransactionObstacle)obstacle,
             IsContended = isContended,
+            IsNearBound = isNearBound,
             Holder = holder,
             HolderParts = ImmutableCollectionsMarshal.AsImmutableArray(holderParts),
         };
@@ -151,6 +156,7 @@ public sealed record TransactionAnswer(PartState State, LogTime LogTime)
 
             sink.Fixed64(9, message.LogTime.UnixMilliseconds);
             sink.UInt64(10, message.IsContended ? 1u : 0u);
+            sink.UInt64(11, message.IsNearBound ? 1u : 0u);
         }
     }
 }

@@ -55,7 +55,9 @@ internal static class TransactionMapping
         prepared.Read.AddRange(part.Read.Select(ToBytes));
         prepared.Commands.AddRange(part.Commands.Select(UnsafeByteOperations.UnsafeWrap));
         prepared.Results.AddRange(part.Results.Select(UnsafeByteOperations.UnsafeWrap));
-        return new Protos.TransactionRecord { Prepared = prepared };
+        prepared.Shared.AddRange(part.Shared.Select(add =>
+            new Protos.TransactionRecord.Types.SharedAdd { Command = add.Command, Key = ToBytes(add.Key), Amount = add.Amount, AtLeast = add.AtLeast }));
+        return part.Shared.IsEmpty ? new() { Prepared = prepared } : new() { Sharing = prepared };
     }
 
     public static PreparedPart FromMessage(Protos.TransactionRecord.Types.Prepared message)
@@ -64,7 +66,10 @@ internal static class TransactionMapping
         var coordinate = new Coordinate(new GroupId(at.Group), new ConfigEpoch(at.ConfigEpoch), new LeaderEpoch(at.LeaderEpoch), new LogIndex(at.Index));
         return new PreparedPart(
             Part(message.Id, message.Part), new CommandPlace(coordinate, new EntryOrdinal(at.Ordinal)), new LogTime(message.TimeMs), Anchors(message.Parts),
-            [.. message.Written.Select(ToKey)], [.. message.Read.Select(ToKey)], Memories(message.Commands), Memories(message.Results));
+            [.. message.Written.Select(ToKey)], [.. message.Read.Select(ToKey)], Memories(message.Commands), Memories(message.Results))
+        {
+            Shared = [.. message.Shared.Select(add => new SharedAdd(add.Command, ToKey(add.Key), add.Amount, add.AtLeast))],
+        };
     }
 
     public static Protos.TransactionRecord ToMessage(OpenDecision decision)

@@ -55,6 +55,7 @@ public static class TransactionRecords
         return message.ItemCase switch
         {
             Protos.TransactionRecord.ItemOneofCase.Prepared => TransactionMapping.FromMessage(message.Prepared),
+            Protos.TransactionRecord.ItemOneofCase.Sharing => TransactionMapping.FromMessage(message.Sharing),
             Protos.TransactionRecord.ItemOneofCase.Open => TransactionMapping.FromMessage(message.Open),
             Protos.TransactionRecord.ItemOneofCase.Forgotten => TransactionMapping.FromMessage(message.Forgotten),
             Protos.TransactionRecord.ItemOneofCase.Bar => TransactionMapping.FromMessage(message.Bar),

@@ -1,5 +1,6 @@
 using System.Buffers;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -48,14 +49,6 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
     private MonotonicTime _nextExpiry;
     private long _arrivals;
     private int _waitingBytes;
-
-    private sealed class KeyQueue
-    {
-        public List<LockRequest> Holders { get; } = [];
-
-        /// <summary>Invariant: sorted by <see cref="LockRequest.Order"/>.</summary>
-        public List<LockRequest> Waiters { get; } = [];
-    }
 
     public bool HasWaiters => _waiters.Count > 0;
 
@@ -124,6 +117,29 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
 
     public void OnRefused(RequestToken token) => TakeVote(token);
 
+    /// <summary>Drains the shared keys that a blocked read needs.</summary>
+    public void DrainFor(ReadOnlySpan<byte> query)
+    {
+        if (engine.State.Machine is not KvMachine machine)
+        {
+            return;
+        }
+
+        if (machine.TryGetQueryKey(query, out ReadOnlySpan<byte> only))
+        {
+            _keys.GetValueOrDefault(new SpaceKey([.. only]))?.Drain();
+            return;
+        }
+
+        foreach ((SpaceKey key, KeyQueue queue) in _keys)
+        {
+            if (queue.IsShared && machine.MayRead(query, key.Bytes))
+            {
+                queue.Drain();
+            }
+        }
+    }
+
     /// <summary>Passes every waiter to the intake and forgets all locks.</summary>
     public void Clear()
     {
@@ -165,11 +181,19 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
             return null;
         }
 
-        return _waitingParts.GetValueOrDefault(part.Id)
-            ?? (engine.State.KeysOf(part) is PartKeys keys ? new LockRequest(command.Kind, part.Id, keys, _arrivals++) { HasChecks = !part.Checks.IsEmpty } : null);
+        LockRequest? waiting = _waitingParts.GetValueOrDefault(part.Id);
+        if (engine.State.KeysOf(part, command.SharesKeys) is not PartKeys keys)
+        {
+            return waiting;
+        }
+
+        waiting?.Access = keys;
+        return waiting ?? new LockRequest(command.Kind, part.Id, keys, _arrivals++) { HasChecks = !part.Checks.IsEmpty };
     }
 
-    private bool IsContended(LockRequest request) => request.Keys.Length == 0 ? _holders.Count > 0 : Array.Exists(request.Keys, _keys.ContainsKey);
+    private bool IsContended(LockRequest request) => request.Keys.Length == 0
+        ? _holders.Count > 0
+        : Array.Exists(request.Keys, key => _keys.TryGetValue(key, out KeyQueue? queue) && !queue.IsOpenTo(request));
 
     private void Enqueue(LockRequest request, RequestToken token, in CommandView command)
     {
@@ -272,10 +296,14 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         foreach (SpaceKey key in waiter.Keys)
         {
             holder ??= FirstConflict(_keys[key].Holders, waiter, key);
-            isBlocked |= holder is not null || FirstConflict(_keys[key].Waiters, waiter, key) is not null;
+            isBlocked |= holder is not null || _keys[key].IsClosedTo(waiter) || FirstConflict(_keys[key].Waiters, waiter, key) is not null;
+            if (waiter.Kind == CommandKind.User)
+            {
+                _keys[key].Drain();
+            }
         }
 
-        if (!isBlocked && waiter.HasChecks && engine.State.IsWriteLocked(waiter.Keys))
+        if (!isBlocked && waiter.HasChecks && engine.State.IsWriteLocked(waiter.UnsharedKeys))
         {
             // The dry run of its checks must see what the last holder wrote. Look again after the next batch.
             _changed.UnionWith(waiter.Keys);
@@ -400,7 +428,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         _holders.Add(request.Part, request);
         foreach (SpaceKey key in request.Keys)
         {
-            QueueOf(key).Holders.Add(request);
+            QueueOf(key).Hold(request, ports.Clock.Now);
         }
     }
 
@@ -444,5 +472,5 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
         }
     }
 
-    private KeyQueue QueueOf(SpaceKey key) => _keys.TryGetValue(key, out KeyQueue? queue) ? queue : _keys[key] = new KeyQueue();
+    private KeyQueue QueueOf(SpaceKey key) => _keys.TryGetValue(key, out KeyQueue? queue) ? queue : _keys[key] = new KeyQueue(key);
 }

@@ -20,6 +20,7 @@ internal sealed class LockRequest(CommandKind kind, TransactionPartId part, Part
 
     /// <summary>Empty for a plain command without a key, which may change any.</summary>
     public SpaceKey[] Keys { get; } = [.. keys.Written, .. keys.Read];
+    public SpaceKey[] UnsharedKeys => Array.FindAll(Keys, key => !Shares(key));
     public bool HasChecks { get; init; }
 
     /// <summary>The encoded command while it waits. Null when only its place is kept, for the client's retry.</summary>
@@ -34,9 +35,12 @@ internal sealed class LockRequest(CommandKind kind, TransactionPartId part, Part
     /// <summary>The younger holder that the client was last told about.</summary>
     public TransactionId ReportedHolder { get; set; }
 
-    private PartKeys Access { get; } = keys;
+    /// <summary>A retry has the same keys, but may no longer share them.</summary>
+    public PartKeys Access { get; set; } = keys;
 
-    public bool ConflictsWith(LockRequest other, SpaceKey key) => Writes(key) || other.Writes(key);
+    public bool ConflictsWith(LockRequest other, SpaceKey key) => (Writes(key) || other.Writes(key)) && !(Shares(key) && other.Shares(key));
+
+    public bool Shares(SpaceKey key) => Access.AddOn(key) is not null;
 
     private bool Writes(SpaceKey key) => Access.Read.IsEmpty || Access.Written.AsSpan().BinarySearch(key) >= 0;
 }

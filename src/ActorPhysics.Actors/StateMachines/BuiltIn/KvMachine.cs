@@ -132,6 +132,16 @@ internal sealed class KvMachine(KvMap map) : IPartitionedStateMachine, ITransact
         return count > 1 && CountTo(range, count / 2, out byte[]? key) > 0 && key is not null ? new SpaceKey([.. key]) : null;
     }
 
+    /// <summary>The number that an add would find under the key; null if the value is no number.</summary>
+    public long? NumberAt(ReadOnlySpan<byte> key) =>
+        !map.TryGet(key, out _, out ReadOnlySpan<byte> value) ? 0 : KvRequest.TryReadNumber(value, out long number) ? number : null;
+
+    public static (long Amount, long AtLeast) OperandsOf(in KvRequest add)
+    {
+        KvRequest.TryReadNumber(add.Value, out long amount);
+        return (amount, add.ExpectsValue && KvRequest.TryReadNumber(add.Expected, out long least) ? least : long.MinValue);
+    }
+
     /// <summary>Walks so many keys of an ordered range and yields the next one. Returns how many it met.</summary>
     private int CountTo(KeyRange range, int most, out byte[]? next)
     {
@@ -185,8 +195,7 @@ internal sealed class KvMachine(KvMap map) : IPartitionedStateMachine, ITransact
 
     private void Add(in KvRequest request, ValueVersion version, IBufferWriter<byte> result)
     {
-        KvRequest.TryReadNumber(request.Value, out long amount);
-        long least = request.ExpectsValue && KvRequest.TryReadNumber(request.Expected, out long told) ? told : long.MinValue;
+        (long amount, long least) = OperandsOf(request);
         bool found = map.TryGet(request.Key, out ValueVersion former, out ReadOnlySpan<byte> present);
         long number = 0;
         bool isNumber = !found || KvRequest.TryReadNumber(present, out number);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
@@ -11,7 +12,13 @@ using ActorPhysics.Wire.Transactions;
 namespace ActorPhysics.Actors.StateMachines.Transactions;
 
 /// <summary>The keys that a part names: those of its commands, and those that it only looks at. No key is twice among them.</summary>
-internal readonly record struct PartKeys(ImmutableArray<SpaceKey> Written, ImmutableArray<SpaceKey> Read);
+internal readonly record struct PartKeys(ImmutableArray<SpaceKey> Written, ImmutableArray<SpaceKey> Read)
+{
+    /// <summary>The adds on those written keys that it shares, sorted by key.</summary>
+    public ImmutableArray<SharedAdd> Shared { get; init; } = [];
+
+    public SharedAdd? AddOn(SpaceKey key) => SharedAdd.Find(Shared.AsSpan(), key);
+}
 
 /// <summary>Why a part cannot take effect, for good: with the machine's words where it has any.</summary>
 internal sealed record PartComplaint(AbortReason Reason, string Detail);
@@ -49,7 +56,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
     public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) => _transactional is null || _transactional.MayRead(query, key);
 
     /// <summary>Finds the keys of a part; a complaint when a command or check names none.</summary>
-    public PartComplaint? FindKeys(PartOrder order, out PartKeys keys)
+    public PartComplaint? FindKeys(PartOrder order, out PartKeys keys, bool sharesKeys = false)
     {
         var written = new SpaceKey[order.Commands.Length];
         var read = new SpaceKey[order.Checks.Length];
@@ -74,10 +81,14 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
             read[i] = new SpaceKey([.. key]);
         }
 
+        ImmutableArray<SharedAdd> shared = sharesKeys && machine is KvMachine ? KeySharing.AddsOf(order, written, read) : [];
         ImmutableArray<SpaceKey> changed = Distinct(written);
-        keys = new PartKeys(changed, read.Length == 0 ? [] : Without(changed, Distinct(read)));
+        keys = new PartKeys(changed, read.Length == 0 ? [] : Without(changed, Distinct(read))) { Shared = shared };
         return null;
     }
+
+    /// <summary>Whether an add may join those that share its key.</summary>
+    public bool Fits(SharedAdd add, IList<SharedAdd> others) => ((KvMachine)machine).NumberAt(add.Key.Bytes) is { } value && SharedAdd.AllFit(value, [add, .. others]);
 
     private static ImmutableArray<SpaceKey> Without(ImmutableArray<SpaceKey> changed, ImmutableArray<SpaceKey> keys) => keys.RemoveAll(key => changed.BinarySearch(key) >= 0);
 
@@ -169,8 +180,10 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         Apply(machine, context, commands, out results);
 
     /// <summary>As the other, on a copy of the machine; there the context takes no effects.</summary>
+    /// <param name="contexts">One for each command, if they differ.</param>
     public PartComplaint? Apply(
-        IReplicatedStateMachine target, in ApplyContext context, ImmutableArray<ReadOnlyMemory<byte>> commands, out ImmutableArray<ReadOnlyMemory<byte>> results)
+        IReplicatedStateMachine target, in ApplyContext context, ImmutableArray<ReadOnlyMemory<byte>> commands, out ImmutableArray<ReadOnlyMemory<byte>> results,
+        ReadOnlySpan<ApplyContext> contexts = default)
     {
         var told = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(commands.Length);
         List<(ReadOnlyMemory<byte> Command, EmittedEffect[] Effects)>? emitted = null;
@@ -179,7 +192,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         foreach (ReadOnlyMemory<byte> command in commands)
         {
             _room.ResetWrittenCount();
-            if (target.Apply(context, command.Span, _room) != MachineOutcome.Done)
+            if (target.Apply(contexts.IsEmpty ? context : contexts[told.Count], command.Span, _room) != MachineOutcome.Done)
             {
                 context.Effects?.Clear();
                 return new PartComplaint(AbortReason.Refused, Words());

@@ -68,7 +68,7 @@ internal sealed class TransactionDesk(
             return Conclude(context, command.Payload, keys, sessions, result);
         }
 
-        var call = new Call(context, keys, result);
+        var call = new Call(context, keys, result) { SharesKeys = command.SharesKeys };
         TransactionAnswer? answer = Obey(ref call, command, sessions);
         if (call.IsElsewhere)
         {
@@ -153,7 +153,7 @@ internal sealed class TransactionDesk(
         complaint ??= _judge.Apply(call.Context, order, keys, out results);
         writes.RecordAll(complaint is null ? keys.Written : [], now);
         FinishedPart end = complaint is null
-            ? FinishedPart.Committed(order.Id, order.Key, now, results)
+            ? FinishedPart.Committed(order.Id, order.Key, now, KeySharing.WithoutSums(results, keys.Shared))
             : FinishedPart.Aborted(order.Id, order.Key, now, complaint.Reason, complaint.Detail);
         Table.Record(end);
         return Told(end, now);
@@ -186,7 +186,7 @@ internal sealed class TransactionDesk(
         }
 
         var place = new CommandPlace(call.Context.Coordinate, call.Context.Ordinal);
-        var part = new PreparedPart(order.Id, place, now, order.Parts, keys.Written, keys.Read, order.Commands, results);
+        var part = new PreparedPart(order.Id, place, now, order.Parts, keys.Written, keys.Read, order.Commands, KeySharing.WithoutSums(results, keys.Shared)) { Shared = keys.Shared };
         Table.Prepare(part);
         return Told(part, now);
     }
@@ -201,7 +201,7 @@ internal sealed class TransactionDesk(
                 return new TransactionAnswer(PartState.Prepared, now) { Obstacle = TransactionObstacle.ClockAhead, Detail = $"no transaction that was prepared at {part.Time} commits at {order.Time}" };
             }
 
-            FinishedPart end = order.IsCommitted ? Commit(part!, now, order.Time, call.Context.Effects) : FinishedPart.Aborted(order.Id, order.Key, now, order.Reason, order.Detail);
+            FinishedPart end = order.IsCommitted ? Commit(part!, call.Context, order.Time) : FinishedPart.Aborted(order.Id, order.Key, now, order.Reason, order.Detail);
             Table.Finish(end);
 
             // Whatever comes after the transaction in this log has a later time, wherever its other parts are (hybrid logical clocks).
@@ -249,16 +249,21 @@ internal sealed class TransactionDesk(
         ? new TransactionAnswer(PartState.Unknown, call.Now) { Obstacle = TransactionObstacle.Locked, Holder = open }
         : new TransactionAnswer(PartState.Unknown, call.Now);
 
-    /// <summary>The part's commands take effect as if they stood where it was prepared; its keys have not changed since.</summary>
-    private FinishedPart Commit(PreparedPart part, LogTime now, LogTime time, EffectBuffer? effects)
+    /// <summary>The part's commands take effect as if they stood where it was prepared; its keys have not changed since, unless it shares them.</summary>
+    private FinishedPart Commit(PreparedPart part, in ApplyContext finish, LogTime time)
     {
+        LogTime now = finish.Time;
         past.Move(now, time);
         writes.RecordAll(part.Written, time);
         var voted = new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time) { MachineVersion = versions.VersionOf(part.Id) };
-        past.Amend(time, then => _judge.Apply(then, voted, part.Commands, out _));
-        ApplyContext context = voted with { Effects = effects };
-        PartComplaint? complaint = _judge.Apply(context, part.Commands, out ImmutableArray<ReadOnlyMemory<byte>> results);
-        bool isAsPromised = complaint is null && results.Zip(part.Results).All(pair => pair.First.Span.SequenceEqual(pair.Second.Span));
+        ApplyContext[] contexts = KeySharing.ContextsOf(part, voted, finish);
+        past.Amend(time, then => _judge.Apply(then, voted, part.Commands, out _, contexts));
+        ApplyContext context = voted with { Effects = finish.Effects };
+        PartComplaint? complaint = _judge.Apply(machine, context, part.Commands, out ImmutableArray<ReadOnlyMemory<byte>> results, contexts);
+
+        // A shared add has no result to compare, and the length of its sum may change which other results fit the size limit.
+        bool isAsPromised = complaint is null && results.Zip(part.Results).All(pair =>
+            pair.First.Span.SequenceEqual(pair.Second.Span) || (!part.Shared.IsEmpty && (pair.First.IsEmpty || pair.Second.IsEmpty)));
         Invariant.Require(isAsPromised, "TransactionAtomicity", (part, complaint), static x =>
             $"{x.part.Id} was prepared at {x.part.Place} and its commands result in something else when it commits, although nobody could change its keys: {x.complaint?.Detail}");
         return FinishedPart.Committed(part.Id, part.Key, time, part.Results);
@@ -278,7 +283,7 @@ internal sealed class TransactionDesk(
     /// </summary>
     private PartComplaint? FindKeys(in Call call, PartOrder order, out PartKeys keys)
     {
-        if (_judge.FindKeys(order, out keys) is { } complaint)
+        if (_judge.FindKeys(order, out keys, call.SharesKeys) is { } complaint)
         {
             return complaint;
         }
@@ -321,9 +326,19 @@ internal sealed class TransactionDesk(
 
         foreach (SpaceKey key in keys.Written)
         {
-            if (Table.HolderOf(key.Bytes) is { } holder)
+            if (Table.HolderOf(key.Bytes) is not { } holder)
+            {
+                continue;
+            }
+
+            if (keys.AddOn(key) is not { } add || Table.AddsOn(key) is not { } others)
             {
                 return LockedBy(holder, call.Now);
+            }
+
+            if (!_judge.Fits(add, others))
+            {
+                return LockedBy(holder, call.Now) with { IsNearBound = true };
             }
         }
 
@@ -414,6 +429,8 @@ internal sealed class TransactionDesk(
 
         /// <summary>The group does not own the part's own key; what it knows of the key was written.</summary>
         public bool IsElsewhere;
+
+        public bool SharesKeys { get; init; }
 
         public readonly LogTime Now => Context.Time;
     }

@@ -43,10 +43,10 @@ internal sealed class ModelTransactions(ModelGroup group)
                 Write(command.Payload.ToArray(), new ValueVersion(index, ordinal));
                 break;
             case CommandKind.Execute or CommandKind.Prepare when TransactionCodec.TryDecode(command.Payload, out PartOrder? order):
-                Begin(order, command.Kind == CommandKind.Prepare, new ValueVersion(index, ordinal));
+                Begin(order, command.Kind == CommandKind.Prepare, command.SharesKeys, new ValueVersion(index, ordinal));
                 break;
             case CommandKind.Finish when TransactionCodec.TryDecode(command.Payload, out FinishOrder? order):
-                Finish(order);
+                Finish(order, new ValueVersion(index, ordinal));
                 break;
             case CommandKind.Probe when TransactionCodec.TryDecode(command.Payload, out NamedPart? order) && IsNew(order.Id, order.Key):
                 _parts.Add(order.Id, Part.Buried);
@@ -112,7 +112,7 @@ internal sealed class ModelTransactions(ModelGroup group)
         }
     }
 
-    private void Begin(PartOrder order, bool prepares, ValueVersion place)
+    private void Begin(PartOrder order, bool prepares, bool shares, ValueVersion place)
     {
         if (!IsNew(order.Id, order.Key))
         {
@@ -122,7 +122,8 @@ internal sealed class ModelTransactions(ModelGroup group)
         ImmutableArray<SpaceKey> written = [.. order.Commands.Select(KeyOf).Distinct()];
         ImmutableArray<SpaceKey> read = [.. order.Checks.Select(check => KeyOf(check.Query)).Distinct().Except(written)];
         bool isAhead = order.Id.Transaction.Start.MillisecondsSince(group.Time) > TransactionLimits.MaxAheadMs;
-        bool isHeld = written.Any(key => Prepared.Any(part => part.Written.Contains(key) || part.Read.Contains(key))) || read.Any(key => Prepared.Any(part => part.Written.Contains(key)));
+        ImmutableArray<ReadOnlyMemory<byte>> adds = [.. order.Commands.Where((_, index) => shares && IsShared(order, index))];
+        bool isHeld = written.Any(key => !MayWrite(key, adds)) || read.Any(key => Prepared.Any(part => part.Written.Contains(key)));
         bool isBarred = prepares && _bar is { } bar && written.Concat(read).Any(key => Contains(bar.Range, key));
         if (isAhead || isHeld || isBarred || !written.Concat(read).All(group.Owns))
         {
@@ -137,15 +138,30 @@ internal sealed class ModelTransactions(ModelGroup group)
             return;
         }
 
-        var part = new Part(prepares ? PartState.Prepared : PartState.Committed, written, read, after, group.Time);
+        var part = new Part(prepares ? PartState.Prepared : PartState.Committed, written, read, after, group.Time) { Adds = adds };
         _parts.Add(order.Id, part);
         if (!prepares)
         {
-            TakeEffect(part);
+            TakeEffect(part, place);
         }
     }
 
-    private void Finish(FinishOrder order)
+    private static bool IsShared(PartOrder order, int index) => !order.WantsResultOf(index) && order.Snapshot == default
+        && KvRequest.TryRead(order.Commands[index].Span, out KvRequest request, out _) && request.Operation == KvOperation.Add
+        && order.Commands.Concat(order.Checks.Select(check => check.Query)).Count(other => KeyOf(other) == KeyOf(order.Commands[index])) == 1;
+
+    /// <summary>The key is free; or all only add to it, and each add succeeds after all other debits.</summary>
+    private bool MayWrite(SpaceKey key, ImmutableArray<ReadOnlyMemory<byte>> ownAdds)
+    {
+        Part[] holders = [.. Prepared.Where(part => part.Written.Contains(key) || part.Read.Contains(key))];
+        ReadOnlyMemory<byte>[] adds = [.. holders.SelectMany(part => part.Adds).Concat(ownAdds).Where(add => KeyOf(add) == key)];
+        return holders.Length == 0 || (adds.Length == holders.Length + 1
+            && adds.Index().All(last => Try([.. adds.Where((add, index) => index != last.Index && IsDebit(add)), last.Item], default) is not null));
+    }
+
+    private static bool IsDebit(ReadOnlyMemory<byte> add) => KvRequest.TryRead(add.Span, out KvRequest request, out _) && request.Value[0] == '-';
+
+    private void Finish(FinishOrder order, ValueVersion place)
     {
         if (!_parts.TryGetValue(order.Id, out Part? part) || part.State != PartState.Prepared)
         {
@@ -164,7 +180,7 @@ internal sealed class ModelTransactions(ModelGroup group)
         else if (order.Time >= part.Time && order.Time.MillisecondsSince(group.Time) <= TransactionLimits.MaxAheadMs)
         {
             _parts[order.Id] = part with { State = PartState.Committed };
-            TakeEffect(part);
+            TakeEffect(part, place);
             group.Time = LogTime.Max(group.Time, order.Time);
         }
     }
@@ -172,11 +188,12 @@ internal sealed class ModelTransactions(ModelGroup group)
     private bool IsNew(TransactionPartId id, SpaceKey key) =>
         !_parts.ContainsKey(id) && group.Owns(key) && group.Time.MillisecondsSince(id.Transaction.Start) < TransactionLimits.HorizonMs;
 
-    private void TakeEffect(Part part)
+    private void TakeEffect(Part part, ValueVersion place)
     {
+        SortedDictionary<SpaceKey, Value> sums = Try(part.Adds, place)!;
         foreach ((SpaceKey key, Value value) in part.After)
         {
-            _values[key] = value;
+            _values[key] = sums.GetValueOrDefault(key, value);
         }
     }
 
@@ -248,6 +265,9 @@ internal sealed class ModelTransactions(ModelGroup group)
 
     internal sealed record Part(PartState State, ImmutableArray<SpaceKey> Written, ImmutableArray<SpaceKey> Read, SortedDictionary<SpaceKey, Value> After, LogTime Time)
     {
+        /// <summary>The commands that share their keys.</summary>
+        public ImmutableArray<ReadOnlyMemory<byte>> Adds { get; init; } = [];
+
         /// <summary>Of no account which keys it would have held.</summary>
         public static Part Buried { get; } = new(PartState.Aborted, [], [], [], default);
 

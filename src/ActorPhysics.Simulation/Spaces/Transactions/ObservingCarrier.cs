@@ -30,6 +30,7 @@ internal sealed class ObservingCarrier(ClientProcess process, SpaceTransactions 
         if (begins && TransactionAnswer.TryDecode(reply.Result.Span, out TransactionAnswer? answer))
         {
             transactions.Count("KeyWaitedFor", isNew: answer.Obstacle == TransactionObstacle.Locked);
+            transactions.Count("AddNearBound", isNew: answer.IsNearBound);
             transactions.Count("PrepareMetHandoff", isNew: answer.Obstacle == TransactionObstacle.Handoff);
         }
 

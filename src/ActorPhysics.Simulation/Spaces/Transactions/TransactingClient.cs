@@ -139,8 +139,12 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     {
         (string Space, string Key) from = random.Pick(SpaceTransactions.Accounts);
         (string Space, string Key) to = random.Pick([.. SpaceTransactions.Accounts.Where(account => account != from)]);
-        int amount = 1 + random.Below(10);
-        return CommitAsync(record, [Do(from, KvCommands.Add(from.Key, -amount, LeastBalance)), Do(to, KvCommands.Add(to.Key, amount))]);
+
+        // With even seeds most adds share their keys, and two debits can break a bound together.
+        bool shares = run.Plan.World.Seed % 2 == 0;
+        int amount = 1 + random.Below(shares ? -LeastBalance : 10);
+        List<TransactionStep> steps = [Do(from, KvCommands.Add(from.Key, -amount, LeastBalance)), Do(to, KvCommands.Add(to.Key, amount))];
+        return CommitAsync(record, steps.ConvertAll(step => shares && !random.OneIn(8) ? step.WithoutResult() : step));
     }
 
     private async Task<OperationOutcome> AppendAsync(TransactionRecord record)

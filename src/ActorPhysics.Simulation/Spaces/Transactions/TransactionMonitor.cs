@@ -61,10 +61,10 @@ internal sealed class TransactionMonitor(SpaceTransactions transactions)
     /// <summary>Whether the part has ended at the replica; if so, as the others.</summary>
     private bool HasEnded(SimulatedReplica replica, OpenTry one, TransactionPartId part, TransactionTable table)
     {
-        PartState state = table.StateOf(part, now: default, out _, out FinishedPart? end);
+        PartState state = table.StateOf(part, now: default, out PreparedPart? prepared, out FinishedPart? end);
         if (state == PartState.Prepared)
         {
-            _prepared.Add(part);
+            transactions.Count("KeyShared", isNew: _prepared.Add(part) && prepared!.Shared.Any(add => table.AddsOn(add.Key)!.Count > 1));
             transactions.Count("PreparedOutlivedClient", isNew: one.Record.IsOrphan && _outlived.Add(part));
         }
 
