@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Machines;
 using ActorPhysics.Effects;
@@ -102,6 +103,17 @@ public sealed class ActorPhysicsOptions
     /// <summary>As <see cref="AddGroup{TMachine}"/>, for a machine that implements <see cref="IPartitioned{TCommand, TQuery}"/>.</summary>
     public ActorPhysicsOptions AddSpace<TMachine>(string name, int shards = 1, int? replicas = null, int version = 1)
         where TMachine : class => AddMachine<TMachine>(name, isSpace: true, version).AddSpace(name, name, shards, replicas);
+
+    /// <summary>Gives generated JSON metadata to a machine class and its actor. The stored bytes stay the same.</summary>
+    /// <exception cref="InvalidOperationException">The class has not been added yet.</exception>
+    public ActorPhysicsOptions UseJsonContext<TMachine>(JsonSerializerContext context)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        MachineRegistration machine = MachineClasses.GetValueOrDefault(typeof(TMachine))
+            ?? throw new InvalidOperationException($"Add {typeof(TMachine).Name} with AddGroup or AddSpace before UseJsonContext.");
+        machine.Json = context;
+        return this;
+    }
 
     /// <summary>Registers machines with factories or codecs of their own.</summary>
     public ActorPhysicsOptions ConfigureMachines(Action<StateMachineRegistry, IServiceProvider> configure)

@@ -1,5 +1,3 @@
-using ActorPhysics.Wire.Machines;
-
 namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>A wrapper that knows which optional interfaces the machine inside it implements.</summary>
@@ -14,23 +12,23 @@ internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVe
     public static MachineTraits Of(IReplicatedStateMachine machine) => (machine as IMachineWrapper)?.Traits
         ?? new(machine as IQuotaAware<ReadOnlySpan<byte>>, machine as IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, machine is ICanonicalState);
 
-    public static MachineTraits OfTyped<TCommand, TQuery>(object machine, ICommandCodec<TCommand> commands, ICommandCodec<TQuery> queries) => new(
+    public static MachineTraits OfTyped<TCommand, TQuery>(object machine, PayloadDecoder<TCommand> commands, PayloadDecoder<TQuery> queries) => new(
         machine is IQuotaAware<TCommand> quota ? new TypedQuota<TCommand>(quota, commands) : null,
         machine is IVersioned<TCommand, TQuery> versions ? new TypedVersions<TCommand, TQuery>(versions, commands, queries) : null,
         machine is ICanonicalState);
 
-    private sealed class TypedQuota<TCommand>(IQuotaAware<TCommand> machine, ICommandCodec<TCommand> codec) : IQuotaAware<ReadOnlySpan<byte>>
+    private sealed class TypedQuota<TCommand>(IQuotaAware<TCommand> machine, PayloadDecoder<TCommand> commands) : IQuotaAware<ReadOnlySpan<byte>>
     {
         public long? SizeBytes => machine.SizeBytes;
 
-        public bool MayGrow(ReadOnlySpan<byte> command) => codec.TryDecode(command, out TCommand? decoded, out _) && machine.MayGrow(decoded);
+        public bool MayGrow(ReadOnlySpan<byte> command) => commands.TryPeek(command, out TCommand? decoded, out _) && machine.MayGrow(decoded);
     }
 
-    private sealed class TypedVersions<TCommand, TQuery>(IVersioned<TCommand, TQuery> machine, ICommandCodec<TCommand> commands, ICommandCodec<TQuery> queries)
+    private sealed class TypedVersions<TCommand, TQuery>(IVersioned<TCommand, TQuery> machine, PayloadDecoder<TCommand> commands, PayloadDecoder<TQuery> queries)
         : IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>
     {
-        public int VersionOfCommand(ReadOnlySpan<byte> command) => commands.TryDecode(command, out TCommand? decoded, out _) ? machine.VersionOfCommand(decoded) : 1;
+        public int VersionOfCommand(ReadOnlySpan<byte> command) => commands.TryPeek(command, out TCommand? decoded, out _) ? machine.VersionOfCommand(decoded) : 1;
 
-        public int VersionOfQuery(ReadOnlySpan<byte> query) => queries.TryDecode(query, out TQuery? decoded, out _) ? machine.VersionOfQuery(decoded) : 1;
+        public int VersionOfQuery(ReadOnlySpan<byte> query) => queries.TryPeek(query, out TQuery? decoded, out _) ? machine.VersionOfQuery(decoded) : 1;
     }
 }

@@ -1,17 +1,19 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <summary>Runs a typed machine that opted in to being divided. Asking for a command's key decodes it once more than applying it alone.</summary>
+/// <summary>Runs a typed machine that opted in to being divided.</summary>
 internal sealed class PartitionedTypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
     StateMachine<TCommand, TResult, TQuery, TAnswer> machine,
     IPartitioned<TCommand, TQuery> partitioned,
-    StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IMachineWrapper
+    StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs,
+    TypedStateMachine<TCommand, TResult, TQuery, TAnswer>? whole = null) : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IMachineWrapper
 {
-    private readonly TypedStateMachine<TCommand, TResult, TQuery, TAnswer> _whole = new(machine, codecs);
+    private readonly TypedStateMachine<TCommand, TResult, TQuery, TAnswer> _whole = whole ?? new(machine, codecs);
 
     public MachineTraits Traits => _whole.Traits;
 
@@ -29,7 +31,7 @@ internal sealed class PartitionedTypedStateMachine<TCommand, TResult, TQuery, TA
 
     public IReplicatedStateMachine? Fork() =>
         machine is ITransactional<TCommand, TResult, TQuery, TAnswer> transactional && transactional.Fork() is var fork && fork is IPartitioned<TCommand, TQuery> divided
-            ? new PartitionedTypedStateMachine<TCommand, TResult, TQuery, TAnswer>(fork, divided, codecs)
+            ? new PartitionedTypedStateMachine<TCommand, TResult, TQuery, TAnswer>(fork, divided, codecs, _whole.Around(fork))
             : null;
 
     public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) => _whole.ObjectionIn(command, result);
@@ -38,24 +40,32 @@ internal sealed class PartitionedTypedStateMachine<TCommand, TResult, TQuery, TA
 
     public bool TryGetKey(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> key)
     {
-        SpaceKey? found = TryDecode(codecs.Command, command, out TCommand? decoded) ? partitioned.KeyOfCommand(decoded) : null;
+        SpaceKey? found = TryDecode(_whole.Commands, command, out TCommand? decoded) ? partitioned.KeyOfCommand(decoded) : null;
         key = found.GetValueOrDefault().Bytes;
         return found is not null;
     }
 
     public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key)
     {
-        SpaceKey? found = TryDecode(codecs.Query, query, out TQuery? decoded) ? partitioned.KeyOfQuery(decoded) : null;
+        SpaceKey? found = TryDecode(_whole.Queries, query, out TQuery? decoded) ? partitioned.KeyOfQuery(decoded) : null;
         key = found.GetValueOrDefault().Bytes;
         return found is not null;
     }
 
-    public IStateCapture Partition(KeyRange range, ShardingKind kind) => partitioned.Partition(range, kind);
+    public IStateCapture Partition(KeyRange range, ShardingKind kind)
+    {
+        using var json = new JsonContextScope(codecs.Context);
+        return partitioned.Partition(range, kind);
+    }
 
-    public void Absorb(Stream part) => partitioned.Absorb(part);
+    public void Absorb(Stream part)
+    {
+        using var json = new JsonContextScope(codecs.Context);
+        partitioned.Absorb(part);
+    }
 
     public SpaceKey? MiddleKey(KeyRange range) => partitioned.MiddleKey(range);
 
-    private static bool TryDecode<T>(ICommandCodec<T> codec, ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out T? value) =>
-        codec.TryDecode(bytes, out value, out _) && value is not null;
+    private static bool TryDecode<T>(PayloadDecoder<T> decoder, ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out T? value) =>
+        decoder.TryPeek(bytes, out value, out _) && value is not null;
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -11,11 +12,15 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
 {
     private readonly ITransactional<TCommand, TResult, TQuery, TAnswer>? _transactional = machine as ITransactional<TCommand, TResult, TQuery, TAnswer>;
 
-    public MachineTraits Traits => MachineTraits.OfTyped(machine, codecs.Command, codecs.Query);
+    public PayloadDecoder<TCommand> Commands { get; private init; } = new(codecs.Command);
+
+    public PayloadDecoder<TQuery> Queries { get; private init; } = new(codecs.Query);
+
+    public MachineTraits Traits => MachineTraits.OfTyped(machine, Commands, Queries);
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        if (!codecs.Command.TryDecode(command, out TCommand? decoded, out string? refusal))
+        if (!Commands.TryTake(command, out TCommand? decoded, out string? refusal))
         {
             return Refuse(refusal, result);
         }
@@ -26,7 +31,7 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
     {
-        if (!codecs.Query.TryDecode(query, out TQuery? decoded, out string? refusal))
+        if (!Queries.TryTake(query, out TQuery? decoded, out string? refusal))
         {
             return Refuse(refusal, answer);
         }
@@ -36,18 +41,29 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
     }
 
     public string? ValidateCommand(ReadOnlySpan<byte> command) =>
-        !codecs.Command.TryDecode(command, out TCommand? decoded, out string? refusal) ? refusal ?? ""
+        !Commands.TryPeek(command, out TCommand? decoded, out string? refusal) ? refusal ?? ""
         : decoded is null ? "The command is null."
         : null;
 
-    public string? ValidateQuery(ReadOnlySpan<byte> query) => codecs.Query.TryDecode(query, out _, out string? refusal) ? null : refusal ?? "";
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => Queries.TryPeek(query, out _, out string? refusal) ? null : refusal ?? "";
 
-    public IStateCapture Capture() => machine.Capture();
+    public IStateCapture Capture()
+    {
+        using var json = new JsonContextScope(codecs.Context);
+        return machine.Capture();
+    }
 
-    public void Restore(Stream snapshot) => machine.Restore(snapshot);
+    public void Restore(Stream snapshot)
+    {
+        using var json = new JsonContextScope(codecs.Context);
+        machine.Restore(snapshot);
+    }
 
-    public IReplicatedStateMachine? Fork() =>
-        _transactional?.Fork() is { } fork ? new TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(fork, codecs) : null;
+    public IReplicatedStateMachine? Fork() => _transactional?.Fork() is { } fork ? Around(fork) : null;
+
+    /// <summary>Wraps a fork, which finds the payloads that this instance has decoded.</summary>
+    public TypedStateMachine<TCommand, TResult, TQuery, TAnswer> Around(StateMachine<TCommand, TResult, TQuery, TAnswer> fork) =>
+        new(fork, codecs) { Commands = Commands, Queries = Queries };
 
     public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) =>
         _transactional is not null && codecs.Result.TryDecode(result, out TResult? decoded, out _) ? _transactional.ObjectionIn(decoded) : null;

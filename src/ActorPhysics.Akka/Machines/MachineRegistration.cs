@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Space;
@@ -10,6 +11,8 @@ namespace ActorPhysics.Akka.Machines;
 /// <summary>A machine class that dependency injection constructs. C# cannot infer its four message types from the class, so reflection does.</summary>
 internal abstract class MachineRegistration
 {
+    public JsonSerializerContext? Json { get; set; }
+
     /// <exception cref="ArgumentException">The class is no state machine, or cannot be sharded.</exception>
     public static MachineRegistration Of<TMachine>(string name, bool isSpace, int version)
     {
@@ -43,7 +46,7 @@ internal abstract class MachineRegistration
 
             // A missing service fails the start, not a replica that arrives later.
             (create() as IDisposable)?.Dispose();
-            machines.Add<TCommand, TResult, TQuery, TAnswer>(name, create, version: version);
+            machines.Add<TCommand, TResult, TQuery, TAnswer>(name, create, Json, version);
         }
 
         public override async Task RegisterActorAsync(ActorSystem system, IActorRegistry registry, IServiceProvider services)
@@ -52,12 +55,12 @@ internal abstract class MachineRegistration
             {
                 var keys = (IPartitioned<TCommand, TQuery>)ActivatorUtilities.CreateInstance<TMachine>(services);
                 var space = await system.GetActorPhysics().MachineSpaceAsync<TCommand, TResult, TQuery, TAnswer>(
-                    name, command => Required(keys.KeyOfCommand(command)), query => Required(keys.KeyOfQuery(query))).ConfigureAwait(false);
+                    name, command => Required(keys.KeyOfCommand(command)), query => Required(keys.KeyOfQuery(query)), Json).ConfigureAwait(false);
                 Register(space.Actor, command => space.ApplyAsync(command), query => space.QueryAsync(query));
             }
             else
             {
-                var group = await system.GetActorPhysics().MachineAsync<TCommand, TResult, TQuery, TAnswer>(name).ConfigureAwait(false);
+                var group = await system.GetActorPhysics().MachineAsync<TCommand, TResult, TQuery, TAnswer>(name, Json).ConfigureAwait(false);
                 Register(group.Actor, command => group.ApplyAsync(command), query => group.QueryAsync(query));
             }
 

@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Wire.Machines;
 
@@ -28,4 +30,27 @@ public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
         new JsonCommandCodec<TResult>(JsonPayload.Lenient) { AllowsNull = true },
         new JsonCommandCodec<TQuery>(JsonPayload.Strict),
         new JsonCommandCodec<TAnswer>(JsonPayload.Lenient) { AllowsNull = true });
+
+    /// <summary>Also serves the machine's JSON captures; null for reflection.</summary>
+    internal ContextResolver? Context { get; private init; }
+
+    /// <summary>Lets a context stand wherever codecs are expected. See <see cref="FromContext"/>.</summary>
+    [return: NotNullIfNotNull(nameof(context))]
+    public static implicit operator StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>?(JsonSerializerContext? context) => context is null ? null : FromContext(context);
+
+    /// <summary>The bytes of <see cref="Json"/> from generated metadata, which also works under Native AOT. The context's own options are not used.</summary>
+    /// <param name="context">Lists the four types and, for a node, the types that the machine captures.</param>
+    /// <exception cref="NotSupportedException">The context lacks a type. The message names it.</exception>
+    public static StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> FromContext(JsonSerializerContext context)
+    {
+        var resolver = ContextResolver.Of(context);
+        return new(
+            JsonCommandCodec<TCommand>.FromContext(context),
+            new JsonCommandCodec<TResult>(resolver.For<TResult>().Lenient) { AllowsNull = true },
+            JsonCommandCodec<TQuery>.FromContext(context),
+            new JsonCommandCodec<TAnswer>(resolver.For<TAnswer>().Lenient) { AllowsNull = true })
+        {
+            Context = resolver,
+        };
+    }
 }

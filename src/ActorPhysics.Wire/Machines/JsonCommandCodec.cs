@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Wire.Machines;
@@ -32,6 +34,11 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
             options.MakeReadOnly(populateMissingResolver: true);
         }
 
+        if ((options.TypeInfoResolver as ContextResolver)?.ProblemOf(typeof(TValue)) is { } problem)
+        {
+            throw new NotSupportedException(problem);
+        }
+
         JsonPayload.RequireOrdered(typeof(TValue), options);
         _options = options;
         _isSimple = new Lazy<bool>(() => Contract.IsSimple(typeof(TValue)));
@@ -41,20 +48,24 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     internal bool AllowsNull { get; init; }
 
     /// <summary>The member of the type that cannot round-trip, with the remedy; null if there is none.</summary>
-    internal string? Problem => RoundTrip.IsAvailable ? Contract.ProblemOf(typeof(TValue)) : null;
+    internal string? Problem => RoundTrip.IsAvailable(_options) ? Contract.ProblemOf(typeof(TValue)) : null;
 
     /// <summary>The member of type <see cref="object"/>, with the remedy; null if there is none.</summary>
-    internal string? UntypedMember => RoundTrip.IsAvailable ? Contract.UntypedMemberOf(typeof(TValue)) : null;
+    internal string? UntypedMember => RoundTrip.IsAvailable(_options) ? Contract.UntypedMemberOf(typeof(TValue)) : null;
 
     private bool DefersRefusal { get; init; }
 
     private JsonContract Contract => field ??= JsonContract.Of(_options);
 
+    /// <summary>A codec with the rules and bytes of <see cref="JsonPayload.Strict"/> that also works under Native AOT, for example for a custom CRDT.</summary>
+    /// <exception cref="NotSupportedException">The context lacks the type.</exception>
+    public static JsonCommandCodec<TValue> FromContext(JsonSerializerContext context) => new(ContextResolver.Of(context).For<TValue>().Strict);
+
     /// <exception cref="NotSupportedException">The value would not come back equal. The message names the member and the remedy.</exception>
     /// <exception cref="JsonException">The value breaks a rule of the options, such as null in a member that is not nullable.</exception>
     public void Encode(TValue value, IBufferWriter<byte> output)
     {
-        if (!RoundTrip.IsAvailable || value is null)
+        if (!RoundTrip.IsAvailable(_options) || value is null)
         {
             RoundTrip.Serialize(value, _options, output);
         }
@@ -126,11 +137,23 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         }
 
         // The writer turns a lone surrogate into the replacement character.
-        bool isExact = scratch.WrittenSpan.IndexOf("\\uFFFD"u8) < 0;
+        bool isExact = scratch.WrittenSpan.IndexOf("\\uFFFD"u8) < 0 && (RuntimeFeature.IsDynamicCodeSupported || typeof(TValue).IsPrimitive || ReadsBack(scratch.WrittenSpan));
         output.Write(isExact ? scratch.WrittenSpan : default);
         scratch.ResetWrittenCount();
         _scratch = scratch.Capacity <= LongestKeptScratchBytes ? scratch : null;
         return isExact;
+    }
+
+    private bool ReadsBack(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            return json.SequenceEqual(JsonSerializer.SerializeToUtf8Bytes(JsonSerializer.Deserialize<TValue>(json, _options), _options));
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            return false;
+        }
     }
 
     private void EncodeChecked(TValue value, IBufferWriter<byte> output)

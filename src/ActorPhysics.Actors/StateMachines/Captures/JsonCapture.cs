@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
@@ -8,49 +9,49 @@ namespace ActorPhysics.Actors.StateMachines.Captures;
 /// <summary>A state as JSON.</summary>
 internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, CaptureScope, string?> readBack) : IStateCapture
 {
-    private static JsonContract Contract => JsonContract.Of(JsonPayload.Lenient);
-
     public static IStateCapture Of<T>(T state, ValueRole role)
     {
         CaptureScope? scope = CaptureScope.Current;
-        if (RoundTrip.Attempt(JsonPayload.RequireOrdered<T>) is { } unsupported)
+        Format<T> format = FormatOf<T>(scope);
+        if (RoundTrip.Attempt(format.RequireOrdered) is { } unsupported)
         {
             scope?.Problem ??= unsupported.Message;
             throw new NotSupportedException(unsupported.Message, unsupported);
         }
 
-        if (!RoundTrip.IsAvailable)
+        if (!RoundTrip.IsAvailable(format.Options))
         {
-            return StateCapture.OfBytes(JsonSerializer.SerializeToUtf8Bytes(state, JsonPayload.Lenient));
+            return StateCapture.OfBytes(JsonSerializer.SerializeToUtf8Bytes(state, format.Options));
         }
 
-        WrittenJson? now = role == ValueRole.MutableState ? Write(state, role, scope) : null;
-        return new JsonCapture(() => now ?? Write(state, role, scope ?? CaptureScope.Current), (written, reader) => LossIn<T>(written, role, reader));
+        WrittenJson? now = role == ValueRole.MutableState ? Write(format, state, role, scope) : null;
+        return new JsonCapture(() => now ?? Write(format, state, role, scope ?? CaptureScope.Current), (written, reader) => LossIn(format, written, role, reader));
     }
 
     public static T? Read<T>(Stream snapshot)
     {
-        if (!RoundTrip.IsAvailable)
+        CaptureScope? scope = CaptureScope.Current;
+        Format<T> format = FormatOf<T>(scope);
+        if (!RoundTrip.IsAvailable(format.Options))
         {
-            return JsonSerializer.Deserialize<T>(snapshot, JsonPayload.Lenient);
+            return JsonSerializer.Deserialize<T>(snapshot, format.Options);
         }
 
-        CaptureScope? scope = CaptureScope.Current;
-        scope?.Problem ??= Findings<T>.Problem;
+        scope?.Problem ??= format.Findings.Problem;
         ReadOnlySequence<byte> bytes = SegmentedBuffer.ReadAll(snapshot);
         bytes = bytes.FirstSpan.StartsWith("\uFEFF"u8) ? bytes.Slice(3) : bytes;
         ComparerHints hints = scope?.Hints ?? new ComparerHints();
         bool isPlain = RoundTrip.TrailerOf(bytes).Form == JsonForm.Plain;
 
         // A part that another shard handed over is in the log, and the log replays as it did.
-        if (isPlain && Findings<T>.HasWrittenOnlyMember && scope is not { IsPart: true } && Contract.TryRecover(bytes, hints, out T? recovered))
+        if (isPlain && format.Findings.HasWrittenOnlyMember && scope is not { IsPart: true } && format.Contract.TryRecover(bytes, hints, out T? recovered))
         {
             scope?.Warning ??= $"is plain JSON: the properties of {TypeShape.NameOf(typeof(T))} without a public setter were recovered, but it holds no other private state";
             return recovered;
         }
 
-        T? state = Contract.Read<T>(bytes, hints, out bool inferredComparer);
-        if (isPlain && Findings<T>.LostByPlainForm is { } member)
+        T? state = format.Contract.Read<T>(bytes, hints, out bool inferredComparer);
+        if (isPlain && format.Findings.LostByPlainForm is { } member)
         {
             scope?.Warning ??= $"is plain JSON, which does not restore {member}; if release 0.1.0 wrote it, check that member's value";
         }
@@ -78,17 +79,17 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
     {
     }
 
-    private static string? LossIn<T>(WrittenJson written, ValueRole role, CaptureScope scope)
+    private static string? LossIn<T>(Format<T> format, WrittenJson written, ValueRole role, CaptureScope scope)
     {
-        scope.Problem ??= Findings<T>.Problem;
+        scope.Problem ??= format.Findings.Problem;
         var rules = new JsonRules(role) { Hints = scope.Hints };
         return written.Loss
-            ?? written.Fingerprint.LossesIn(new Fingerprint(Contract, Contract.Read<T>(written.Bytes, scope.Hints, out _), typeof(T), rules)).FirstOrDefault();
+            ?? written.Fingerprint.LossesIn(new Fingerprint(format.Contract, format.Contract.Read<T>(written.Bytes, scope.Hints, out _), typeof(T), rules)).FirstOrDefault();
     }
 
-    private static WrittenJson Write<T>(T state, ValueRole role, CaptureScope? scope)
+    private static WrittenJson Write<T>(Format<T> format, T state, ValueRole role, CaptureScope? scope)
     {
-        WrittenJson written = Contract.Write(state, new JsonRules(role)
+        WrittenJson written = format.Contract.Write(state, new JsonRules(role)
         {
             Hints = scope?.Hints ?? new ComparerHints(),
             Collected = scope is { CollectsHints: true } ? scope.Hints : null,
@@ -104,11 +105,41 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
         return written;
     }
 
-    private static class Findings<T>
+    /// <summary>The format of a state for the machine that is being captured or restored.</summary>
+    private static Format<T> FormatOf<T>(CaptureScope? scope)
     {
-        // A state may be read into a dictionary although it cannot be captured from one.
-        public static string? Problem { get; } = Contract.ProblemOf(typeof(T), allowsHashOrder: true);
-        public static bool HasWrittenOnlyMember { get; } = Contract.HasWrittenOnlyMember(typeof(T));
-        public static string? LostByPlainForm { get; } = Contract.LostByPlainForm(typeof(T));
+        Format<T> format = Format<T>.Of(JsonContextScope.Current);
+        scope?.Problem ??= format.ContextProblem;
+
+        // With reflection, a group that has data keeps running.
+        return format.ContextProblem is null || ContextResolver.HasReflection ? format : throw new NotSupportedException(format.ContextProblem);
     }
+
+    private sealed class Format<T>(ContextResolver? context)
+    {
+        private static readonly Format<T> Reflecting = new(null);
+        private static readonly ConditionalWeakTable<ContextResolver, Format<T>> ByContext = [];
+
+        private bool _isOrdered;
+
+        public string? ContextProblem { get; } = context?.ProblemOf(typeof(T));
+        public JsonSerializerOptions Options { get; } = context?.Lenient ?? JsonPayload.Lenient;
+        public JsonContract Contract => JsonContract.Of(Options);
+
+        // A state may be read into a dictionary although it cannot be captured from one.
+        public Findings Findings => field ??= new(Contract.ProblemOf(typeof(T), allowsHashOrder: true), Contract.HasWrittenOnlyMember(typeof(T)), Contract.LostByPlainForm(typeof(T)));
+
+        public static Format<T> Of(ContextResolver? context) => context is null ? Reflecting : ByContext.GetValue(context, static each => new(each));
+
+        public void RequireOrdered()
+        {
+            if (!_isOrdered)
+            {
+                JsonPayload.RequireOrdered(typeof(T), Options);
+                _isOrdered = true;
+            }
+        }
+    }
+
+    private sealed record Findings(string? Problem, bool HasWrittenOnlyMember, string? LostByPlainForm);
 }

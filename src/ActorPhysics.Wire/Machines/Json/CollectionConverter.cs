@@ -17,6 +17,9 @@ internal sealed class CollectionConverter<TCollection, TKey>(CollectionKind kind
 
     private JsonConverter<TKey> KeyNames => field ??= (JsonConverter<TKey>)plain.GetConverter(typeof(TKey));
 
+    /// <summary>Under Native AOT <typeparamref name="TCollection"/> is <see cref="IEnumerable"/>.</summary>
+    public override bool CanConvert(Type typeToConvert) => typeToConvert == kind.Type;
+
     public override void Write(Utf8JsonWriter writer, TCollection value, JsonSerializerOptions options)
     {
         if (kind.EntriesOf(value!) is not { } entries)

@@ -5,6 +5,7 @@ using System.Collections.Immutable;
 using System.Collections.ObjectModel;
 using System.Globalization;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 
 namespace ActorPhysics.Wire.Machines.Json;
@@ -76,6 +77,13 @@ internal abstract class CollectionKind
         if (!isCandidate || arguments.Length is not (1 or 2) || arguments[0].IsPointer || type == typeof(byte[]))
         {
             return null;
+        }
+
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+        {
+            return arguments.Length == 1 && arguments[0] == typeof(string) ? Sequence<string>.For(type)
+                : type.IsAssignableTo(typeof(IEnumerable)) ? new NativeCollectionKind(type, arguments)
+                : null;
         }
 
         Type family = arguments.Length == 1 ? typeof(Sequence<>) : typeof(Map<,>);

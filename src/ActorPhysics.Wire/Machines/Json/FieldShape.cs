@@ -85,5 +85,5 @@ internal sealed class FieldShape
     private static bool IsHashCode(FieldInfo field) =>
         (field.FieldType == typeof(int) || field.FieldType == typeof(int?)) && field.Name.Contains("hash", StringComparison.OrdinalIgnoreCase)
         && field.DeclaringType!.GetMethod(nameof(GetHashCode), TypeShape.Declared, []) is { } method && !method.IsDefined(typeof(CompilerGeneratedAttribute))
-        && method.GetMethodBody()?.GetILAsByteArray().AsSpan().IndexOf(BitConverter.GetBytes(field.MetadataToken)) >= 0;
+        && (ContextRules.IsNative || method.GetMethodBody()?.GetILAsByteArray().AsSpan().IndexOf(BitConverter.GetBytes(field.MetadataToken)) >= 0);
 }

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -22,8 +23,12 @@ internal sealed class JsonContract
     private JsonContract(JsonSerializerOptions plain)
     {
         _plain = plain;
-        _reflecting = plain.TypeInfoResolver is DefaultJsonTypeInfoResolver ? plain
-            : new JsonSerializerOptions(plain) { TypeInfoResolver = JsonTypeInfoResolver.Combine(plain.TypeInfoResolver, new DefaultJsonTypeInfoResolver()) };
+        _reflecting = plain.TypeInfoResolver switch
+        {
+            ContextResolver when ContextResolver.HasReflection => new(plain) { TypeInfoResolver = new DefaultJsonTypeInfoResolver() },
+            ContextResolver or DefaultJsonTypeInfoResolver => plain,
+            var own => new(plain) { TypeInfoResolver = JsonTypeInfoResolver.Combine(own, new DefaultJsonTypeInfoResolver()) },
+        };
         _reflecting.MakeReadOnly();
         _values = Extended(JsonForm.Values);
         _fields = Extended(JsonForm.Fields);
@@ -78,13 +83,21 @@ internal sealed class JsonContract
 
     private sealed class Factory(JsonContract contract, bool onlyComparers) : JsonConverterFactory
     {
-        public override bool CanConvert(Type typeToConvert) => onlyComparers
+        public override bool CanConvert(Type typeToConvert) => CanCreate(typeToConvert) && (onlyComparers
             ? CollectionKind.Of(typeToConvert) is { HasComparer: true } && contract.ShapeOf(typeToConvert).Info?.Kind != JsonTypeInfoKind.Object
-            : ScalarConverters.For(typeToConvert) is not null || typeToConvert.IsVariableBoundArray || CollectionKind.Of(typeToConvert) is not null;
+            : ScalarConverters.For(typeToConvert) is not null || typeToConvert.IsVariableBoundArray || CollectionKind.Of(typeToConvert) is not null);
 
         public override JsonConverter? CreateConverter(Type typeToConvert, JsonSerializerOptions options) =>
             ScalarConverters.For(typeToConvert) ?? (JsonConverter?)(CollectionKind.Of(typeToConvert) is { } kind
-                ? Activator.CreateInstance(typeof(CollectionConverter<,>).MakeGenericType(typeToConvert, kind.KeyType), kind, contract._reflecting)
+                ? ConverterOf(kind)
                 : Activator.CreateInstance(typeof(GridConverter<,>).MakeGenericType(typeToConvert, typeToConvert.GetElementType()!)));
+
+        /// <summary>Native AOT leaves other collections to the serializer. A value that needs more does not read back, and is refused.</summary>
+        private static bool CanCreate(Type type) => RuntimeFeature.IsDynamicCodeSupported || ScalarConverters.For(type) is not null
+            || (CollectionKind.Of(type) is { HasComparer: true } kind && kind.KeyType == typeof(string) && !JsonPayload.IsHashOrdered(type));
+
+        private object? ConverterOf(CollectionKind kind) => RuntimeFeature.IsDynamicCodeSupported
+            ? Activator.CreateInstance(typeof(CollectionConverter<,>).MakeGenericType(kind.Type, kind.KeyType), kind, contract._reflecting)
+            : new CollectionConverter<IEnumerable, string>(kind, contract._reflecting);
     }
 }

@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -8,8 +10,15 @@ namespace ActorPhysics.Wire.Machines.Json;
 /// <summary>Changes the serializer's contract of a class or struct for the forms that are not plain.</summary>
 internal static class ObjectContracts
 {
+    // CreateJsonPropertyInfo calls this constructor by reflection.
+    [DynamicDependency(DynamicallyAccessedMemberTypes.NonPublicConstructors, "System.Text.Json.Serialization.Metadata.JsonPropertyInfo`1", "System.Text.Json")]
     public static void Extend(JsonTypeInfo info, JsonContract contract, JsonForm form)
     {
+        if (!RuntimeFeature.IsDynamicCodeSupported && info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && CollectionKind.Of(info.Type) is { } kind)
+        {
+            info.OnDeserialized = collection => RequireNoCopies(kind, collection);
+        }
+
         if (info.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(info.Type) is not null)
         {
             return;
@@ -110,6 +119,16 @@ internal static class ObjectContracts
         && kind.ComparerOf(initial) is { } comparer && Comparers.IsCustom(comparer)
             ? kind.Build(kind.EntriesOf(value)!, comparer)
             : value;
+
+    /// <summary>The serializer's own collection converters do not replace the copy of a shared object.</summary>
+    private static void RequireNoCopies(CollectionKind kind, object collection)
+    {
+        DocumentContext context = DocumentContext.Current;
+        if (context.HasCopies && kind.EntriesOf(collection)!.Any(entry => context.Original(entry.Key) != entry.Key || context.Original(entry.Value) != entry.Value))
+        {
+            throw new JsonException($"Under Native AOT the items of a {TypeShape.NameOf(kind.Type)} cannot be shared objects. Refer to them by key.");
+        }
+    }
 
     private static void KeepSharing(JsonTypeInfo info, TypeShape shape)
     {

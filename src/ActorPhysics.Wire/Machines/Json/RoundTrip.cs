@@ -34,8 +34,9 @@ internal sealed record WrittenJson(ReadOnlySequence<byte> Bytes, Fingerprint Fin
 /// <summary>Writes a value in the plainest form from which it comes back alike, and reads every form.</summary>
 internal static class RoundTrip
 {
-    /// <summary>False under Native AOT, which lacks the reflection for it, and in a <see cref="PlainJsonScope"/>. There, values are plain JSON and unchecked.</summary>
-    public static bool IsAvailable => RuntimeFeature.IsDynamicCodeSupported && !PlainJsonScope.IsActive;
+    /// <summary>False under Native AOT without a context, and in a <see cref="PlainJsonScope"/>. There, values are plain JSON and unchecked.</summary>
+    public static bool IsAvailable(JsonSerializerOptions options) =>
+        (RuntimeFeature.IsDynamicCodeSupported || options.TypeInfoResolver is ContextResolver) && !PlainJsonScope.IsActive;
 
     /// <summary>If no form is faithful, returns the one that loses the fewest members.</summary>
     public static WrittenJson Write<T>(this JsonContract contract, T value, JsonRules rules)

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using System.Reflection.Metadata;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -34,6 +35,7 @@ internal static class TypeRules
         Reach(contract, type).Any(each => each.Shape.Fields.Any(field => field.WrittenOnlyAs is not null));
 
     /// <summary>Whether every value that <see cref="JsonContract.Guarded"/> writes without a replacement character reads back equal.</summary>
+    /// <remarks>Native AOT has no IL to inspect, so there the caller must still check that constructors change nothing.</remarks>
     public static bool IsSimple(this JsonContract contract, Type type) => Reach(contract, type).All(each => each.Shape switch
     {
         { Kind: ShapeKind.Scalar or ShapeKind.Converted } => true,
@@ -104,7 +106,7 @@ internal static class TypeRules
     private static bool IsSimpleObject(TypeShape shape)
     {
         JsonTypeInfo info = shape.Info!;
-        return (shape.Type.IsAbstract || (shape.IsConstructible && (info.CreateObject is not null || OnlyAssigns(shape))))
+        return (shape.Type.IsAbstract || (shape.IsConstructible && (info.CreateObject is not null || !RuntimeFeature.IsDynamicCodeSupported || OnlyAssigns(shape))))
             && info is { OnDeserialized: null, PreferredPropertyObjectCreationHandling: null }
             && info.Options is { DefaultIgnoreCondition: JsonIgnoreCondition.Never, IgnoreReadOnlyProperties: false, IgnoreReadOnlyFields: false, ReferenceHandler: null }
             && info.Options.PreferredObjectCreationHandling == JsonObjectCreationHandling.Replace

@@ -45,11 +45,11 @@ internal sealed class TypeShape
         IsConstructible = Info?.CreateObject is not null || (Info?.ConstructorAttributeProvider is ConstructorInfo constructor
             && constructor.GetParameters().Length == Info.Properties.Count(property => property.AssociatedParameter is { IsMemberInitializer: false }));
         FieldShape[] all = Kind is ShapeKind.Object or ShapeKind.Enumerable
-            ? [.. Lineage(type).SelectMany(owner => owner.GetFields(Declared).OrderBy(each => each.MetadataToken)).Select(each => new FieldShape(each, this))]
+            ? [.. Lineage(type).SelectMany(owner => owner.GetFields(Declared).OrderBy(each => ContextRules.IsNative ? 0 : each.MetadataToken)).Select(each => new FieldShape(each, this))]
             : [];
         Ignored = [.. all.Where(each => each.IsIgnored)];
         Fields = [.. all.Where(each => !each.IsIgnored && (Kind == ShapeKind.Object || each.IsBesideItems))];
-        bool comparesByReference = Kind == ShapeKind.Object && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == typeof(object);
+        bool comparesByReference = Kind == ShapeKind.Object && !type.IsInterface && (type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType ?? typeof(object)) == typeof(object);
         FieldInfo[] constants = [.. type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic).Where(each => each.FieldType == type)];
         Singletons = comparesByReference && !IsConstructible ? constants : [];
         HasIdentity = !type.IsValueType && Fields.Any(each => !each.Field.IsInitOnly || (comparesByReference && constants.Length == 0));

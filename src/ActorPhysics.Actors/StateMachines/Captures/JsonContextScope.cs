@@ -1,0 +1,18 @@
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Actors.StateMachines.Captures;
+
+/// <summary>Passes the context that a machine was registered with to the static methods of <see cref="StateCapture"/>, on one thread.</summary>
+internal readonly struct JsonContextScope : IDisposable
+{
+    [ThreadStatic]
+    private static ContextResolver? _current;
+
+    private readonly ContextResolver? _outer;
+
+    public JsonContextScope(ContextResolver? context) => (_outer, _current) = (_current, context);
+
+    public static ContextResolver? Current => _current;
+
+    public void Dispose() => _current = _outer;
+}
