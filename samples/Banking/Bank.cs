@@ -81,6 +81,14 @@ internal sealed record Account(long Cents, long PaidOutCents, ImmutableList<Entr
     public Account With(Transfer transfer, string other, long cents) => this with { Cents = Cents + cents, Entries = Entries.Add(new Entry(transfer.Id, other, cents)) };
 }
 
+/// <summary>JSON metadata for the bank's messages and state, generated at compile time.</summary>
+[JsonSerializable(typeof(BankCommand))]
+[JsonSerializable(typeof(BankResult))]
+[JsonSerializable(typeof(AuditQuery))]
+[JsonSerializable(typeof(AuditPage))]
+[JsonSerializable(typeof(ImmutableSortedDictionary<string, Account>))]
+internal sealed partial class BankJson : JsonSerializerContext;
+
 /// <summary>
 /// The bank: an ordinary class without a lock, a file, a socket or a retry. ActorPhysics runs it on every replica of every group and makes it behave like one object
 /// that does not crash. It does not look for repetitions, except of orders from outside: that each command is applied once is the runtime's business, and the audit would show

@@ -12,7 +12,8 @@ internal sealed class Branch(ActorPhysicsClient client, string space) : IBank, I
     /// <summary>For how long a branch asks what became of a transfer whose answer was lost: the groups know it for a minute.</summary>
     private static readonly TimeSpan LostAnswerPatience = TimeSpan.FromSeconds(45);
 
-    private readonly MachineSpaceClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts = new(client, space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value);
+    private readonly MachineSpaceClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts =
+        new(client, space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value, BankJson.Default);
 
     public Task<Reply<BankResult>> ApplyAsync(BankCommand command, TimeSpan patience) => _accounts.ApplyAsync(command, patience).AsTask();
 
@@ -67,7 +68,7 @@ internal sealed class Branch(ActorPhysicsClient client, string space) : IBank, I
 /// <summary>The same for a bank whose accounts are all in one group.</summary>
 internal sealed class OneGroupBranch(ActorPhysicsClient client, GroupId group) : IBank
 {
-    private readonly MachineClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts = new(client, group);
+    private readonly MachineClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts = new(client, group, BankJson.Default);
 
     public Task<Reply<BankResult>> ApplyAsync(BankCommand command, TimeSpan patience) => _accounts.ApplyAsync(command, patience).AsTask();
 

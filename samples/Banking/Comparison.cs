@@ -7,17 +7,17 @@ internal static class Comparison
 {
     public static async Task<int> RunAsync(DemonstrationPlan plan, string folder)
     {
-        double standalone = await MeasureAsync(plan, BankHostKind.OneGroup, folder);
-        double akka = await MeasureAsync(plan, BankHostKind.AkkaOneGroup, folder);
+        double standalone = await MeasureAsync(plan, BankHostKind.Standalone, "OneGroup", folder);
+        double akka = await MeasureAsync(plan, BankHostKind.Akka, "AkkaOneGroup", folder);
         AnsiConsole.WriteLine($"The Akka.NET host does {akka / standalone:P1} of what standalone nodes do, with {plan.Tellers} clients.");
         return 0;
     }
 
-    private static async Task<double> MeasureAsync(DemonstrationPlan plan, BankHostKind kind, string folder)
+    private static async Task<double> MeasureAsync(DemonstrationPlan plan, BankHostKind kind, string name, string folder)
     {
-        await using IBankHost bank = await Hosts.OpenAsync(kind, Directory.CreateDirectory(Path.Combine(folder, $"{kind}")).FullName);
-        double perSecond = await new Demonstration(plan).MeasureAsync(bank);
-        AnsiConsole.WriteLine($"{kind}: {perSecond:N0} transfers per second");
+        await using IBankHost bank = await Hosts.OpenAsync(kind, Directory.CreateDirectory(Path.Combine(folder, name)).FullName, plan.Journal, isOneGroup: true);
+        double perSecond = (await new Demonstration(plan).MeasureAsync(bank, warmUp: TimeSpan.Zero)).PerSecond;
+        AnsiConsole.WriteLine($"{name}: {perSecond:N0} transfers per second");
         return perSecond;
     }
 }

@@ -13,6 +13,9 @@ internal sealed record DemonstrationPlan(TimeSpan Duration, int Tellers, int Acc
 {
     /// <summary>The content of <see cref="File"/>.</summary>
     public TransferFile Transfers { get; init; } = TransferFile.Empty;
+
+    /// <summary>The journal plugin on Akka.NET: <c>sql</c> or <c>wal</c>.</summary>
+    public string Journal { get; init; } = "sql";
 }
 
 /// <summary>Opens the bank, lets tellers transfer money and pay it out while nodes and the payment service are in trouble, then audits.</summary>
@@ -29,15 +32,15 @@ internal sealed class Demonstration(DemonstrationPlan plan)
     private readonly string[] _accounts = [.. Enumerable.Range(0, plan.Accounts).Select(account => $"{account}")];
 
     /// <summary>Lets the tellers work without any trouble.</summary>
-    /// <returns>How many transfers were acknowledged in a second.</returns>
-    public async Task<double> MeasureAsync(IBankHost host)
+    public async Task<Measurement> MeasureAsync(IBankHost host, TimeSpan warmUp)
     {
         ImmutableArray<IBank> branches = await OpenAsync(host);
-        Teller[] tellers = TellersOf(branches, payOut: false);
-        using var closing = new CancellationTokenSource(plan.Duration);
+        Teller[] tellers = TellersOf(branches, _ => Patience, payOut: false);
+        using var closing = new CancellationTokenSource(warmUp + plan.Duration);
         long began = Stopwatch.GetTimestamp();
         await Task.WhenAll(tellers.Select(teller => Task.Run(() => teller.WorkAsync(closing.Token), CancellationToken.None)));
-        return tellers.Sum(teller => teller.Receipts.Count(receipt => receipt.Ending.Fate == Fate.Acknowledged)) / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        return Measurement.Of(plan, [.. tellers.SelectMany(teller => teller.Receipts).Where(receipt =>
+            Stopwatch.GetElapsedTime(began, receipt.EndedAt) is var at && at >= warmUp && at < warmUp + plan.Duration)]);
     }
 
     /// <returns>Whether the audit found everything in order.</returns>
@@ -47,7 +50,7 @@ internal sealed class Demonstration(DemonstrationPlan plan)
         ImmutableArray<IBank> branches = await OpenAsync(host);
         AnsiConsole.WriteLine($"{plan.Tellers} tellers in {branches.Length} branches share {plan.Accounts:N0} accounts.");
 
-        Teller[] tellers = TellersOf(branches, payOut: host.Payments is not null);
+        Teller[] tellers = TellersOf(branches, PatienceOf, payOut: host.Payments is not null);
         BookWatch? watch = branches[0] is ISnapshots snapshots ? new BookWatch(snapshots, _accounts) : null;
         var chaos = new Chaos(host);
         long began = Stopwatch.GetTimestamp();
@@ -137,10 +140,10 @@ internal sealed class Demonstration(DemonstrationPlan plan)
         return new Finding("the file read again changes nothing", before.SequenceEqual(after) && outcomes.SequenceEqual(again), $"{file.Count:N0} lines; see {reconciliation}");
     }
 
-    private Teller[] TellersOf(ImmutableArray<IBank> branches, bool payOut) =>
+    private Teller[] TellersOf(ImmutableArray<IBank> branches, Func<int, TimeSpan> patienceOf, bool payOut) =>
     [
         .. Enumerable.Range(0, plan.Tellers)
-            .Select(number => new Teller(number, branches[number % branches.Length], plan.Accounts, plan.Seed, PatienceOf(number), payOut)),
+            .Select(number => new Teller(number, branches[number % branches.Length], plan.Accounts, plan.Seed, patienceOf(number), payOut)),
     ];
 
     private static TimeSpan PatienceOf(int teller) => teller % ImpatientEvery == ImpatientEvery - 1 ? LittlePatience : Patience;

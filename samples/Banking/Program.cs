@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using ActorPhysics.Samples.Banking;
 using Spectre.Console;
 
@@ -19,6 +20,7 @@ var host = new Option<string>("--host")
     Description = "Where the bank runs: akka-processes (three Akka.NET cluster processes), akka (three actor systems in this process), or standalone (three node processes without Akka.NET).",
     DefaultValueFactory = _ => "akka-processes",
 };
+var journal = new Option<string>("--journal") { Description = "The journal plugin on Akka.NET: sql (SQLite) or wal (the write-ahead log).", DefaultValueFactory = _ => "sql" };
 var compare = new Option<bool>("--compare") { Description = "Measures standalone nodes and akka one after the other, with all accounts in one group and without faults, and gives the ratio." };
 var dashboard = new Option<bool>("--dashboard") { Description = "Serve the dashboard on a free loopback port during the run, and print its address." };
 var vault = new Option<int?>("--vault") { Description = "Runs only this vault's Akka.NET actor system, 1 to 3, until it is stopped; --keep names its folder, which may be in use again." };
@@ -27,13 +29,14 @@ var root = new RootCommand(
     "A bank whose accounts are spread over many groups. Its nodes are killed (standalone ones also paused and cut off), and its payment service is killed, while money is transferred and paid out; then it is audited. "
     + "Exit code 0: the books are in order.")
 {
-    seconds, minutes, file, clients, accounts, seed, keep, host, compare, dashboard, vault, ports,
+    seconds, minutes, file, clients, accounts, seed, keep, host, journal, compare, dashboard, vault, ports,
 };
 Require(seconds, value => value is >= 1 and <= 3600, "--seconds is 1 to 3600");
 Require(minutes, value => value is null or (> 0 and <= 1440), "--minutes is more than 0, and 1440 at most");
 Require(clients, value => value is >= 1 and <= 4096, "--clients is 1 to 4096");
 Require(accounts, value => value is >= 2 and <= 10_000, "--accounts is 2 to 10000");
 Require(host, value => KindOf(value) is not null, "--host is standalone, akka or akka-processes");
+Require(journal, value => value is "sql" or "wal", "--journal is sql or wal");
 Require(vault, value => value is null or >= 1 and <= 3, "--vault is 1 to 3");
 root.Validators.Add(result =>
 {
@@ -52,7 +55,7 @@ root.SetAction(async (parsed, _) =>
     BankHostKind kind = KindOf(parsed.GetValue(host))!.Value;
     if (parsed.GetValue(vault) is { } single)
     {
-        await AkkaVaults.RunAsync(single, parsed.GetValue(keep) ?? ".", parsed.GetValue(ports) ?? []);
+        await AkkaVaults.RunAsync(single, parsed.GetValue(keep) ?? ".", parsed.GetValue(ports) ?? [], parsed.GetValue(journal)!);
         return 0;
     }
 
@@ -66,9 +69,11 @@ root.SetAction(async (parsed, _) =>
         parsed.GetValue(clients), parsed.GetValue(accounts), parsed.GetValue(seed), parsed.GetValue(file))
     {
         Transfers = transfers,
+        Journal = parsed.GetValue(journal)!,
     };
     return await RunAsync(parsed.GetValue(keep), folder => parsed.GetValue(compare) ? Comparison.RunAsync(plan, folder) : DemonstrateAsync(plan, kind, folder, parsed.GetValue(dashboard)));
 });
+root.Subcommands.Add(BenchCommand());
 root.Subcommands.Add(GenerateCommand());
 root.Subcommands.Add(ValidateCommand());
 root.Subcommands.Add(PaymentCommand());
@@ -106,6 +111,22 @@ static async Task<TransferFile?> ReadTransfersAsync(string? path)
         Console.Error.WriteLine($"error: {path}: {failure.Message}");
         return null;
     }
+}
+
+Command BenchCommand()
+{
+    var warmUp = new Option<double>("--warmup") { Description = "How long to run before measuring, in seconds.", DefaultValueFactory = _ => 10 };
+    Require(warmUp, value => value is >= 0 and <= 3600, "--warmup is 0 to 3600");
+    var command = new Command("bench", "Measure transfers in one group, without faults, and print one JSON line.") { host, journal, clients, accounts, seconds, warmUp };
+    command.SetAction((parsed, _) => RunAsync(keep: null, async folder =>
+    {
+        var plan = new DemonstrationPlan(TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(clients), parsed.GetValue(accounts), Seed: 1, File: null);
+        await using IBankHost bank = await Hosts.OpenAsync(KindOf(parsed.GetValue(host))!.Value, folder, parsed.GetValue(journal)!, isOneGroup: true);
+        Measurement measured = await new Demonstration(plan).MeasureAsync(bank, TimeSpan.FromSeconds(parsed.GetValue(warmUp)));
+        Console.WriteLine(JsonSerializer.Serialize(measured, JsonSerializerOptions.Web));
+        return measured.Operations > 0 ? 0 : 1;
+    }));
+    return command;
 }
 
 static Command ValidateCommand()
@@ -166,8 +187,8 @@ static Task<int> PartOfTheShow(Func<Task<int>> run)
 static async Task<int> DemonstrateAsync(DemonstrationPlan plan, BankHostKind kind, string folder, bool withDashboard)
 {
     // Not through AnsiConsole, which would wrap the line.
-    Console.WriteLine($"The bank runs on {Hosts.Describe(kind)}.");
-    await using IBankHost bank = await Hosts.OpenAsync(kind, folder);
+    Console.WriteLine($"The bank runs on {Hosts.Describe(kind, plan.Journal)}.");
+    await using IBankHost bank = await Hosts.OpenAsync(kind, folder, plan.Journal);
     await using IAsyncDisposable? page = withDashboard ? await BankDashboard.StartAsync(bank.Client) : null;
     return await new Demonstration(plan).RunAsync(bank) ? 0 : 1;
 }

@@ -82,7 +82,7 @@ internal static class Report
 
     private static TimeSpan LongestWait(IEnumerable<Receipt> receipts) => receipts.Select(receipt => receipt.Latency).DefaultIfEmpty().Max();
 
-    private static TimeSpan Percentile(TimeSpan[] sorted, double part) =>
+    public static TimeSpan Percentile(TimeSpan[] sorted, double part) =>
         sorted.Length == 0 ? TimeSpan.Zero : sorted[Math.Min(sorted.Length - 1, (int)(part * sorted.Length))];
 
     private static string Show(TimeSpan time) =>

@@ -42,7 +42,8 @@ internal static class AkkaNode
             .AddSingleton(loggers)
             .AddLogging()
             .AddSingleton<IHostApplicationLifetime, Microsoft.Extensions.Hosting.Internal.ApplicationLifetime>()
-            .AddAkka(SystemName, akka => akka.ConfigureLoggers(logging => logging.ClearLoggers().AddLoggerFactory(loggers)).AddHocon(config, HoconAddMode.Prepend).WithActorPhysics())
+            .AddAkka(SystemName, akka => akka.ConfigureLoggers(logging => logging.ClearLoggers().AddLoggerFactory(loggers)).AddHocon(config, HoconAddMode.Prepend)
+                .WithActorPhysics(physics => physics.ConfigureMachines((machines, _) => Bench.Counter.AddTo(machines, options))))
             .BuildServiceProvider();
         ActorSystem system = await StartAsync(services).ConfigureAwait(false);
         http?.Watch(system.GetActorPhysics());

@@ -36,12 +36,12 @@ internal sealed class AkkaBank : IBankHost
     public ActorPhysicsClient Client => _physics.Client;
 
     /// <param name="isOneGroup">Whether all accounts are in a single group outside of the space, for comparisons.</param>
-    public static async Task<IBankHost> StartAsync(string folder, bool areProcesses, bool isOneGroup)
+    public static async Task<IBankHost> StartAsync(string folder, bool areProcesses, bool isOneGroup, string journal)
     {
         int[] ports = BankCluster.FreePorts(AkkaVaults.Tellers + 1);
-        IVaults vaults = areProcesses ? new ProcessVaults(folder, ports) : new SystemVaults(folder, ports);
+        IVaults vaults = areProcesses ? new ProcessVaults(folder, ports, journal) : new SystemVaults(folder, ports, journal);
         var payments = new PaymentProcess(ports[^1], Path.Combine(folder, "payments.db"));
-        var bank = new AkkaBank(vaults, AkkaVaults.Create(AkkaVaults.Tellers, folder, ports), payments, isOneGroup);
+        var bank = new AkkaBank(vaults, AkkaVaults.Create(AkkaVaults.Tellers, folder, ports, journal), payments, isOneGroup);
         try
         {
             await Task.WhenAll([payments.StartAsync(), .. Vaults.Select(bank.StartAsync)]);
@@ -59,11 +59,12 @@ internal sealed class AkkaBank : IBankHost
     {
         if (_isOneGroup)
         {
-            return [.. Enumerable.Repeat<IBank>(new AkkaOneGroupBranch(await _physics.MachineAsync<BankCommand, BankResult, AuditQuery, AuditPage>("one-group")), count)];
+            return [.. Enumerable.Repeat<IBank>(new AkkaOneGroupBranch(await _physics.MachineAsync<BankCommand, BankResult, AuditQuery, AuditPage>("one-group", BankJson.Default)), count)];
         }
 
         IActorRef region = await _physics.ShardRegionAsync(Space, StartPatience);
-        var accounts = new MachineSpaceRef<BankCommand, BankResult, AuditQuery, AuditPage>(region, Space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value);
+        var accounts = new MachineSpaceRef<BankCommand, BankResult, AuditQuery, AuditPage>(
+            region, Space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value, BankJson.Default);
 
         // The space is founded when the vaults have found each other, and then anybody is told that he has no account.
         await accounts.QueryAsync(new AuditQuery("", 0), patience: StartPatience);

@@ -13,7 +13,8 @@ internal static class AkkaVaults
     public const int Tellers = 4;
 
     /// <param name="ports">Of all four systems and of the payment service, when they are not those of the file.</param>
-    public static ActorSystem Create(int node, string folder, int[] ports)
+    /// <param name="journal"><c>sql</c> or <c>wal</c>.</param>
+    public static ActorSystem Create(int node, string folder, int[] ports, string journal)
     {
         Config file = ConfigurationFactory.ParseString(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "akka-bank.conf")));
         string database = Path.Combine(Directory.CreateDirectory(folder).FullName, node == Tellers ? "tellers.db" : $"vault-{node}.db");
@@ -39,11 +40,12 @@ internal static class AkkaVaults
                 """;
         }
 
+        own += journal == "wal" ? "\nactorphysics.persistence.journal = \"actorphysics.wal\"" : "";
         Config config = ConfigurationFactory.ParseString(own).WithFallback(file);
-        return ActorSystem.Create("bank", BootstrapSetup.Create().WithConfig(config).WithActorPhysics(machines => machines.Add("bank", () => new Bank())));
+        return ActorSystem.Create("bank", BootstrapSetup.Create().WithConfig(config).WithActorPhysics(machines => machines.Add("bank", () => new Bank(), BankJson.Default)));
     }
 
-    public static async Task RunAsync(int vault, string folder, int[] ports)
+    public static async Task RunAsync(int vault, string folder, int[] ports, string journal)
     {
         if (ports.Length > 0)
         {
@@ -51,7 +53,7 @@ internal static class AkkaVaults
             OwnProcess.EndWithStarter();
         }
 
-        ActorSystem system = Create(vault, folder, ports);
+        ActorSystem system = Create(vault, folder, ports, journal);
         await system.GetActorPhysics().Started;
         await system.WhenTerminated;
     }
@@ -66,13 +68,13 @@ internal interface IVaults
 }
 
 /// <summary>Actor systems in this process. A crashed one says nothing to anybody; its connections break.</summary>
-internal sealed class SystemVaults(string folder, int[] ports) : IVaults
+internal sealed class SystemVaults(string folder, int[] ports, string journal) : IVaults
 {
     private readonly ActorSystem?[] _systems = new ActorSystem?[AkkaVaults.Tellers];
 
     public Task StartAsync(int vault)
     {
-        _systems[vault] = AkkaVaults.Create(vault, folder, ports);
+        _systems[vault] = AkkaVaults.Create(vault, folder, ports, journal);
         return _systems[vault]!.GetActorPhysics().Started;
     }
 
@@ -80,13 +82,13 @@ internal sealed class SystemVaults(string folder, int[] ports) : IVaults
 }
 
 /// <summary>Processes of this very program. A crash is a kill -9: nothing in the process has a say in it.</summary>
-internal sealed class ProcessVaults(string folder, int[] ports) : IVaults
+internal sealed class ProcessVaults(string folder, int[] ports, string journal) : IVaults
 {
     private readonly Process?[] _processes = new Process?[AkkaVaults.Tellers];
 
     public Task StartAsync(int vault)
     {
-        _processes[vault] = OwnProcess.Start(["--vault", $"{vault}", "--keep", folder, "--ports", .. ports.Select(port => port.ToString(CultureInfo.InvariantCulture))]);
+        _processes[vault] = OwnProcess.Start(["--vault", $"{vault}", "--keep", folder, "--journal", journal, "--ports", .. ports.Select(port => port.ToString(CultureInfo.InvariantCulture))]);
         return Task.CompletedTask;
     }
 

@@ -24,6 +24,7 @@ internal static class BenchCommand
         command.Subcommands.Add(CreateKv("write", "Store values under random keys, each acknowledged under a commit certificate.", KvMix.OnlyWrites));
         command.Subcommands.Add(CreateKv("read", "Read random keys.", KvMix.OnlyReads));
         command.Subcommands.Add(CreateTransfer());
+        command.Subcommands.Add(CreateCounter());
         command.Subcommands.Add(BenchAppendCommand.Create());
         command.Subcommands.Add(BenchIdleCommand.Create());
         return command;
@@ -60,6 +61,16 @@ internal static class BenchCommand
             var place = new KvPlace(load.Access.GroupOf(parsed), parsed.GetValue(load.Access.Space));
             return new KvWorkload(mix(parsed), place, chooser(count), count, parsed.GetValue(valueBytes), level.Of(parsed));
         });
+    }
+
+    private static Command CreateCounter()
+    {
+        var command = new Command("counter", "Send JSON commands to a typed machine: a group with machine = counter. Example: actorphysics bench counter --group 2");
+        var load = new LoadCommandLine();
+        load.AddTo(command, parsed => parsed.GetValue(load.Access.Space) is null
+            ? new CounterWorkload(load.Access.GroupOf(parsed))
+            : throw new ArgumentException("a counter has no keys: use --group, not --space"));
+        return command;
     }
 
     private static Command CreateTransfer()

@@ -52,7 +52,7 @@ internal static class NodeCommand
 
         NodeOptions options = NodeOptions.Load(path);
         await using MonitoringEndpoint? http = await MonitoringEndpoint.StartAsync(options, loggers).ConfigureAwait(false);
-        await using var node = new Node(options, StateMachineRegistry.WithBuiltIns(), loggers);
+        await using var node = new Node(options, Bench.Counter.AddTo(StateMachineRegistry.WithBuiltIns(), options), loggers);
         await node.StartAsync().ConfigureAwait(false);
         http?.Watch(node);
         NodeLogging.Announce($"node {options.OwnNode.Name} serves at {node.Address}", format);
