@@ -16,6 +16,8 @@ internal sealed class FieldShape
         "System.Security.", "Microsoft.Extensions.",
     ];
 
+    private TypeShape? _valueShape;
+
     public FieldShape(FieldInfo field, TypeShape owner)
     {
         Field = field;
@@ -71,6 +73,9 @@ internal sealed class FieldShape
 
     /// <summary>The name under which plain JSON writes it without reading it back; otherwise null.</summary>
     public string? WrittenOnlyAs { get; }
+
+    /// <summary>Cached, because a snapshot asks for it once for every object.</summary>
+    public TypeShape ValueShape(JsonContract contract) => _valueShape ??= contract.ShapeOf(Field.FieldType);
 
     private static JsonPropertyInfo? ContractOf(MemberInfo member, TypeShape owner) =>
         owner.Info?.Properties.FirstOrDefault(each => each.AttributeProvider is MemberInfo source && source.HasSameMetadataDefinitionAs(member));

@@ -244,7 +244,7 @@ internal sealed class Fingerprint
                 continue;
             }
 
-            Walk(field.Field.GetValue(value), _contract.ShapeOf(field.Field.FieldType), member);
+            Walk(field.Field.GetValue(value), field.ValueShape(_contract), member);
         }
     }
 
