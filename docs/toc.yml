@@ -68,6 +68,7 @@
     - href: design/escrow.md
     - href: design/exploration.md
     - href: design/group-loops.md
+    - href: design/hot-keys.md
     - href: design/identity.md
     - href: design/journal.md
     - href: design/log-cache.md

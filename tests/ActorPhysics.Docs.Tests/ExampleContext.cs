@@ -69,6 +69,12 @@ record Increment(long By);
 record Total;
 class Counter : Machine<Increment, long, Total, long>;
 
+// Source generators do not run here.
+static class CounterJson
+{
+    public static System.Text.Json.Serialization.JsonSerializerContext Default;
+}
+
 class Machine<TCommand, TResult, TQuery, TAnswer> : StateMachine<TCommand, TResult, TQuery, TAnswer>
 {
     public extern override TResult Apply(in ApplyContext context, TCommand command);
