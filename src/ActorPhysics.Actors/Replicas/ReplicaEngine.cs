@@ -154,7 +154,7 @@ public sealed class ReplicaEngine
         }
 
         bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
-        return rejection is null && Locks.TryOffer(request, command with { IsValidated = isValidated, SharesKeys = Admission.MayShareKeys(command) });
+        return rejection is null && Locks.TryOffer(request, command with { IsValidated = isValidated });
     }
 
     private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes)

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Core.Space;
@@ -7,6 +8,11 @@ using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
 
 namespace ActorPhysics.Akka.Tests.Configuration;
+
+[JsonSerializable(typeof(Add))]
+[JsonSerializable(typeof(Total))]
+[JsonSerializable(typeof(AskTotal))]
+internal sealed partial class CounterJson : JsonSerializerContext;
 
 public sealed class AkkaHostingSpecs
 {
@@ -23,7 +29,7 @@ public sealed class AkkaHostingSpecs
         await Assert.ThrowsAsync<InvalidOperationException>(() => AskAsync<Surcharge>(host, new AskTotal()));
 
         await host.StopAsync();
-        Assert.Equal(new Total(5, 1), await AskAsync<Counter>(await nodes.StartAsync(options), new AskTotal()));
+        Assert.Equal(new Total(5, 1), await AskAsync<Counter>(await nodes.StartAsync(options.UseJsonContext<Counter>(CounterJson.Default)), new AskTotal()));
     }
 
     [Fact]

@@ -38,13 +38,24 @@ public sealed class SpaceRunTests
     }
 
     [Fact]
+    public void Transfers_that_share_keys_keep_their_bounds()
+    {
+        SortedDictionary<string, int> happened = RunClean(
+            Plans(isControlled: true).Where(plan => plan is { Transactions: { SharesKeys: true, Clients: >= 5 }, World.EffectsPercent: 0 }).Take(4));
+
+        Assert.True(happened["KeyShared"] > 0);
+        Assert.True(happened["AddNearBound"] > 0);
+    }
+
+    [Fact]
     [Trait("Seed", "5.5")]
     [Trait("Pitfall", "49")]
     [Trait("Pitfall", "50")]
     [Trait("Pitfall", "51")]
     public void Transactions_whose_clients_die_end_alike_in_all_parts_while_keys_change_their_groups()
     {
-        SortedDictionary<string, int> happened = RunClean(Plans(isControlled: true).Where(plan => plan.Transactions is not null).Take(25));
+        SortedDictionary<string, int> happened = RunClean(Plans(isControlled: true).Where(plan => plan.Transactions is not null).Take(25)
+            .Select(plan => plan with { Transactions = plan.Transactions! with { SharesKeys = false } }));
 
         string[] kinds =
         [

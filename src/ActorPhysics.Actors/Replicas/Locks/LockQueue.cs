@@ -53,13 +53,14 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
     public bool HasWaiters => _waiters.Count > 0;
 
     /// <summary>Passes a command to the intake, now or when its turn comes. False: overloaded.</summary>
-    public bool TryOffer(RequestToken token, in CommandView command)
+    public bool TryOffer(RequestToken token, in CommandView offered)
     {
         if (intake.IsFull)
         {
             return false;
         }
 
+        CommandView command = offered with { SharesKeys = engine.Admission.MayShareKeys(offered) };
         LockRequest? request = (command.Kind != CommandKind.User || _keys.Count > 0) && IsLeading() ? RequestOf(command) : null;
         if (request is null)
         {

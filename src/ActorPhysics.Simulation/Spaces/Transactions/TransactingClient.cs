@@ -93,6 +93,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
                 0 or 1 => AppendPlainlyAsync(record),
                 2 => random.OneIn(2) ? ReadSnapshotAsync(record) : CountMoneyAsync(record),
                 3 or 4 or 5 => MoveMoneyAsync(record),
+                6 or 7 when plan.SharesKeys => MoveMoneyAsync(record),
                 _ => AppendAsync(record),
             }).ConfigureAwait(false);
         }
@@ -140,11 +141,10 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         (string Space, string Key) from = random.Pick(SpaceTransactions.Accounts);
         (string Space, string Key) to = random.Pick([.. SpaceTransactions.Accounts.Where(account => account != from)]);
 
-        // With even seeds most adds share their keys, and two debits can break a bound together.
-        bool shares = run.Plan.World.Seed % 2 == 0;
-        int amount = 1 + random.Below(shares ? -LeastBalance : 10);
+        // Debits that share a key are large enough for two to break its bound.
+        int amount = 1 + random.Below(plan.SharesKeys ? -LeastBalance : 10);
         List<TransactionStep> steps = [Do(from, KvCommands.Add(from.Key, -amount, LeastBalance)), Do(to, KvCommands.Add(to.Key, amount))];
-        return CommitAsync(record, steps.ConvertAll(step => shares && !random.OneIn(8) ? step.WithoutResult() : step));
+        return CommitAsync(record, steps.ConvertAll(step => plan.SharesKeys && !random.OneIn(8) ? step.WithoutResult() : step));
     }
 
     private async Task<OperationOutcome> AppendAsync(TransactionRecord record)

@@ -27,6 +27,9 @@ public sealed record TransactionPlan(int Clients, TimeSpan ThinkTime, TimeSpan D
     /// <summary>All jumps of wall clocks together; what is left to the bound is for the clocks' offsets.</summary>
     private static readonly TimeSpan MostJumps = TimeSpan.FromMilliseconds(TransactionLimits.MaxAheadMs * 0.6);
 
+    /// <summary>Whether most adds of transfers want no result.</summary>
+    public bool SharesKeys { get; init; }
+
     /// <summary>Gives transactions to a share of the spaces. They are drawn from a generator of their own, so the other seeds are what they were.</summary>
     internal static SpacePlan MayAdd(SpacePlan plan)
     {
@@ -44,7 +47,7 @@ public sealed record TransactionPlan(int Clients, TimeSpan ThinkTime, TimeSpan D
             random.Between(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2)));
         return plan with
         {
-            Transactions = transactions,
+            Transactions = transactions with { SharesKeys = plan.World.Seed % 2 == 0 },
             Control = random.OneIn(2) ? plan.Control : AddHandoffs(plan.Control!, random, plan.World.FaultPhase),
             World = KeepTogether(plan.World) with { LivenessLimit = plan.World.LivenessLimit + TimeSpan.FromSeconds(10), Options = MakeRoom(plan.World.Options) },
         };
