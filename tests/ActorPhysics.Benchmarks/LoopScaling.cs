@@ -74,16 +74,16 @@ internal static class LoopScaling
         {
             while (!stopping.IsCancellationRequested)
             {
-                await client.WriteAsync(new GroupId((ulong)Random.Shared.Next(Groups) + 1), commands[Random.Shared.Next(commands.Length)]);
+                await client.WriteAsync(new GroupId((ulong)Random.Shared.Next(Groups) + 1), commands[Random.Shared.Next(commands.Length)], cancellation: CancellationToken.None);
                 Interlocked.Increment(ref writes);
             }
         }));
 
-        await Task.Delay(duration / 2);
+        await Task.Delay(duration / 2, stopping.Token);
         double[] before = ReadMicroseconds();
         Interlocked.Exchange(ref writes, 0);
         long start = Stopwatch.GetTimestamp();
-        await Task.Delay(duration);
+        await Task.Delay(duration, stopping.Token);
         (long done, TimeSpan took, double[] after) = (Interlocked.Read(ref writes), Stopwatch.GetElapsedTime(start), ReadMicroseconds());
         await stopping.CancelAsync();
         await load;
