@@ -64,6 +64,19 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal(2145, await cluster.BalanceAsync("b"));
     }
 
+    [Fact]
+    public async Task An_Akka_node_does_not_start_an_empty_write_ahead_log_beside_its_released_database()
+    {
+        var set = new DataSet("akka", Nodes: 3);
+        await ZipFile.ExtractToDirectoryAsync(Release.PathOf("0.1.0", $"{set.Name}.zip"), _folder);
+        await using var cluster = new AkkaCluster(set, _folder, "actorphysics.persistence.journal = \"actorphysics.wal\"");
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(cluster.StartAsync);
+
+        Assert.Contains("is in the SQLite database", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetDirectories(_folder, "*-log"));
+    }
+
     [Theory]
     [MemberData(nameof(Release.All), MemberType = typeof(Release))]
     public async Task A_receiver_keeps_its_receipts_and_its_fence(string version)

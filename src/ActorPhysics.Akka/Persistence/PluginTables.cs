@@ -89,7 +89,7 @@ internal sealed class PluginTables
 
     private bool JournalUsesOwn(TableInspector tables, string own, string former)
     {
-        // Every release writes this id before any replica starts, and never deletes it. The index finds it, however large the application's table is.
+        // A node writes this id before any replica starts, and never deletes it. The index finds it, however large the application's table is.
         string marker = RegistryActor.IdOf(Config.GetString("actorphysics.cluster.id"), new NodeId((ulong)Config.GetLong("actorphysics.node.id")));
         if (tables.HasId(own, marker))
         {

@@ -55,16 +55,17 @@ internal static class OtherStoreCheck
 
     private static bool HasData(ActorSystem system, PluginDatabase database, PhysicsSettings settings)
     {
-        string registry = RegistryActor.IdOf(settings.Cluster, settings.Node);
+        // Release 0.1.0 writes a registry only in a cluster with a config group, but probes its journal at every start.
+        string[] ids = [RegistryActor.IdOf(settings.Cluster, settings.Node), JournalProbe.IdOf(settings)];
         try
         {
             if (database.FilePath is not null)
             {
-                return database.HasRows(registry);
+                return Array.Exists(ids, database.HasRows);
             }
 
             using TableInspector tables = TableInspector.TryCreate(system, database) ?? throw new NotSupportedException("only SQLite and PostgreSQL can be searched");
-            return (database.OwnTable is { } own && tables.HasId(own, registry)) || tables.HasId(database.Table, registry);
+            return Array.Exists(ids, id => (database.OwnTable is { } own && tables.HasId(own, id)) || tables.HasId(database.Table, id));
         }
         catch (Exception failure) when (failure is not PhysicsConfigurationException)
         {

@@ -9,7 +9,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Compatibility.Tests.Scenario;
 
 /// <summary>Actor systems with Akka.Persistence.Sql on SQLite.</summary>
-internal sealed class AkkaCluster(DataSet set, string folder) : Cluster(set)
+internal sealed class AkkaCluster(DataSet set, string folder, string settings = "") : Cluster(set)
 {
     private readonly List<ActorSystem> _systems = [];
 
@@ -53,6 +53,7 @@ internal sealed class AkkaCluster(DataSet set, string folder) : Cluster(set)
             {{SettingsOf(node, $", members = [{string.Join(", ", Enumerable.Range(1, Set.Nodes))}]")}}
             actorphysics.journal.connection-string = "Data Source={{folder.Replace('\\', '/')}}/node-{{node}}.db"
             actorphysics.protocol.session-timeout = {{SessionDays}} d
+            {{settings}}
             akka {
               loglevel = ERROR
               actor.provider = cluster
