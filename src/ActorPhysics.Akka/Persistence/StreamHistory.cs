@@ -88,17 +88,27 @@ internal sealed class StreamHistory(JournalStreamId stream, Func<long, long, Dic
     /// <inheritdoc cref="IReadableJournal.Read"/>
     public List<ReplayedRecord> Read(JournalSequence first, JournalSequence last)
     {
-        MessageRun[] runs;
-        lock (_runs)
+        while (true)
         {
-            first = JournalSequence.Max(first, DeletedThrough.Next);
-            int found = _runs.BinarySearch(new MessageRun { Last = first }, Comparer<MessageRun>.Create(static (a, b) => a.Last.CompareTo(b.Last)));
-            runs = [.. _runs.Skip(found < 0 ? ~found : found).TakeWhile(run => run.First <= last)];
-        }
+            MessageRun[] runs;
+            lock (_runs)
+            {
+                first = JournalSequence.Max(first, DeletedThrough.Next);
+                int found = _runs.BinarySearch(new MessageRun { Last = first }, Comparer<MessageRun>.Create(static (a, b) => a.Last.CompareTo(b.Last)));
+                runs = [.. _runs.Skip(found < 0 ? ~found : found).TakeWhile(run => run.First <= last)];
+            }
 
-        var records = new List<ReplayedRecord>();
-        _ = TryVisit(runs, first, last, records.Add);
-        return records;
+            var records = new List<ReplayedRecord>();
+            bool isWhole = TryVisit(runs, first, last, records.Add);
+            lock (_runs)
+            {
+                // A message that a trim deleted during the read is no damage, and the records after it still exist.
+                if (isWhole || first > DeletedThrough)
+                {
+                    return records;
+                }
+            }
+        }
     }
 
     /// <summary>Records are on their way to the journal.</summary>
