@@ -94,6 +94,13 @@ internal sealed class MembershipDriver(ReplicaState state)
             living = position >= 0 && IsAlive(peer) ? living.With(position) : living;
         }
 
+        if (configuration is { Quorums.IsAssigned: true, Stage: MembershipStage.Joint, Target: { } target })
+        {
+            // The primary alone can commit, but the joint stage ends only when the set has moved to members that stay. A group below its minimum may still be repaired.
+            int staying = target.Members.Count(member => member.Votes && living.Contains(configuration.Quorums.PositionOf(member.Replica)));
+            return staying >= Math.Min(configuration.Quorums.MinInSync, living.Count);
+        }
+
         return configuration.Quorums.IsCommitQuorum(living);
     }
 

@@ -162,6 +162,26 @@ public sealed class AssignedTests
         Assert.IsType<AppendEntries>(Assert.Single(_replica.Sent));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_primary_may_leave_only_while_a_member_that_stays_is_alive(bool isBackupAlive)
+    {
+        BecomePrimary();
+        Acknowledge(2);
+        if (!isBackupAlive)
+        {
+            _replica.Step(new PeerDisconnected(_replica.Now, Two));
+            Answer();
+        }
+
+        var target = new MembershipTarget(_replica.Configuration.Members[1..], new AssignedRule([Two], 1));
+        _replica.Step(new MembershipRequested(_replica.Now, new RequestToken(5, 5), _replica.Configuration.Epoch, target));
+
+        Assert.Equal(isBackupAlive ? MembershipStage.Joint : MembershipStage.Settled, _replica.Line.Configurations.Newest.Stage);
+        Assert.Equal(isBackupAlive ? [] : [Refusal.Unavailable], _replica.Effects.OfType<RefuseRequests>().Select(refused => refused.Refusal));
+    }
+
     [Fact]
     public void Below_min_in_sync_open_writes_end_as_unknown_and_new_ones_are_refused()
     {
