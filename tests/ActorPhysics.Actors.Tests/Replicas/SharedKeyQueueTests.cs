@@ -39,6 +39,19 @@ public sealed class SharedKeyQueueTests
     }
 
     [Fact]
+    public void An_add_that_has_waited_too_long_does_not_join_a_key_that_a_read_waits_for()
+    {
+        Assert.True(_world.Actor.TryOfferRead(new RequestToken(1, 1), KvCommands.Get("k"), ReadLevel.Strong, ConsistencyLevel.StrongRead));
+        _world.Commit();
+        Prepare(12);
+
+        _world.Loop.Advance(LockQueue.MaxWait + LockQueue.Tick);
+        _world.Commit();
+
+        AssertHolders(10, 11);
+    }
+
+    [Fact]
     public void A_key_drains_in_time_but_no_add_waits_for_a_younger_one()
     {
         _world.Loop.Advance(KeyQueue.MaxSharing);

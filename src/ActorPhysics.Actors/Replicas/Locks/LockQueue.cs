@@ -355,23 +355,23 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
             }
             else if (now.Since(waiter.Since) >= MaxPlaceKept || Array.Exists(waiter.Keys, key => _keys[key].Holders.Count > 0))
             {
-                // Without a holder it would take the key out of turn, so it waits a little longer.
-                ForwardAndKeepPlace(waiter, now);
+                // Without a holder it would take the key out of turn, so it waits a little longer. An add must not join a key that is being drained.
+                ForwardAndKeepPlace(waiter, now, mayShare: Array.Exists(waiter.Keys, key => FirstConflict(_keys[key].Holders, waiter, key) is not null));
             }
         }
     }
 
-    private void ForwardAndKeepPlace(LockRequest waiter, MonotonicTime now)
+    private void ForwardAndKeepPlace(LockRequest waiter, MonotonicTime now, bool mayShare = true)
     {
         (waiter.Since, waiter.Deadline) = (now, now + MaxPlaceKept);
-        if (Forward(waiter))
+        if (Forward(waiter, mayShare))
         {
             _unanswered.TryAdd(waiter.Token, waiter);
         }
     }
 
     /// <returns>Whether a command went to the intake.</returns>
-    private bool Forward(LockRequest waiter)
+    private bool Forward(LockRequest waiter, bool mayShare = true)
     {
         if (waiter.Command is not { } encoded)
         {
@@ -388,7 +388,7 @@ internal sealed class LockQueue(ReplicaEngine engine, RequestIntake intake, Repl
             return false;
         }
 
-        intake.Add(waiter.Token, command);
+        intake.Add(waiter.Token, command with { SharesKeys = command.SharesKeys && mayShare });
         return true;
     }
 
