@@ -9,16 +9,12 @@ internal sealed class StateTransfer(BftDriver driver, MemberState state, BftSnap
     private const int RetryTicks = 4;
     private const int IdleUploadTicks = 600;
 
-    // A source reads its whole snapshot before the first chunk, and may be writing another one.
-    private const long BytesPerExtraTick = 1024 * 1024;
-
+    private readonly DownloadTimer _timer = new(state.Options.TimeoutTicks);
     private readonly SortedDictionary<NodeId, long> _lastServed = [];
     private readonly HashSet<NodeId> _reading = [];
     private BftEffect.Download? _download;
     private long _offset;
     private long _ticks;
-    private long _askedAt;
-    private long _spareTicks;
     private bool _isWriting;
 
     private BftMessage.FetchChunk Wanted =>
@@ -29,20 +25,21 @@ internal sealed class StateTransfer(BftDriver driver, MemberState state, BftSnap
 
     public void Begin(BftEffect.Download download)
     {
-        (_download, _offset, _askedAt, _spareTicks) = (download, 0, _ticks, download.Checkpoint.State.LengthBytes / BytesPerExtraTick);
+        (_download, _offset) = (download, 0);
+        _timer.Begin(download.Checkpoint.State.LengthBytes);
         state.Send(Wanted, download.From);
     }
 
     public void Tick()
     {
-        long waited = ++_ticks - _askedAt;
+        _ticks++;
         if (_download is not null && !_isWriting)
         {
-            if (IsOvertaken || (waited > 2 * state.Options.TimeoutTicks && --_spareTicks < 0))
+            if (IsOvertaken || _timer.Tick())
             {
                 End(restored: null);
             }
-            else if (waited % RetryTicks == 0)
+            else if (_timer.TicksSinceChunk % RetryTicks == 0)
             {
                 state.Send(Wanted, _download.From);
             }
@@ -90,7 +87,8 @@ internal sealed class StateTransfer(BftDriver driver, MemberState state, BftSnap
         bool isLast = _offset == certified.LengthBytes;
         driver.RunBlocking(Write, isWritten =>
         {
-            (_isWriting, _askedAt) = (false, _ticks);
+            _isWriting = false;
+            _timer.OnChunk();
             if (isWritten && !isLast)
             {
                 state.Send(Wanted, from);
@@ -114,6 +112,11 @@ internal sealed class StateTransfer(BftDriver driver, MemberState state, BftSnap
 
     private void End(BlockExecutor? restored)
     {
+        if (restored is not null)
+        {
+            _timer.OnCompleted();
+        }
+
         driver.RunBlocking(snapshots.CloseDownload);
         driver.Downloaded(_download!.Checkpoint, restored);
         _download = null;

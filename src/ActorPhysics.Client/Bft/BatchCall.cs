@@ -86,7 +86,8 @@ internal sealed class BatchCall(ClientCore core, GroupCredentials credentials, M
     private void Note(NodeId member, Exception trouble)
     {
         _trouble = trouble.Message;
-        if (trouble is RequestRefusedException { Outcome: ResponseOutcome.NotAuthorized or ResponseOutcome.BadRequest or ResponseOutcome.TooLarge } refusal && Group.Members.Contains(member))
+        if (trouble is RequestRefusedException { Outcome: ResponseOutcome.NotAuthorized or ResponseOutcome.BadRequest or ResponseOutcome.TooLarge or ResponseOutcome.ResultTooLarge } refusal
+            && Group.Members.Contains(member))
         {
             lock (_gate)
             {

@@ -137,6 +137,7 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
     private bool IsAcceptable(Block block, LogTime now) =>
         block.View == state.View
         && BftOptions.AreWithin(BftOptions.MaxClockSkewMs, block.Time, now)
+        && block.Requests.DistinctBy(request => request.Digest).Count() == block.Requests.Length
         && block.Requests.All(request => RequestPool.IsFresh(request, block.Time) && (pool.Contains(request) || Group.IsValid(request)));
 
     private Vote Prepare(Block block)

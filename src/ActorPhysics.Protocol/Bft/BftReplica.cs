@@ -80,7 +80,7 @@ internal sealed class BftReplica
 
     public void Tick(LogTime now)
     {
-        Pool.DropStale(now);
+        Pool.Tick(now);
         CatchUp.Tick();
         if (CatchUp.HasHeardQuorum)
         {

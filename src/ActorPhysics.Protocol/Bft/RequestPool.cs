@@ -21,14 +21,17 @@ internal sealed class RequestPool(BftGroup group, BftOptions options)
     // Shorter than a request's lifetime, so that a leader whose clock differs still takes what a member forwards.
     private const ulong MaxClientSkewMs = BftOptions.RequestLifetimeMs - (4 * BftOptions.MaxClockSkewMs);
 
-    private readonly OrderedDictionary<Digest, (SignedRequest Request, NodeId Forwarder)> _waiting = [];
+    private readonly OrderedDictionary<Digest, (SignedRequest Request, NodeId Forwarder, long SinceTick)> _waiting = [];
     private readonly HashSet<Digest> _committed = [];
     private readonly Queue<Digest> _committedOrder = new();
     private long _bytes;
+    private long _ticks;
 
     public int Count => _waiting.Count;
 
     public SignedRequest? Oldest => Count == 0 ? null : _waiting.GetAt(0).Value.Request;
+
+    public long OldestAgeTicks => Count == 0 ? 0 : _ticks - _waiting.GetAt(0).Value.SinceTick;
 
     public bool Contains(SignedRequest request) => _waiting.ContainsKey(request.Digest);
 
@@ -49,7 +52,7 @@ internal sealed class RequestPool(BftGroup group, BftOptions options)
             : RequestAdmission.Accepted;
         if (admission == RequestAdmission.Accepted)
         {
-            _waiting.Add(request.Digest, (request, forwarder));
+            _waiting.Add(request.Digest, (request, forwarder, _ticks));
             _bytes += request.SizeBytes;
         }
 
@@ -79,8 +82,10 @@ internal sealed class RequestPool(BftGroup group, BftOptions options)
         }
     }
 
-    public void DropStale(LogTime now)
+    /// <summary>Ages the requests, and drops those that no block may hold any more.</summary>
+    public void Tick(LogTime now)
     {
+        _ticks++;
         while (Oldest is { } oldest && !IsFresh(oldest, now))
         {
             Remove(oldest);

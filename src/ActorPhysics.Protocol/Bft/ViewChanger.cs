@@ -10,11 +10,15 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
     // Without requests nobody waits, so a silent leader gets more time.
     private const int IdleTimeouts = 2;
 
+    // A leader that commits one request per timeout would otherwise let the queue grow until every call times out.
+    private const int BacklogTimeouts = 4;
+
     private readonly SortedDictionary<NodeId, Vote> _complaints = [];
     private readonly SortedDictionary<NodeId, BftMessage.ViewChange> _changes = [];
     private SignedRequest? _timed;
     private int _waitedTicks;
     private int _silentTicks;
+    private long _viewTicks;
     private int _doublings;
 
     /// <summary>On the leader that started the view: the block that it must propose first.</summary>
@@ -33,7 +37,8 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
 
         int timeout = state.Options.TimeoutTicks << _doublings;
         _silentTicks = state.Leader == state.Self ? 0 : _silentTicks + 1;
-        if (++_waitedTicks > timeout || _silentTicks > IdleTimeouts * timeout)
+        bool isBacklogOld = Math.Min(pool.OldestAgeTicks, ++_viewTicks) > BacklogTimeouts * timeout;
+        if (++_waitedTicks > timeout || _silentTicks > IdleTimeouts * timeout || isBacklogOld)
         {
             Complain(state.View + 1);
         }
@@ -139,7 +144,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
         }
     }
 
-    private void ResetTimers() => (_timed, _waitedTicks, _silentTicks) = (pool.Oldest, 0, 0);
+    private void ResetTimers() => (_timed, _waitedTicks, _silentTicks, _viewTicks) = (pool.Oldest, 0, 0, 0);
 
     private void ReportLock()
     {

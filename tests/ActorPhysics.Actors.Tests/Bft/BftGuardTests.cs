@@ -114,6 +114,61 @@ public sealed class BftGuardTests
         }
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_block_that_repeats_a_request_gets_no_vote(bool repeats)
+    {
+        SignedRequest first = RequestOf(1);
+        var (replica, block) = (new BftReplica(NewState()), new Block(1, 1, Now, [first, repeats ? first : RequestOf(2)]));
+
+        replica.Receive(new NodeId(1), new BftMessage.Proposal(VoteOf(1, new Statement(StatementKind.Prepare, 1, 1, block.Digest)), block), Now);
+        replica.Flush(Now);
+
+        Assert.Equal(repeats, replica.State.Prepared is null);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_leader_that_commits_in_time_but_lets_the_queue_grow_is_blamed(int requestsPerCommit, bool isBlamed)
+    {
+        var replica = new BftReplica(NewState());
+        ulong nonce = 0;
+        for (int commit = 0; commit < 12; commit++)
+        {
+            Assert.All(Enumerable.Range(0, requestsPerCommit), _ => Assert.Equal(RequestAdmission.Accepted, replica.Submit(RequestOf(++nonce), Now)));
+            for (int tick = 1; tick < replica.State.Options.TimeoutTicks; tick++)
+            {
+                replica.Receive(new NodeId(1), new BftMessage.Status(1, 0, 0, null), Now);
+                replica.Receive(new NodeId(3), new BftMessage.Status(1, 0, 0, null), Now);
+                replica.Tick(Now);
+            }
+
+            replica.Pool.Committed(new Block(1, 1, Now, [replica.Pool.Oldest!]));
+        }
+
+        Assert.Equal(isBlamed, replica.State.Effects.Any(effect => effect is BftEffect.Send { Message: BftMessage.Votes { Items: [{ Statement.Kind: StatementKind.Complaint }] } }));
+    }
+
+    [Fact]
+    public void A_source_that_trickles_a_snapshot_is_dropped_and_the_next_gets_twice_the_time()
+    {
+        var timer = new DownloadTimer(timeoutTicks: 12);
+
+        Assert.Equal([248, 496, 992], Enumerable.Range(0, 3).Select(_ => TicksAllowed()));
+
+        int TicksAllowed()
+        {
+            timer.Begin(lengthBytes: 100 * 1024 * 1024);
+            return Enumerable.Range(0, 10_000).TakeWhile(_ =>
+            {
+                timer.OnChunk();
+                return !timer.Tick();
+            }).Count();
+        }
+    }
+
     [Fact]
     public void A_command_that_could_be_replayed_or_halt_the_members_is_refused()
     {

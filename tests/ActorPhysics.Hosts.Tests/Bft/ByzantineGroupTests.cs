@@ -56,6 +56,24 @@ public sealed class ByzantineGroupTests
         Assert.Matches("group 1: .* [1-9][0-9]* consistent, 0 contradicted", verified.ToString());
     }
 
+    [Fact]
+    public async Task Answers_that_together_exceed_a_frame_of_Akka_Remote_arrive_one_by_one()
+    {
+        await using var cluster = new HostCluster(Host.Akka, nodes: 4);
+        TestKeys keys = await TestKeys.CreateAsync(Path.Combine(cluster.Folder, "keys"), "signed");
+        cluster.Overrides = node => keys.SettingsOf(node) + $$"""
+            akka.remote.dot-netty.tcp.maximum-frame-size = 128000b
+            actorphysics { cluster.id = signed, config.group = 0, groups = [{{TestKeys.Group}}] }
+            """;
+        await cluster.StartAsync();
+        var kv = new KvClient(Akka.ActorPhysics.Get(cluster.SystemOf(3)).Client, Signed);
+        await kv.PutAsync("large", new byte[40_000], timeout: CommandLine.Patience);
+
+        var replies = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => kv.GetAsync("large", timeout: CommandLine.Patience).AsTask()));
+
+        Assert.All(replies, reply => Assert.Equal(40_000, reply.Result.Value!.Value.Length));
+    }
+
     [Theory]
     [InlineData("group-defaults.failure-model = byzantine", "at least 4 members")]
     [InlineData("group-defaults.failure-model = byzantine", "needs public-keys")]
