@@ -1,0 +1,24 @@
+using System.Globalization;
+using ActorPhysics.Peers;
+
+const string Usage = """
+    ActorPhysics.Peers node <dotnext|kommander> <number 1..3> <first port> <data folder>
+    ActorPhysics.Peers load <first port> [--clients 64] [--warmup 1] [--seconds 5] [--value-bytes 256] [--keys 10000]
+    """;
+
+switch (args)
+{
+    case ["node", "dotnext" or "kommander", "1" or "2" or "3", string first, string folder] when Addresses.Parse(first) is { } addresses:
+        int number = int.Parse(args[2], CultureInfo.InvariantCulture);
+        folder = Directory.CreateDirectory(folder).FullName;
+        IPeer peer = args[1] == "dotnext" ? await DotNextPeer.StartAsync(number, addresses, folder) : await KommanderPeer.StartAsync(number, addresses, folder);
+        await new FrontEnd(peer).ServeAsync(addresses.FrontEnd(number));
+        return 0;
+
+    case ["load", string first, .. string[] flags] when Addresses.Parse(first) is { } addresses && LoadOptions.Parse(flags) is { } options:
+        return await Load.RunAsync(addresses, options);
+
+    default:
+        Console.Error.WriteLine(Usage);
+        return 2;
+}
