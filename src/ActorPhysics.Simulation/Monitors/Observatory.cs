@@ -82,7 +82,7 @@ internal sealed class Observatory
     /// <summary>Hears of every change of a role; null when nobody listens.</summary>
     public Action<Subject, LineRole>? RoleTaken { get; set; }
 
-    /// <summary>Hears of every entry whose result a client is told; null when nobody listens.</summary>
+    /// <summary>Hears of every entry of this group whose result a client is told; null when nobody listens.</summary>
     public Action<LogPosition>? Acknowledged { get; set; }
 
     public WorldTime Now => _events.Now;
@@ -229,7 +229,12 @@ internal sealed class Observatory
 
         if (reply is ClientReply.Applied applied)
         {
-            Acknowledged?.Invoke(applied.Place.Coordinate.Position);
+            // A retry whose session has moved here gets the place that its command had in the former group.
+            if (applied.Place.Coordinate.Group == Configuration.Group)
+            {
+                Acknowledged?.Invoke(applied.Place.Coordinate.Position);
+            }
+
             foreach (Monitor monitor in MonitorsOf(subject))
             {
                 monitor.Told(subject, applied.Frontier);

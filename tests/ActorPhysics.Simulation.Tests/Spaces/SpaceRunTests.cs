@@ -134,6 +134,10 @@ public sealed class SpaceRunTests
         Assert.True(happened["PrimaryAssigned"] > 40 && happened["InSyncChanged"] > 40, string.Join(", ", happened));
     }
 
+    [Fact]
+    public void A_retry_that_follows_its_session_to_a_new_shard_is_not_judged_by_that_shards_log() =>
+        Assert.Contains("Split", RunClean([SpaceSwarm.DrawAssigned(7_303_645)]).Keys);
+
     /// <returns>How often each kind of thing happened.</returns>
     private static SortedDictionary<string, int> RunClean(IEnumerable<SpacePlan> plans)
     {
