@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace ActorPhysics.Wire.Checksums;
 
@@ -17,23 +18,33 @@ public readonly record struct Crc32C(uint Value)
     // What each byte of the state becomes after a lane of zeros.
     private static readonly uint[] SkipTable = CreateSkipTable();
 
+    /// <summary>Adds one word. Native AOT would compile a test of the processor into every call of <see cref="BitOperations"/>, so the choice is made outside the loops.</summary>
+    private interface IStep
+    {
+        static abstract uint Add(uint state, ulong word);
+    }
+
     /// <summary>The checksum of <paramref name="bytes"/>.</summary>
     public static Crc32C Of(ReadOnlySpan<byte> bytes) => default(Crc32C).Append(bytes);
 
     /// <summary>The checksum of everything summed so far followed by <paramref name="bytes"/>.</summary>
-    public Crc32C Append(ReadOnlySpan<byte> bytes)
+    public Crc32C Append(ReadOnlySpan<byte> bytes) => new(~(Sse42.X64.IsSupported ? Append<X64Step>(~Value, bytes) : Append<PortableStep>(~Value, bytes)));
+
+    public override string ToString() => Value.ToString("x8", System.Globalization.CultureInfo.InvariantCulture);
+
+    private static uint Append<TStep>(uint state, ReadOnlySpan<byte> bytes)
+        where TStep : struct, IStep
     {
-        uint state = ~Value;
         for (; BitConverter.IsLittleEndian && bytes.Length >= 3 * LaneWords * sizeof(ulong); bytes = bytes[(3 * LaneWords * sizeof(ulong))..])
         {
-            state = AppendLanes(state, MemoryMarshal.Cast<byte, ulong>(bytes));
+            state = AppendLanes<TStep>(state, MemoryMarshal.Cast<byte, ulong>(bytes));
         }
 
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(bytes);
         foreach (ulong word in words)
         {
             // The sum is defined over bytes in order, which is a word's little-endian reading.
-            state = BitOperations.Crc32C(state, BitConverter.IsLittleEndian ? word : System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(word));
+            state = TStep.Add(state, BitConverter.IsLittleEndian ? word : System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(word));
         }
 
         foreach (byte last in bytes[(words.Length * sizeof(ulong))..])
@@ -41,21 +52,20 @@ public readonly record struct Crc32C(uint Value)
             state = BitOperations.Crc32C(state, last);
         }
 
-        return new Crc32C(~state);
+        return state;
     }
 
-    public override string ToString() => Value.ToString("x8", System.Globalization.CultureInfo.InvariantCulture);
-
     /// <summary>One chain of CRC instructions waits for each result. Three chains run side by side, and can be joined because the checksum is linear.</summary>
-    private static uint AppendLanes(uint state, ReadOnlySpan<ulong> words)
+    private static uint AppendLanes<TStep>(uint state, ReadOnlySpan<ulong> words)
+        where TStep : struct, IStep
     {
         ReadOnlySpan<ulong> first = words[..LaneWords], second = words.Slice(LaneWords, LaneWords), third = words.Slice(2 * LaneWords, LaneWords);
         (uint a, uint b, uint c) = (state, 0, 0);
         for (int i = 0; i < LaneWords; i++)
         {
-            a = BitOperations.Crc32C(a, first[i]);
-            b = BitOperations.Crc32C(b, second[i]);
-            c = BitOperations.Crc32C(c, third[i]);
+            a = TStep.Add(a, first[i]);
+            b = TStep.Add(b, second[i]);
+            c = TStep.Add(c, third[i]);
         }
 
         return SkipLane(SkipLane(a) ^ b) ^ c;
@@ -77,5 +87,15 @@ public readonly record struct Crc32C(uint Value)
         }
 
         return table;
+    }
+
+    private readonly struct X64Step : IStep
+    {
+        public static uint Add(uint state, ulong word) => (uint)Sse42.X64.Crc32(state, word);
+    }
+
+    private readonly struct PortableStep : IStep
+    {
+        public static uint Add(uint state, ulong word) => BitOperations.Crc32C(state, word);
     }
 }
