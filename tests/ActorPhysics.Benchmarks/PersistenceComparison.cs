@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text.Json;
 using ActorPhysics.Akka;
 using Akka.Actor;
@@ -73,7 +72,9 @@ internal static class PersistenceComparison
         {
             if (clock.Elapsed < duration)
             {
-                Persist(RandomNumberGenerator.GetBytes(EventBytes), _ => Write(clock, duration));
+                byte[] data = new byte[EventBytes];
+                Random.Shared.NextBytes(data);
+                Persist(data, _ => Write(clock, duration));
             }
             else
             {

@@ -4,14 +4,19 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # The program as machine code, where there is a linker, and else compiled beforehand.
 published=$repository/artifacts/compare
 ours=$published/actorphysics
+runtime=linux-x64
+[ "$(uname -m)" != aarch64 ] || runtime=linux-arm64
 publish() {
-  local machine=x64
-  [ "$(uname -m)" = aarch64 ] && machine=arm64
   local how=--self-contained
   { command -v clang || command -v gcc; } >/dev/null && how=-p:PublishAot=true
   rm -rf "$published"
-  dotnet publish -c Release -r linux-$machine $how -v quiet -o "$published" "$repository/src/ActorPhysics.Cli" >&2
+  dotnet publish -c Release -r $runtime $how -p:RunAnalyzers=false -v quiet -o "$published" "$repository/src/ActorPhysics.Cli" >&2
 }
+# A project's Release build, which runs on the JIT.
+build_release() { dotnet build -c Release -p:RunAnalyzers=false -v quiet "$repository/$1" >&2; }
+release() { echo "$repository/$1/bin/Release/net10.0/$2"; } # project program
+# The Native AOT build has no Akka.NET host.
+ours_with_akka=$(release src/ActorPhysics.Cli actorphysics)
 first_port=24791
 # What a system needs to run.
 pids=()
@@ -42,6 +47,19 @@ node_processors=
 start_node() { # number
   ${node_processors:+taskset -c "$node_processors"} "$ours" node --config "$data/n$1.conf" >> "$data/n$1.log" 2>&1 &
   pids[$1 - 1]=$!
+}
+start_akka_nodes() { # nodes settings
+  local i
+  settle "$1" "$2"
+  # The addresses of cluster.nodes are those of Akka.Remote, and clients get ports of their own.
+  nodes=
+  for i in $(seq "$1"); do
+    nodes+=${nodes:+,}127.0.0.1:$((first_port + i + 19))
+    mkdir -p "$data/n$i"
+    printf 'actorphysics { node { data-dir = null, client-address = "%s" }, journal.connection-string = "Data Source=%s" }\n' "${nodes##*,}" "$data/n$i/node.db" >> "$data/n$i.conf"
+    "$ours_with_akka" node --host akka --config "$data/n$i.conf" >> "$data/n$i.log" 2>&1 &
+    pids[i - 1]=$!
+  done
 }
 start_nodes() { local i; for i in $(seq "$1"); do start_node "$i"; done; }
 

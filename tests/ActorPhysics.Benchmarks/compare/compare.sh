@@ -1,24 +1,27 @@
 #!/usr/bin/env bash
-# Measures ActorPhysics beside etcd, PostgreSQL and its own speed limit, in turn on the same disk:
-#   tests/ActorPhysics.Benchmarks/compare/compare.sh [--rounds 3] [--seconds 4] [--clients "1 64 256 1000"] [--systems "etcd actorphysics light postgres"]
-#                                                    [--operations "write read failover"] [--out docs/performance] [--work FOLDER [--built]]
-#                                                    [--value-bytes 256] [--keys 10000]
-# 1000/100 clients share a hundred connections instead of one. The operation "transfer" moves money between two of 100,000 accounts, in PostgreSQL by one
-# call of a function; "across" does so between two groups.
+# Measures both hosts of ActorPhysics beside other systems, in turn on the same disk:
+#   tests/ActorPhysics.Benchmarks/compare/compare.sh [--rounds 3] [--seconds 4] [--clients "1 64 1000"] [--operations "write read"]
+#                                                    [--systems "etcd dotnext kommander actorphysics akka-wal akka-sql"]
+#                                                    [--value-bytes 256] [--keys 10000] [--out docs/performance] [--work FOLDER [--built]]
+# Systems: actorphysics is the standalone host. akka-wal and akka-sql are the Akka.NET host on its write-ahead log and on SQLite. There are also postgres, and light,
+# our transport and journal without consensus.
+# Operations: write and read; counter, a typed machine, and bank, the sample, both with 64 clients only; failover; transfer, between two of 100,000 accounts; across, the same
+# between two groups. A system skips those that it lacks. With --clients 1000/100, they share a hundred connections instead of one.
 # Prints medians with their spread and the ratio to etcd; writes comparison.json and comparison.svg. Installs what is missing from Debian's packages
-# (so it runs as root), listens on loopback only, and deletes its data. Ten minutes with the defaults; on a machine that is not quiet for so long,
+# (so it runs as root), listens on loopback only, and deletes its data. Twenty minutes with the defaults; on a machine that is not quiet for so long,
 # runs with the same --work add their rounds to those before (--built: nothing is built again).
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/cluster.sh"
-rounds=3 seconds=4 clients="1 64 256 1000" systems="etcd actorphysics light postgres" operations="write read failover" out=$repository/docs/performance work= built= value_bytes=256 keys=10000
+rounds=3 seconds=4 clients="1 64 1000" systems="etcd dotnext kommander actorphysics akka-wal akka-sql" operations="write read"
+out=$repository/docs/performance work= built= value_bytes=256 keys=10000
 while [ $# -gt 0 ]; do
   case $1 in
     --built) built=yes; shift; continue ;;
     --rounds) rounds=$2 ;; --seconds) seconds=$2 ;; --clients) clients=$2 ;; --systems) systems=$2 ;;
     --operations) operations=$2 ;; --out) out=$2 ;; --work) work=$2 ;;
     --value-bytes) value_bytes=$2 ;; --keys) keys=$2 ;;
-    *) sed -n '2,11p' "$0" | cut -c3-; exit 2 ;;
+    *) sed -n '2,12p' "$0" | cut -c3-; exit 2 ;;
   esac
   shift 2
 done
@@ -28,9 +31,13 @@ mkdir -p "$work" "$out"
 results=$work/results.jsonl
 touch "$results"
 warmup=2 accounts=100000 fast_failover="--heartbeat-interval=10 --election-timeout=100"
+# A system that runs on the JIT needs so many seconds of load until its code is optimized.
+jit_warmup=35
+groups='actorphysics.groups = [ { id = 1, name = kv, machine = kv, members = [1, 2, 3] }, { id = 2, name = counter, machine = counter, members = [1, 2, 3] } ]'
 # For transfers across groups: a space of four, led by one node as PostgreSQL is, beside the group that is measured otherwise.
 shards='actorphysics { config { group = 9, leaders = together }, spaces = [ { name = bank, shards = 4 } ], groups = [
-  { id = 9, name = config, machine = config, members = [1, 2, 3] }, { id = 1, name = kv, machine = kv, members = [1, 2, 3] } ] }'
+  { id = 9, name = config, machine = config, members = [1, 2, 3] }, { id = 1, name = kv, machine = kv, members = [1, 2, 3] },
+  { id = 2, name = counter, machine = counter, members = [1, 2, 3] } ] }'
 trap 'stop; [ -d "$work/pg" ] && stop_postgres || true' EXIT
 
 install_missing() {
@@ -49,12 +56,17 @@ install_missing() {
 build() {
   tell "building"
   publish
-  dotnet build -c Release -v quiet "$repository/tests/ActorPhysics.Benchmarks" >&2
+  [[ $systems != *akka* ]] || build_release src/ActorPhysics.Cli
+  [[ $systems != *light* ]] || build_release tests/ActorPhysics.Benchmarks
+  [[ $systems != *dotnext* && $systems != *kommander* ]] || build_release tests/ActorPhysics.Peers
+  [[ $operations != *bank* ]] || build_release samples/Banking
   mkdir -p "$work/go/src"
   ln -sfn "$here/etcd-load" "$work/go/src/etcd-load"
   GO111MODULE=off GOFLAGS= GOCACHE=$work/gocache GOPATH=$work/go:/usr/share/gocode go build -o "$work/etcd-load" etcd-load
 }
-light=$repository/tests/ActorPhysics.Benchmarks/bin/Release/net10.0/ActorPhysics.Benchmarks
+light=$(release tests/ActorPhysics.Benchmarks ActorPhysics.Benchmarks)
+peers=$(release tests/ActorPhysics.Peers ActorPhysics.Peers) peers_port=27791
+bank=$(release samples/Banking Banking)
 
 # Hundredths of a second of processor time that the servers have taken so far.
 processor_time() {
@@ -76,7 +88,15 @@ start_etcd() {
   done
   nodes=127.0.0.1:23791,127.0.0.1:23792,127.0.0.1:23793
 }
-start_actorphysics() { settle 3 "$1"; start_nodes 3; }
+start_actorphysics() { settle 3 "$groups"$'\n'"$1"; start_nodes 3; }
+start_akka-sql() { start_akka_nodes 3 "$groups"$'\n'"$1"; }
+start_akka-wal() { start_akka-sql "$1"$'\n''actorphysics.persistence.journal = "actorphysics.wal"'; }
+start_peer() {
+  local i
+  for i in 1 2 3; do "$peers" node "$system" $i $peers_port "$data/n$i" > "$data/n$i.log" 2>&1 & pids+=($!); done
+}
+start_dotnext() { start_peer; }
+start_kommander() { start_peer; }
 start_light() {
   local i
   for i in 1 2 3; do "$light" light $i 25791 "$data/n$i" > "$data/n$i.log" 2>&1 & pids+=($!); done
@@ -110,11 +130,16 @@ stop_postgres() { local i; for i in 3 2 1; do as_postgres /usr/lib/postgresql/15
 # Runs a load and prints its JSON line.
 load() { # operation clients connections
   case $system in
-    actorphysics)
+    actorphysics | akka-*)
       local what=("$1" --value-bytes $value_bytes --keys $keys)
-      case $1 in transfer) what=(transfer --accounts $accounts) ;; across) what=(transfer --accounts $accounts --space bank) ;; esac
+      case $1 in
+        transfer) what=(transfer --accounts $accounts) ;;
+        across) what=(transfer --accounts $accounts --space bank) ;;
+        counter) what=(counter --group 2) ;;
+      esac
       "$ours" bench "${what[@]}" --clients "$2" --connections "$3" --warmup $warmup --seconds "$seconds" --nodes "$nodes" --json ;;
     etcd) "$work/etcd-load" -operation "$1" -clients "$2" -connections "$3" -warmup ${warmup}s -duration ${seconds}s -value-bytes $value_bytes -keys $keys -nodes "$nodes" ;;
+    dotnext | kommander) "$peers" load $peers_port --clients "$2" --warmup $warmup --seconds "$seconds" --value-bytes $value_bytes --keys $keys ;;
     light) "$ours" bench "$1" --clients "$2" --connections "$3" --warmup $warmup --seconds "$seconds" --value-bytes $value_bytes --keys $keys --nodes "$nodes" --json ;;
     postgres)
       # Every client of PostgreSQL has a connection and a process of its own.
@@ -133,19 +158,35 @@ load() { # operation clients connections
 }
 answers() { (seconds=1 warmup=0; load write 1 1); }
 
+can() { # operation clients connections
+  case $system:$1 in
+    *:failover | *:bank) false ;;
+    actorphysics:counter | akka-*:counter) [ "$2" = 64 ] ;;
+    actorphysics:* | akka-*:* | etcd:write | etcd:read | light:write) ;;
+    dotnext:write | kommander:write) [ "$3" = 1 ] ;;
+    postgres:write | postgres:read | postgres:transfer) [ "$2" -le 256 ] ;;
+    *) false ;;
+  esac
+}
 measure() { # operation clients connections
-  if [ "$system" = postgres ] && [ "$2" -gt 256 ]; then return; fi
-  if [ "$system" = light ] && [ "$1" != write ]; then return; fi
-  if [ "$system" = etcd ] && [[ $1 == transfer || $1 == across ]]; then return; fi
-  if [ "$system" = postgres ] && [ "$1" = across ]; then return; fi
-  local before after line
+  can "$@" || return 0
+  local before line
   before=$(processor_time)
   line=$(load "$1" "$2" "$3")
-  after=$(processor_time)
+  record "$1" "$2" "$3" $(($(processor_time) - before)) <<< "$line"
+}
+# The sample starts its own nodes and tellers, all on the JIT. Its state grows with every transfer, so it gets a short warm-up, and time for several snapshots.
+measure_bank() {
+  local host=(--host standalone)
+  case $system in actorphysics) ;; akka-*) host=(--host akka-processes --journal "${system#akka-}") ;; *) return 0 ;; esac
+  TMPDIR=$work "$bank" bench "${host[@]}" --clients 64 --accounts 10000 --warmup 10 --seconds $((2 * seconds)) | record bank 64 1 null
+}
+record() { # operation clients connections ticks; reads the load's JSON line
   # The servers' processor time is that of warm-up and measurement together, spread over as many operations as both had.
-  jq -c --arg system "$system" --arg operation "$1" --argjson clients "$2" --argjson connections "$3" --argjson round "$round" --argjson ticks $((after - before)) --argjson warmup $warmup \
+  jq -c --arg system "$system" --arg operation "$1" --argjson clients "$2" --argjson connections "$3" --argjson round "$round" --argjson ticks "$4" --argjson warmup $warmup \
     '{system: $system, operation: $operation, clients: $clients, connections: $connections, round: $round, perSecond, p50Ms: .latency.p50Ms, p99Ms: .latency.p99Ms, errors,
-      serverCpuUs: ($ticks * 10000 / (.perSecond * (.seconds + $warmup))), loaderCpuUs: (if .loaderCpuSeconds then .loaderCpuSeconds * 1e6 / .operations else null end)}' <<< "$line" | tee -a "$results" >&2
+      serverCpuUs: (if $ticks then $ticks * 10000 / (.perSecond * (.seconds + $warmup)) else null end),
+      loaderCpuUs: (if .loaderCpuSeconds then .loaderCpuSeconds * 1e6 / .operations else null end)}' | tee -a "$results" >&2
 }
 
 leader_pid() {
@@ -178,9 +219,13 @@ run() { # system, name in the results, further flags
   "start_$system" "${3:-}"
   await answers
   # Compilers and caches settle first; whoever is measured first would pay for it.
-  (warmup=1 seconds=3; load write 64 1) > /dev/null
+  case $system in
+    akka-*) (warmup=0 seconds=$((jit_warmup - 5)); load write 64 1; seconds=5; load read 64 1) ;;
+    dotnext | kommander) (warmup=0 seconds=$jit_warmup; load write 64 1) ;;
+    *) (warmup=1 seconds=3; load write 64 1) ;;
+  esac > /dev/null
   if [ "$4" = failover ]; then fail_over "$2"; else
-    for count in $clients; do for operation in $operations; do [ "$operation" = failover ] || measure "$operation" "${count%/*}" "$([[ $count == */* ]] && echo "${count#*/}" || echo 1)"; done; done
+    for count in $clients; do for operation in $operations; do measure "$operation" "${count%/*}" "$([[ $count == */* ]] && echo "${count#*/}" || echo 1)"; done; done
   fi
   [ "$system" = postgres ] && stop_postgres
   stop
@@ -192,8 +237,9 @@ install_missing
 for round in $(seq "$rounds"); do
   for name in $systems; do
     flags=
-    [[ $name == actorphysics && $operations == *across* ]] && flags=$shards
-    [ "$operations" = failover ] || run "$name" "$name" "$flags" load
+    [[ ($name == actorphysics || $name == akka-*) && $operations == *across* ]] && flags=$shards
+    [[ $operations == failover || $operations == bank ]] || run "$name" "$name" "$flags" load
+    [[ $operations != *bank* ]] || system=$name measure_bank
   done
   if [[ $operations == *failover* ]]; then
     for name in $systems; do

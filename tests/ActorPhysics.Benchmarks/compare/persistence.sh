@@ -8,8 +8,8 @@ source "$(dirname "$0")/cluster.sh"
 seconds=${1:-5}
 bin=$(ls -d /usr/lib/postgresql/*/bin 2> /dev/null | sort -V | tail -1) || { tell "PostgreSQL is missing (Debian: postgresql)"; exit 1; }
 if [ -n "${ACTORPHYSICS:-}" ]; then ours=$(realpath "$ACTORPHYSICS"); else publish; fi
-[ -n "${BENCHMARKS:-}" ] || dotnet build -c Release -v quiet "$repository/tests/ActorPhysics.Benchmarks" >&2
-benchmarks=$(realpath "${BENCHMARKS:-$repository/tests/ActorPhysics.Benchmarks/bin/Release/net10.0/ActorPhysics.Benchmarks}")
+[ -n "${BENCHMARKS:-}" ] || build_release tests/ActorPhysics.Benchmarks
+benchmarks=$(realpath "${BENCHMARKS:-$(release tests/ActorPhysics.Benchmarks ActorPhysics.Benchmarks)}")
 
 # The server refuses to run as root.
 pg() { if [ "$(id -u)" -eq 0 ]; then runuser -u postgres -- "$bin/$1" "${@:2}"; else "$bin/$1" "${@:2}"; fi; }
