@@ -168,14 +168,17 @@ public sealed class ConnectionTests : IAsyncLifetime
             Assert.Null(await peer.ReadAsync());
         }
 
-        Assert.Equal(frame.Length - 1, _node.Logger.Count("in the middle of a frame"));
+        Assert.Equal(frame.Length - 1, await CountCutFramesAsync());
         using (RawPeer peer = await RawPeer.ConnectAsClientAsync(_node.Address))
         {
             peer.EndSending();
             Assert.Null(await peer.ReadAsync());
         }
 
-        Assert.Equal(frame.Length - 1, _node.Logger.Count("in the middle of a frame"));
+        Assert.Equal(frame.Length - 1, await CountCutFramesAsync());
+
+        // On the loop, which logs a connection's end only after it has closed the socket.
+        Task<int> CountCutFramesAsync() => _node.Loop.InvokeAsync(() => _node.Logger.Count("in the middle of a frame"));
     }
 
     [Fact]
