@@ -138,6 +138,10 @@ public sealed class SpaceRunTests
     public void A_retry_that_follows_its_session_to_a_new_shard_is_not_judged_by_that_shards_log() =>
         Assert.Contains("Split", RunClean([SpaceSwarm.DrawAssigned(7_303_645)]).Keys);
 
+    [Fact]
+    public void A_primary_may_use_a_smaller_set_and_hand_over_before_the_config_groups_commit_is_seen() =>
+        Assert.Contains("FullDisk", RunClean([SpaceSwarm.DrawAssigned(7_305_070)]).Keys);
+
     /// <returns>How often each kind of thing happened.</returns>
     private static SortedDictionary<string, int> RunClean(IEnumerable<SpacePlan> plans)
     {

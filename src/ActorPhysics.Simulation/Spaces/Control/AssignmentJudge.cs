@@ -15,6 +15,7 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
     // A config leader with a full disk commits unseen. What a primary has from it counts at once, and is compared when the book has got that far.
     private readonly List<(Observatory Group, Assignment Assignment)> _unconfirmed = [];
     private object? _decided;
+    private LogIndex _configCommitted;
 
     public void Watch()
     {
@@ -32,9 +33,16 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
             _unconfirmed.RemoveAll(each => !book.State.Groups.ContainsKey(each.Assignment.Group) || TryConfirm(each.Group, each.Assignment));
         }
 
+        bool isBookBehind = _groups.Count > 0 && IsBookBehind();
         foreach ((Observatory group, Assignment decided) in _groups)
         {
             Assignment newest = Newest(group, decided);
+            if (isBookBehind && !group.Subjects.Any(subject => subject.Actor is { Role: LineRole.Leader } primary && newest.Names(primary.Replica, primary.Epoch)))
+            {
+                // The primary may have got an unseen assignment, used it and stepped down, all in one event.
+                continue;
+            }
+
             for (int i = 0; i < group.Subjects.Count; i++)
             {
                 CheckDisk(group, newest, group.Subjects[i]);
@@ -69,6 +77,17 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
         {
             group.Report(Symptom.PromiseNotDurable, InvariantNames.ElectionSafety, $"{subject.Id} has not durably promised the epoch of {assignment}");
         }
+    }
+
+    private bool IsBookBehind()
+    {
+        Observatory config = run.Find(SpaceRun.ConfigGroup)!.Observatory;
+        for (int i = 0; i < config.Subjects.Count; i++)
+        {
+            _configCommitted = LogIndex.Max(_configCommitted, config.Subjects[i].Actor?.Boundaries.Committed ?? LogIndex.Zero);
+        }
+
+        return _configCommitted > config.Trunk.End.Index;
     }
 
     /// <summary>Checks the assignments that the group's primaries go by, and returns the newest that anybody has had.</summary>
