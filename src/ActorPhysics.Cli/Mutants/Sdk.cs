@@ -23,8 +23,10 @@ internal static class Sdk
         .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
         .Where(path => Path.GetFileName(path).Split('.')[0] is "System" or "Microsoft" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib");
 
-    /// <summary>The generators that a project's sources need: none, unless it writes logs; then those of the framework too.</summary>
-    public static IEnumerable<string> GeneratorsOf(string projectFolder)
+    /// <summary>The generators that a project's sources need: those of the framework, and one more if it writes logs.</summary>
+    public static IEnumerable<string> GeneratorsOf(string projectFolder) => [.. LoggingGenerators(projectFolder), .. FrameworkGenerators()];
+
+    private static IEnumerable<string> LoggingGenerators(string projectFolder)
     {
         using var assets = JsonDocument.Parse(File.ReadAllBytes(Path.Combine(projectFolder, "obj", "project.assets.json")));
         string packages = assets.RootElement.GetProperty("packageFolders").EnumerateObject().First().Name;
@@ -40,7 +42,7 @@ internal static class Sdk
                 .Where(file => file.Split('/') is ["analyzers", "dotnet", _, "cs", var name] && name.EndsWith(".dll", StringComparison.Ordinal))
                 .Max(StringComparer.Ordinal);
             string folder = library.Value.GetProperty("path").GetString()!;
-            return newest is null ? [] : [Path.Combine(packages, folder, newest), .. FrameworkGenerators()];
+            return newest is null ? [] : [Path.Combine(packages, folder, newest)];
         }
 
         return [];

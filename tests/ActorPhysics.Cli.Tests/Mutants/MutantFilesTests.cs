@@ -23,6 +23,10 @@ public sealed class MutantFilesTests
     public void Every_mutant_compiles() => Assert.All(_checkout.Mutants(), mutant => Assert.Empty(ErrorsOf(mutant)));
 
     [Fact]
+    public void A_project_that_writes_no_logs_still_gets_the_JSON_generator() =>
+        Assert.Contains("System.Text.Json.SourceGeneration.dll", Sdk.GeneratorsOf(_checkout.PathOf("src/ActorPhysics.Wire")).Select(Path.GetFileName));
+
+    [Fact]
     public void A_mutant_that_names_a_missing_member_does_not_compile()
     {
         Mutant mutant = _checkout.Mutants().Single(mutant => mutant.Name == "snapshot-read-misses-late-commits");
