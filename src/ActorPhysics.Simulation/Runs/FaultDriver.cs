@@ -281,11 +281,11 @@ internal sealed class FaultDriver(SimulationRun run, SimulatedProcess[] processe
         return true;
     }
 
-    /// <summary>Only a peer that heard the lost run can show the loss. So the copy goes back only if all have, and they stay up until it is replaced.</summary>
+    /// <summary>Only a peer that heard the lost run can show the loss. So the copy goes back only if all have, and no node restarts until it is replaced.</summary>
     private void Restore(SimulatedProcess process, Subject copied, SimulatedDisk copy)
     {
         if (process.Subject == copied && MayBeDamaged(process, process.IsUp)
-            && processes.All(other => other == process || (other.Subject?.HasHeard(copied) != false && !other.Condition.FailsNextSync)))
+            && processes.All(other => !other.Condition.FailsNextSync && (other == process || other.Subject?.HasHeard(copied) != false)))
         {
             run.Observatory.Trace?.Note($"the disk of {process.Node} is put back");
             process.Crash();
