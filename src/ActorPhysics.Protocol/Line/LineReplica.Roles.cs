@@ -53,7 +53,7 @@ public sealed partial class LineReplica
     void IRoleSwitch.Claim(ReplicaId suspect) => Become(new ClaimantRole(_state, this, suspect, handOverEnds: _state.Now), "it is in sync, and no member objects");
 
     /// <inheritdoc/>
-    void IRoleSwitch.VoteFor(ReplicaId successor, LogPosition tail) => _voter.Vote(successor, _state.Epoch.Next, tail);
+    void IRoleSwitch.VoteFor(ReplicaId successor, uint nonce, LogPosition tail) => _voter.Vote(successor, nonce, _state.Epoch.Next, tail);
 
     /// <inheritdoc/>
     void IRoleSwitch.Lead(AuthorityCertificate authority, Assignment? assignment) =>

@@ -266,13 +266,13 @@ public static class LineMessageCodec
                 };
                 break;
             case VoteAnswer answer:
-                encoded.VoteAnswer = new Protos.VoteAnswer { Granted = answer.Granted };
+                encoded.VoteAnswer = new Protos.VoteAnswer { Granted = answer.Granted, CandidateNonce = answer.CandidateNonce };
                 break;
             case EpochFenced:
                 encoded.EpochFenced = new Protos.EpochFenced();
                 break;
             case TransferNow order:
-                encoded.TransferNow = new Protos.TransferNow { Successor = order.Successor.Value, Tail = EvidenceMapping.ToMessage(order.Tail) };
+                encoded.TransferNow = new Protos.TransferNow { Successor = order.Successor.Value, Tail = EvidenceMapping.ToMessage(order.Tail), SuccessorNonce = order.SuccessorNonce };
                 break;
             default:
                 EncodeRest(message, encoded);
@@ -363,10 +363,13 @@ public static class LineMessageCodec
                 envelope, new LeaderEpoch(message.PreVoteAnswer.ProspectiveEpoch), message.PreVoteAnswer.Granted),
             Protos.LineMessage.BodyOneofCase.VoteRequest => new VoteRequest(
                 envelope, EvidenceMapping.FromMessage(message.VoteRequest.Tail), message.VoteRequest.LeadershipTransfer),
-            Protos.LineMessage.BodyOneofCase.VoteAnswer => new VoteAnswer(envelope, message.VoteAnswer.Granted),
+            Protos.LineMessage.BodyOneofCase.VoteAnswer => new VoteAnswer(envelope, message.VoteAnswer.Granted) { CandidateNonce = message.VoteAnswer.CandidateNonce },
             Protos.LineMessage.BodyOneofCase.EpochFenced => new EpochFenced(envelope),
             Protos.LineMessage.BodyOneofCase.TransferNow => new TransferNow(
-                envelope, new ReplicaId(message.TransferNow.Successor), EvidenceMapping.FromMessage(message.TransferNow.Tail)),
+                envelope, new ReplicaId(message.TransferNow.Successor), EvidenceMapping.FromMessage(message.TransferNow.Tail))
+            {
+                SuccessorNonce = message.TransferNow.SuccessorNonce,
+            },
             Protos.LineMessage.BodyOneofCase.ReadIndexRequest => new ReadIndexRequest(envelope, new ReadIndexToken(message.ReadIndexRequest.Token)),
             Protos.LineMessage.BodyOneofCase.ReadIndexAnswer => new ReadIndexAnswer(
                 envelope, new ReadIndexToken(message.ReadIndexAnswer.Token), EvidenceMapping.FromMessage(message.ReadIndexAnswer.Evidence, configurations)),

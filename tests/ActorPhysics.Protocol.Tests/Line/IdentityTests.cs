@@ -105,6 +105,54 @@ public sealed class IdentityTests
     }
 
     [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void A_vote_counts_only_in_the_run_that_it_is_for(bool isCandidate, bool isForThisRun)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        replica.Hear(new PreVoteRequest(replica.From(3, 4), new LeaderEpoch(5), At(4, 1)));
+        uint own = Assert.Single(replica.Sent).Envelope.Stamp.Nonce;
+        if (isCandidate)
+        {
+            replica.Campaign();
+        }
+
+        replica.Hear(new VoteAnswer(replica.From(2, 5), granted: true) { CandidateNonce = isForThisRun ? own : own + 2 });
+        replica.Persist();
+
+        Assert.Equal(isForThisRun ? LineRole.Leader : isCandidate ? LineRole.Candidate : LineRole.Follower, replica.Line.RoleKind);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_vote_names_the_run_whose_log_was_compared(bool isOrdered)
+    {
+        ReplicaUnderTest voter = Start(Ours);
+
+        voter.Hear(isOrdered
+            ? new TransferNow(voter.From(2, 4), new ReplicaId(3), At(4, 1)) { SuccessorNonce = Peer.Nonce }
+            : new VoteRequest(voter.From(3, 5) with { Stamp = Peer }, At(4, 1), leadershipTransfer: true));
+
+        VoteAnswer vote = Assert.IsType<VoteAnswer>(Assert.Single(voter.Gated));
+        Assert.Equal((true, Peer.Nonce), (vote.Granted, vote.CandidateNonce));
+    }
+
+    [Fact]
+    public void A_leader_hands_over_to_the_run_that_acknowledged_its_log()
+    {
+        ReplicaUnderTest leader = Leading(epoch: 5, [At(4, 1)]);
+        leader.Hear(new AppendAccepted(leader.From(2, 5) with { Stamp = Peer }, new LogIndex(2)));
+
+        leader.Step(new TransferRequested(leader.Now, new RequestToken(1, 1), new ReplicaId(2)));
+
+        Assert.Equal([Peer.Nonce, Peer.Nonce], leader.Sent.OfType<TransferNow>().Select(order => order.SuccessorNonce));
+        Assert.Equal(Peer.Nonce, Assert.IsType<VoteAnswer>(Assert.Single(leader.Gated)).CandidateNonce);
+    }
+
+    [Theory]
     [InlineData(3, 0, 0, true)]
     [InlineData(1, 3, 0, true)]
     [InlineData(0, 0, 2, true)]

@@ -60,6 +60,18 @@ public class LineMessageTests
     }
 
     [Fact]
+    public void Votes_and_orders_keep_the_nonce_of_the_candidates_run()
+    {
+        var fabricator = new Fabricator(new RandomValues(1));
+        var order = (TransferNow)fabricator.Make(typeof(TransferNow));
+
+        LineMessage vote = Assert.Single(Read(Body(new VoteAnswer(order.Envelope, granted: true) { CandidateNonce = 7 }), fabricator));
+        LineMessage back = Assert.Single(Read(Body(new TransferNow(order.Envelope, order.Successor, order.Tail) { SuccessorNonce = 9 }), fabricator));
+
+        Assert.Equal((7u, 9u), (Assert.IsType<VoteAnswer>(vote).CandidateNonce, Assert.IsType<TransferNow>(back).SuccessorNonce));
+    }
+
+    [Fact]
     public void Random_bytes_never_throw()
     {
         var values = new RandomValues(6);

@@ -34,6 +34,9 @@ public sealed class VoteRequest(Envelope envelope, LogPosition tail, bool leader
 public sealed class VoteAnswer(Envelope envelope, bool granted) : LineMessage(envelope)
 {
     public bool Granted { get; } = granted;
+
+    /// <summary>The nonce of the candidate's run whose log was compared; 0 from release 0.1.0.</summary>
+    internal uint CandidateNonce { get; init; }
 }
 
 /// <summary>Tells the sender of a message of a lower epoch that it is fenced: the envelope's epoch is the higher one.</summary>
@@ -51,4 +54,7 @@ public sealed class TransferNow(Envelope envelope, ReplicaId successor, LogPosit
 
     /// <summary>Where the successor's log ends, as the leader's does.</summary>
     public LogPosition Tail { get; } = tail;
+
+    /// <summary>The nonce of the successor's run that holds this log; 0 if the order asks for no votes, or comes from release 0.1.0.</summary>
+    internal uint SuccessorNonce { get; init; }
 }

@@ -46,6 +46,9 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
     /// <summary>The run of the peer's process that was last heard; <c>default</c> before anything was.</summary>
     public ReplicaRun Run { get; set; }
 
+    /// <summary>The nonce of that run.</summary>
+    public uint Nonce { get; set; }
+
     /// <summary>The lineage that the peer last reported in this epoch; 0 for none.</summary>
     public ulong LineageId { get; set; }
 
@@ -188,6 +191,7 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
             InFlightBytes = InFlightBytes,
             Connected = Connected,
             Run = Run,
+            Nonce = Nonce,
             LineageId = LineageId,
             LastHeard = LastHeard,
             OwesSince = OwesSince,

@@ -132,7 +132,7 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
                 repair.OnAnswer(answer);
                 break;
             case TransferNow order when order.Successor != State.Self && !order.Successor.IsNone:
-                Roles.VoteFor(order.Successor, order.Tail);
+                Roles.VoteFor(order.Successor, order.SuccessorNonce, order.Tail);
                 return;
             case TransferNow when State.MayStand:
                 Roles.StandForElection(leadershipTransfer: true, $"{message.Envelope.From} handed over");

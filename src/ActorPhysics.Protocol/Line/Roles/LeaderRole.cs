@@ -154,6 +154,7 @@ internal sealed partial class LeaderRole : Role
         }
 
         peer.LastHeard = State.Now;
+        peer.Nonce = message.Envelope.Stamp.Nonce;
         NoteRun(peer, message.Envelope.FromRun);
         NoteLineage(peer, message.Envelope.Stamp.Lineage);
         switch (message)
@@ -461,10 +462,10 @@ internal sealed partial class LeaderRole : Role
         {
             if (member.Votes && member.Replica != State.Self)
             {
-                State.SendNow(new TransferNow(State.EnvelopeTo(member.Replica), transfer.Target, State.Log.Tail));
+                State.SendNow(new TransferNow(State.EnvelopeTo(member.Replica), transfer.Target, State.Log.Tail) { SuccessorNonce = target.Nonce });
             }
         }
 
-        Roles.VoteFor(transfer.Target, State.Log.Tail);
+        Roles.VoteFor(transfer.Target, target.Nonce, State.Log.Tail);
     }
 }

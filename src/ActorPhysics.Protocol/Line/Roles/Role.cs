@@ -139,7 +139,7 @@ internal interface IRoleSwitch
     void StandForElection(bool leadershipTransfer, string reason);
 
     /// <summary>The epoch's leader hands over: give its successor, whose log ends at <paramref name="tail"/>, the vote for the next epoch, and wait to hear it.</summary>
-    void VoteFor(ReplicaId successor, LogPosition tail);
+    void VoteFor(ReplicaId successor, uint nonce, LogPosition tail);
 
     /// <summary>Lead the current epoch.</summary>
     void Lead(Core.Certificates.AuthorityCertificate authority, Assignment? assignment = null);

@@ -31,7 +31,7 @@ internal sealed class Gateway(ReplicaState state)
             return false;
         }
 
-        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope));
+        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope)) && !IsVoteForAnotherRun(message);
     }
 
     /// <summary>What this replica has lost according to a peer, or null when the suspicion is unfounded.</summary>
@@ -47,6 +47,9 @@ internal sealed class Gateway(ReplicaState state)
         bool mustHold = state.Damage is null && suspicion.Envelope.Epoch == state.Epoch && acknowledged.Index > state.Log.Base.Index;
         return mustHold && state.Log.EpochAt(acknowledged.Index) != acknowledged.Epoch ? $"it lacks entry {acknowledged}, which it acknowledged to {peer}" : null;
     }
+
+    /// <summary>This run may have started from a restored disk, without the log that the voter compared.</summary>
+    private bool IsVoteForAnotherRun(LineMessage message) => message is VoteAnswer { CandidateNonce: not 0 and var nonce } && nonce != state.Stamp.Nonce;
 
     private bool IsOfThisFounding(LineMessage message)
     {

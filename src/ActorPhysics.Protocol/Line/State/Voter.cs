@@ -60,11 +60,12 @@ internal sealed class Voter(ReplicaState state, IRoleSwitch roles)
             return;
         }
 
-        Vote(candidate, epoch, request.Tail);
+        Vote(candidate, request.Envelope.Stamp.Nonce, epoch, request.Tail);
     }
 
     /// <summary>Votes for a candidate whose election no promise forbids, if its log and the votes given so far allow it.</summary>
-    public void Vote(ReplicaId candidate, LeaderEpoch epoch, LogPosition tail)
+    /// <param name="nonce">Of the candidate's run, the only one that may count the vote.</param>
+    public void Vote(ReplicaId candidate, uint nonce, LeaderEpoch epoch, LogPosition tail)
     {
         if (epoch > state.Epoch)
         {
@@ -82,7 +83,7 @@ internal sealed class Voter(ReplicaState state, IRoleSwitch roles)
             state.Promise(epoch, candidate);
         }
 
-        state.SendWhenDurable(new VoteAnswer(state.EnvelopeTo(candidate), granted));
+        state.SendWhenDurable(new VoteAnswer(state.EnvelopeTo(candidate), granted) { CandidateNonce = nonce });
     }
 
     /// <summary>
