@@ -61,7 +61,8 @@ internal sealed class ClaimantRole(ReplicaState state, IRoleSwitch roles, Replic
             return;
         }
 
-        if (assignment.Names(State.Self, State.Epoch))
+        // The grant may be that of a run whose disk was lost since, so the log is checked here too.
+        if (assignment.Names(State.Self, State.Epoch) && assignment.IsEligible(State.Self, State.Log.Tail))
         {
             Roles.Lead(Prove(assignment), assignment);
         }

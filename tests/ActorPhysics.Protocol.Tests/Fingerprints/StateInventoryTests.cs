@@ -77,6 +77,7 @@ public sealed class StateInventoryTests
         ["LogPages.isPinned"] = "no search evicts entries",
         ["LogPages.pageBytes"] = "no search evicts entries",
         ["LogReceiver.state"] = "wiring",
+        ["PeerProgress.Nonce"] = "0 in every search, whose replicas stamp no messages",
         ["PeerProgress.Position"] = "follows from the peer",
         ["PeerProgress.InFlightBytes"] = "the sum over the queue",
         ["PreCandidateRole._due"] = "matters only with a load allowance",

@@ -54,6 +54,20 @@ public sealed class AssignedTests
     }
 
     [Fact]
+    public void A_restored_replica_below_the_floor_does_not_lead_by_the_grant_of_its_lost_run()
+    {
+        LookForPrimary();
+        _config = _config.With(Decided with { Version = 3, Floor = At(1, 9) });
+        Assert.Equal(ConfigOutcome.Done, Apply(Claim(One, epoch: 2, At(1, 9))));
+
+        _replica.Fire(LineTimer.Election);
+        _replica.Persist();
+        Answer();
+
+        Assert.Equal((LineRole.Follower, new LeaderEpoch(2)), (_replica.Line.RoleKind, _replica.Line.Epoch));
+    }
+
+    [Fact]
     public void A_replica_outside_the_set_waits_and_says_why()
     {
         _config = _config.With(Decided with { InSync = [Two] });

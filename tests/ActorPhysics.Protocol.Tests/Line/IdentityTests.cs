@@ -126,6 +126,20 @@ public sealed class IdentityTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_the_run_that_the_leader_knows_takes_over(bool isForThisRun)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        replica.Hear(new PreVoteRequest(replica.From(3, 4), new LeaderEpoch(5), At(4, 1)));
+        uint own = Assert.Single(replica.Sent).Envelope.Stamp.Nonce;
+
+        replica.Hear(new TransferNow(replica.From(2, 4), new ReplicaId(1), At(4, 1)) { SuccessorNonce = isForThisRun ? own : own + 2 });
+
+        Assert.Equal(isForThisRun ? LineRole.Candidate : LineRole.Follower, replica.Line.RoleKind);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_vote_names_the_run_whose_log_was_compared(bool isOrdered)

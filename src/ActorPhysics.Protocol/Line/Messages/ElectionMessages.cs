@@ -55,6 +55,6 @@ public sealed class TransferNow(Envelope envelope, ReplicaId successor, LogPosit
     /// <summary>Where the successor's log ends, as the leader's does.</summary>
     public LogPosition Tail { get; } = tail;
 
-    /// <summary>The nonce of the successor's run that holds this log; 0 if the order asks for no votes, or comes from release 0.1.0.</summary>
+    /// <summary>The nonce of the successor's run that holds this log; 0 from release 0.1.0.</summary>
     internal uint SuccessorNonce { get; init; }
 }

@@ -46,7 +46,7 @@ internal sealed partial class LeaderRole
         {
             if (_inSync.Successor is { } backup)
             {
-                HandOver(backup.Peer);
+                HandOver(backup);
             }
 
             return;
@@ -58,7 +58,7 @@ internal sealed partial class LeaderRole
         }
         else if (_peers.MostAdvanced(State) is var successor && _membership.IsDone(successor))
         {
-            HandOver(successor!.Peer);
+            HandOver(successor!);
         }
     }
 
@@ -99,10 +99,10 @@ internal sealed partial class LeaderRole
     /// The change has made this leader a non-voter, and the trunk says so: it tells everybody where the trunk ends, asks the most advanced voter to
     /// stand at once, and stops leading.
     /// </summary>
-    private void HandOver(ReplicaId successor)
+    private void HandOver(PeerProgress successor)
     {
         SendRound();
-        State.SendNow(new TransferNow(State.EnvelopeTo(successor), successor, State.Log.Tail));
+        State.SendNow(new TransferNow(State.EnvelopeTo(successor.Peer), successor.Peer, State.Log.Tail) { SuccessorNonce = successor.Nonce });
         Roles.Follow(State.Epoch, ReplicaId.None, $"no voter any more in {State.Configuration.Epoch}");
     }
 

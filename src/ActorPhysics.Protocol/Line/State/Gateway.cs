@@ -31,7 +31,7 @@ internal sealed class Gateway(ReplicaState state)
             return false;
         }
 
-        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope)) && !IsVoteForAnotherRun(message);
+        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope)) && !IsForAnotherRun(message);
     }
 
     /// <summary>What this replica has lost according to a peer, or null when the suspicion is unfounded.</summary>
@@ -48,8 +48,17 @@ internal sealed class Gateway(ReplicaState state)
         return mustHold && state.Log.EpochAt(acknowledged.Index) != acknowledged.Epoch ? $"it lacks entry {acknowledged}, which it acknowledged to {peer}" : null;
     }
 
-    /// <summary>This run may have started from a restored disk, without the log that the voter compared.</summary>
-    private bool IsVoteForAnotherRun(LineMessage message) => message is VoteAnswer { CandidateNonce: not 0 and var nonce } && nonce != state.Stamp.Nonce;
+    /// <summary>This run may have started from a restored disk, without the log that the sender compared.</summary>
+    private bool IsForAnotherRun(LineMessage message)
+    {
+        uint nonce = message switch
+        {
+            VoteAnswer vote => vote.CandidateNonce,
+            TransferNow order when order.Successor == state.Self => order.SuccessorNonce,
+            _ => 0,
+        };
+        return nonce != 0 && nonce != state.Stamp.Nonce;
+    }
 
     private bool IsOfThisFounding(LineMessage message)
     {
