@@ -38,6 +38,9 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_block_cache")]
     public static partial void BlockBasedOptionsSetBlockCache(nint table, nint cache);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_block_size")]
+    public static partial void BlockBasedOptionsSetBlockSize(nint table, nuint bytes);
+
     [LibraryImport(Library, EntryPoint = "rocksdb_block_based_options_set_filter_policy")]
     public static partial void BlockBasedOptionsSetFilterPolicy(nint table, nint policy);
 
@@ -142,6 +145,9 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_destroy")]
     public static partial void WritebatchDestroy(nint batch);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_clear")]
+    public static partial void WritebatchClear(nint batch);
 
     [LibraryImport(Library, EntryPoint = "rocksdb_writebatch_put")]
     public static partial void WritebatchPut(nint batch, ReadOnlySpan<byte> key, nuint keyLength, ReadOnlySpan<byte> value, nuint valueLength);

@@ -12,10 +12,15 @@ internal sealed class RocksDbEngine : IStoreEngine
     // Checkpoints travel between nodes, so a newer library must not change the format by itself.
     private const int TableFormat = 6;
 
-    // Snapshots flush often, so the first level is small. A failed write is never resumed.
+    // Larger blocks make compactions cheaper, and single reads from the disk dearer.
+    private const int BlockBytes = 16 * 1024;
+
+    // docs/design/disk-storage.md has the reasons for the first two lines. A failed write is never resumed.
     private const string Tuning =
-        "compression=kLZ4Compression;write_buffer_size=64M;arena_block_size=256K;max_write_buffer_number=3;target_file_size_base=32M;max_bytes_for_level_base=128M;"
-        + "level0_file_num_compaction_trigger=6;level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
+        "compression_per_level=kNoCompression:kLZ4Compression;level0_file_num_compaction_trigger=8;max_bytes_for_level_base=384M;"
+        + "bottommost_file_compaction_delay=3600;"
+        + "write_buffer_size=64M;arena_block_size=256K;max_write_buffer_number=3;target_file_size_base=32M;"
+        + "level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=64;max_open_files=256;table_cache_numshardbits=2;"
         + "max_file_opening_threads=1;skip_stats_update_on_db_open=true;max_manifest_file_size=1M;allow_fallocate=false;use_fsync=true;"
         + "max_bgerror_resume_count=0;avoid_flush_during_shutdown=true;avoid_unnecessary_blocking_io=true;"
         + "info_log_level=WARN_LEVEL;max_log_file_size=1M;keep_log_file_num=2;stats_dump_period_sec=0;stats_persist_period_sec=0";
@@ -56,6 +61,7 @@ internal sealed class RocksDbEngine : IStoreEngine
     {
         nint cache = Native.CacheCreateLru(cacheBytes), table = Native.BlockBasedOptionsCreate();
         Native.BlockBasedOptionsSetBlockCache(table, cache);
+        Native.BlockBasedOptionsSetBlockSize(table, BlockBytes);
         Native.BlockBasedOptionsSetCacheIndexAndFilterBlocks(table, 1);
         Native.BlockBasedOptionsSetFilterPolicy(table, Native.FilterpolicyCreateBloomFull(bitsPerKey: 10));
         Native.BlockBasedOptionsSetIndexType(table, PartitionedIndex);
