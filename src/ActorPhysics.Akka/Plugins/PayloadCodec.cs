@@ -16,19 +16,8 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
 
     public static bool IsJournalEvent(StreamEvent stored) => stored.Data.Span is [Marker, ..];
 
-    public SerializedObject Serialize(object value)
-    {
-        Serializer serializer = system.Serialization.FindSerializerFor(value, string.IsNullOrEmpty(defaultSerializer) ? null : defaultSerializer);
-        byte[] data = Serialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
-        return new SerializedObject
-        {
-            Serializer = serializer.Identifier,
-            Manifest = Serialization.ManifestFor(serializer, value) ?? "",
-
-            // A byte array is its own serialized form, and the actor may change it later.
-            Data = ReferenceEquals(data, value) ? ByteString.CopyFrom(data) : UnsafeByteOperations.UnsafeWrap(data),
-        };
-    }
+    /// <summary>A byte array is its own serialized form. It is copied, because the actor may change it later.</summary>
+    public SerializedObject Serialize(object value) => Serialize(value, isKept: true);
 
     public object Deserialize(SerializedObject stored) => system.Serialization.Deserialize(stored.Data.ToByteArray(), stored.Serializer, stored.Manifest);
 
@@ -38,7 +27,7 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
         var tagged = persistent.Payload as Tagged?;
         var message = new JournalEvent
         {
-            Payload = Serialize(tagged?.Payload ?? persistent.Payload),
+            Payload = Serialize(tagged?.Payload ?? persistent.Payload, isKept: false),
             AdapterManifest = persistent.Manifest ?? "",
             Writer = persistent.WriterGuid ?? "",
             TimestampTicks = timestampTicks,
@@ -56,5 +45,17 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
             : throw new InvalidDataException($"Event {stored.Sequence} of the stream '{stored.Stream}' was not written by a persistent actor.");
         return new Persistent(
             Deserialize(message.Payload), stored.Sequence, stored.Stream, message.AdapterManifest, isDeleted: false, ActorRefs.NoSender, message.Writer, message.TimestampTicks);
+    }
+
+    private SerializedObject Serialize(object value, bool isKept)
+    {
+        Serializer serializer = system.Serialization.FindSerializerFor(value, string.IsNullOrEmpty(defaultSerializer) ? null : defaultSerializer);
+        byte[] data = Serialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
+        return new SerializedObject
+        {
+            Serializer = serializer.Identifier,
+            Manifest = Serialization.ManifestFor(serializer, value) ?? "",
+            Data = isKept && ReferenceEquals(data, value) ? ByteString.CopyFrom(data) : UnsafeByteOperations.UnsafeWrap(data),
+        };
     }
 }

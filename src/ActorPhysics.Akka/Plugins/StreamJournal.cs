@@ -84,7 +84,7 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     {
         // One failing event adapter would end the enumeration of messages, so the request's writes are adapted one by one.
         WriteMessages request = Request<WriteMessages>();
-        List<EncodedWrite> writes = [];
+        List<EncodedWrite> writes = new(capacity: 1);
         foreach (IPersistentEnvelope message in request.Messages)
         {
             if (message is AtomicWrite write)
@@ -93,8 +93,24 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
             }
         }
 
-        Task stored = writes is [{ Rejection: null } only] ? StoreAsync(request.PersistentActor, [only], cancellationToken) : StoreByIdAsync(request.PersistentActor, writes, cancellationToken);
-        await stored.ConfigureAwait(false);
+        if (writes is [{ Rejection: null, PersistenceId: var persistenceId } only])
+        {
+            WriterClaim? claim = _connection.Claims.Find(request.PersistentActor, persistenceId);
+            await _queue.EnterAsync(persistenceId).ConfigureAwait(false);
+            try
+            {
+                await AppendAsync(new[] { only }, claim?.Epoch, cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                _queue.Exit(persistenceId);
+            }
+        }
+        else
+        {
+            await StoreByIdAsync(request.PersistentActor, writes, cancellationToken).ConfigureAwait(false);
+        }
+
         return writes.TrueForAll(write => write.Rejection is null) ? null : writes.Select(write => write.Rejection).ToImmutableList();
     }
 
