@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.Stores;
 
 namespace ActorPhysics.RocksDb;
@@ -73,33 +72,12 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         }
     }
 
-    public void Write(byte table, CowTree<byte[]?> changes)
+    public void Write(byte table, Action<IStoreWriter> write)
     {
         using var use = new Use(this, null);
-        Span<byte> room = stackalloc byte[ShortKeyBytes];
-        nint batch = Native.WritebatchCreate(), error = 0;
-        try
-        {
-            for (CowTreeCursor<byte[]?> change = changes.Scan(default); change.MoveNext();)
-            {
-                ReadOnlySpan<byte> key = KeyOf(table, change.Key, room);
-                if (change.Value is { } value)
-                {
-                    Native.WritebatchPut(batch, key, (nuint)key.Length, value, (nuint)value.Length);
-                }
-                else
-                {
-                    Native.WritebatchDelete(batch, key, (nuint)key.Length);
-                }
-            }
-
-            Native.Write(_database, writeOptions, batch, ref error);
-            Native.Check(error);
-        }
-        finally
-        {
-            Native.WritebatchDestroy(batch);
-        }
+        using var writer = new Writer(_database, writeOptions, table);
+        write(writer);
+        writer.Flush();
     }
 
     public void Checkpoint(string folder)
@@ -207,6 +185,50 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         {
             _owner._gate.ExitReadLock();
             _snapshot?.DangerousRelease();
+        }
+    }
+
+    /// <summary>Passes changes on in small batches, which stay in the processor's cache and reuse their memory.</summary>
+    private sealed class Writer(nint database, nint options, byte table) : IStoreWriter, IDisposable
+    {
+        private const int BatchBytes = 32 * 1024;
+
+        private readonly nint _batch = Native.WritebatchCreate();
+        private readonly byte[] _room = new byte[ShortKeyBytes];
+        private long _bytes;
+
+        public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        {
+            ReadOnlySpan<byte> stored = KeyOf(table, key, _room);
+            Native.WritebatchPut(_batch, stored, (nuint)stored.Length, value, (nuint)value.Length);
+            OnAdded(stored.Length + value.Length);
+        }
+
+        public void Delete(ReadOnlySpan<byte> key)
+        {
+            ReadOnlySpan<byte> stored = KeyOf(table, key, _room);
+            Native.WritebatchDelete(_batch, stored, (nuint)stored.Length);
+            OnAdded(stored.Length);
+        }
+
+        public void Flush()
+        {
+            nint error = 0;
+            Native.Write(database, options, _batch, ref error);
+            Native.Check(error);
+            Native.WritebatchClear(_batch);
+            _bytes = 0;
+        }
+
+        public void Dispose() => Native.WritebatchDestroy(_batch);
+
+        private void OnAdded(int bytes)
+        {
+            _bytes += bytes;
+            if (_bytes >= BatchBytes)
+            {
+                Flush();
+            }
         }
     }
 

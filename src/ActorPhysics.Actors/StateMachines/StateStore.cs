@@ -16,6 +16,9 @@ public sealed class StateStore
     // About what a change takes in memory besides its key and value.
     private const int ChangeOverheadBytes = 96;
 
+    // The more keys of a batch are neighbours, the cheaper the table takes them.
+    private const int MinAddedBatchBytes = 2 * 1024 * 1024;
+
     // Null in memory.
     private readonly IStoreView? _disk;
 
@@ -26,10 +29,10 @@ public sealed class StateStore
     // Changes that are not on disk. A null value hides a key that is.
     private CowTree<byte[]?> _recent;
     private long _recentBytes;
+    private bool _hasRecentDeletions;
 
     // New keys on their way to the disk, beneath _recent. They are written by themselves, so that keys which change again and again stay in memory.
-    private CowTree<byte[]?>? _added;
-    private long _addedBytes;
+    private AddedEntries? _added;
 
     /// <summary>An empty store in memory.</summary>
     public StateStore() => _recent = new();
@@ -138,21 +141,20 @@ public sealed class StateStore
         return former is null;
     }
 
-    /// <summary>As <see cref="PutOwned"/>, for a key that the caller knows to be absent and within the limits. It reads nothing from disk.</summary>
-    internal void AddOwned(ReadOnlySpan<byte> key, byte[] value)
+    /// <summary>As <see cref="Put"/>, for a key that the caller knows to be absent and within the limits. It reads nothing from disk.</summary>
+    internal void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (_table is null || _recent.TryGet(key, out _))
+        if (_table is null || (_hasRecentDeletions && _recent.TryGet(key, out _)))
         {
-            PutOwned(key, value);
+            Put(key, value);
             return;
         }
 
-        (_added ??= new()).Set(key, value);
+        (_added ??= new()).Add(key, value);
         Count++;
         Revision++;
         SizeBytes += key.Length + value.Length;
-        _addedBytes += key.Length + value.Length + ChangeOverheadBytes;
-        if (_addedBytes >= _table.BatchBytes)
+        if (_added.SizeBytes >= MinAddedBatchBytes && _added.SizeBytes >= _table.BatchBytes)
         {
             WriteAdded();
         }
@@ -179,8 +181,8 @@ public sealed class StateStore
         WriteAdded();
         if (_table is not null && _recent.Count > 0)
         {
-            _table.Write(_recent);
-            (_recent, _recentBytes) = (new(), 0);
+            _table.Write(CopyRecentTo);
+            (_recent, _recentBytes, _hasRecentDeletions) = (new(), 0, false);
         }
     }
 
@@ -189,33 +191,44 @@ public sealed class StateStore
 
     private byte[]? Find(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
 
-    private byte[]? FindOlder(ReadOnlySpan<byte> key) => _added is not null && _added.TryGet(key, out byte[]? added) ? added : _disk?.Get(key);
+    private byte[]? FindOlder(ReadOnlySpan<byte> key) => _added?.Find(key) ?? _disk?.Get(key);
+
+    private void CopyRecentTo(IStoreWriter writer)
+    {
+        for (CowTreeCursor<byte[]?> change = _recent.Scan(default); change.MoveNext();)
+        {
+            if (change.Value is { } value)
+            {
+                writer.Put(change.Key, value);
+            }
+            else
+            {
+                writer.Delete(change.Key);
+            }
+        }
+    }
 
     private void WriteAdded()
     {
-        if (_added is not null)
+        if (_added is { } added)
         {
-            _table!.Write(_added);
-            (_added, _addedBytes) = (null, 0);
+            _added = null;
+            _table!.Write(writer => added.Drain(writer.Put));
         }
     }
 
     /// <summary>Moves the added keys among the recent changes, for a reader that needs all of them in one tree.</summary>
     private CowTree<byte[]?> AllChanges()
     {
-        if (_added is not null)
+        _added?.Drain((key, value) =>
         {
-            for (CowTreeCursor<byte[]?> added = _added.Scan(default); added.MoveNext();)
+            if (!_recent.TryGet(key, out _))
             {
-                if (!_recent.TryGet(added.Key, out _))
-                {
-                    _recent.Set(added.Key, added.Value);
-                }
+                _recent.Set(key, value.ToArray());
+                _recentBytes += key.Length + value.Length + ChangeOverheadBytes;
             }
-
-            (_recentBytes, _added, _addedBytes) = (_recentBytes + _addedBytes, null, 0);
-        }
-
+        });
+        _added = null;
         return _recent;
     }
 
@@ -228,6 +241,7 @@ public sealed class StateStore
         else
         {
             _recent.Set(key, null);
+            _hasRecentDeletions = true;
         }
 
         Count--;

@@ -1,5 +1,3 @@
-using ActorPhysics.Actors.StateMachines.BuiltIn;
-
 namespace ActorPhysics.Actors.Stores;
 
 /// <summary>The embedded database that the package ActorPhysics.RocksDb supplies.</summary>
@@ -31,7 +29,7 @@ internal interface IEmbeddedDatabase : IDisposable
     bool Scan(IDisposable? pin, byte table, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, int maxEntries, List<StoreEntry> page);
 
     /// <inheritdoc cref="IStoreTable.Write"/>
-    void Write(byte table, CowTree<byte[]?> changes);
+    void Write(byte table, Action<IStoreWriter> write);
 
     /// <summary>Makes a new folder of fsynced files that opens as a database with the present contents.</summary>
     void Checkpoint(string folder);

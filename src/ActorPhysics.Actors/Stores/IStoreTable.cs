@@ -22,6 +22,14 @@ internal interface IStoreTable : IStoreView
     /// <summary>How many bytes of changes should be collected for one write.</summary>
     long BatchBytes { get; }
 
-    /// <param name="changes">A null value deletes its key.</param>
-    void Write(StateMachines.BuiltIn.CowTree<byte[]?> changes);
+    /// <param name="write">Makes the changes, fastest in the order of their keys. They are not atomic: after a failure the table is unusable.</param>
+    void Write(Action<IStoreWriter> write);
+}
+
+/// <summary>Valid during one <see cref="IStoreTable.Write"/>. It copies what it is given.</summary>
+internal interface IStoreWriter
+{
+    void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+
+    void Delete(ReadOnlySpan<byte> key);
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 
@@ -194,10 +193,10 @@ internal sealed class StateDatabase : IDisposable
             return lease is null ? this : new Table(owner, number, lease);
         }
 
-        public void Write(CowTree<byte[]?> changes)
+        public void Write(Action<IStoreWriter> write)
         {
             owner._pending?.CreateFiles();
-            if (StoreFiles.Attempt(() => owner.Sound.Write(number, changes)) is { } failure)
+            if (StoreFiles.Attempt(() => owner.Sound.Write(number, write)) is { } failure)
             {
                 throw owner.Fail(failure);
             }

@@ -28,7 +28,8 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     {
         try
         {
-            return StreamRequests.Check(ToAppend(stream, events, default));
+            AppendEncoding.ToCommand(Utf8(stream).Span, events, default);
+            return null;
         }
         catch (ArgumentException invalid)
         {
@@ -45,8 +46,11 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     /// <summary>Appends all events or none, and returns the last one's sequence number. Concurrent appends are applied in any order.</summary>
     /// <exception cref="StreamConflictException">The stream is not at the expected number, or already past an event's own number.</exception>
     /// <exception cref="StreamFencedException">The stream has another epoch.</exception>
-    public async Task<long> AppendAsync(string stream, IReadOnlyList<NewEvent> events, AppendOptions options = default, CancellationToken cancellation = default) =>
-        (await WriteAsync(ToAppend(stream, events, options), cancellation).ConfigureAwait(false)).LastSequence;
+    public async Task<long> AppendAsync(string stream, IReadOnlyList<NewEvent> events, AppendOptions options = default, CancellationToken cancellation = default)
+    {
+        ByteString name = Utf8(stream);
+        return LastSequenceOf(name, await Space.WriteAsync(name.Memory, AppendEncoding.ToCommand(name.Span, events, options), Timeout, cancellation).ConfigureAwait(false));
+    }
 
     /// <summary>Raises the stream's epoch. An append under an earlier epoch is either part of the returned state, or will never be stored.</summary>
     /// <param name="pin">See <see cref="AppendOptions.Pin"/>.</param>

@@ -39,32 +39,13 @@ internal static class StreamMapping
         };
     }
 
-    public static StreamRequest ToAppend(string stream, IReadOnlyList<NewEvent> events, AppendOptions options)
+    /// <summary>As <see cref="Decode"/>, for an append.</summary>
+    public static long LastSequenceOf(ByteString stream, in Reply<ReadOnlyMemory<byte>> encoded)
     {
-        ArgumentNullException.ThrowIfNull(events);
-        var append = new AppendEvents { Pin = options.Pin };
-        foreach (NewEvent each in events)
-        {
-            var record = new EventRecord { Sequence = each.Sequence, Data = UnsafeByteOperations.UnsafeWrap(each.Data) };
-            if (each.Tags is { Count: > 0 } tags)
-            {
-                record.Tags.AddRange(tags.Distinct().Select(Utf8));
-            }
-
-            append.Events.Add(record);
-        }
-
-        if (options.ExpectedSequence is { } expected)
-        {
-            append.ExpectedSequence = expected;
-        }
-
-        if (options.Epoch is { } epoch)
-        {
-            append.Epoch = epoch;
-        }
-
-        return new StreamRequest { Stream = Utf8(stream), Append = append };
+        var reader = new ProtoReader(encoded.Result.Span);
+        bool isDone = reader.Next(out int field) && field == StreamReply.OutcomeFieldNumber && reader.UInt64() == (ulong)StreamOutcome.Done;
+        long last = isDone && reader.Next(out field) && field == StreamReply.LastSequenceFieldNumber ? (long)reader.UInt64() : 0;
+        return last > 0 ? last : Decode(new StreamRequest { Stream = stream }, encoded).LastSequence;
     }
 
     public static ReadEvents ToRead(long? from, long to, int limit, bool skipDeleted) => new() { From = from == 0 ? 1 : from ?? 0, To = to, Limit = limit, SkipDeleted = skipDeleted };

@@ -13,6 +13,7 @@ internal static class StreamRequests
     /// <summary>A shard's clock is the log's time in milliseconds, followed by a counter of so many bits.</summary>
     public const int ClockCounterBits = 16;
 
+    private const string Malformed = "This is not a request of the stream machine.";
     private const string Negative = "Sequence numbers and limits cannot be negative.";
 
     private static readonly MessageParser<StreamRequest> Parser = StreamRequest.Parser.WithDiscardUnknownFields(true);
@@ -25,13 +26,18 @@ internal static class StreamRequests
         return !stream.IsEmpty;
     }
 
+    /// <summary>Returns why the machine refuses the command, or null.</summary>
+    public static string? CheckCommand(ReadOnlySpan<byte> encoded) =>
+        AppendView.TryRead(encoded, out AppendView append) ? Check(append) : TryRead(encoded, isQuery: false, out _, out string? refusal) ? null : refusal;
+
+    /// <summary>Reads any request but an append, which is for <see cref="AppendView"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> encoded, bool isQuery, [NotNullWhen(true)] out StreamRequest? request, [NotNullWhen(false)] out string? refusal)
     {
         // The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.
         if (!GeneratedMessages.TryParse(Parser, encoded, out request) || request.CalculateSize() != encoded.Length || request.OperationCase == Operation.None
             || TryGetStream(encoded, out _) == request.Stream.IsEmpty)
         {
-            refusal = "This is not a request of the stream machine.";
+            refusal = Malformed;
             return false;
         }
 
@@ -44,12 +50,12 @@ internal static class StreamRequests
     {
         if (request.OperationCase is Operation.ReadFeed or Operation.ReadClock)
         {
-            return request.Stream.IsEmpty ? CheckText(request.ReadFeed?.Tag ?? ByteString.Empty, "A tag", 0) : "A feed belongs to no stream.";
+            return request.Stream.IsEmpty ? CheckText((request.ReadFeed?.Tag ?? ByteString.Empty).Span, "A tag", 0) : "A feed belongs to no stream.";
         }
 
-        return CheckText(request.Stream, "A stream's name") ?? request.OperationCase switch
+        return CheckName(request.Stream.Span) ?? request.OperationCase switch
         {
-            Operation.Append => Check(request.Append),
+            Operation.Append => Malformed,
             Operation.Delete when request.Delete.Through < 0 => Negative,
             Operation.SetRetention when request.SetRetention is { MaxAgeMs: < 0 } or { MaxBytes: < 0 } or { MaxEvents: < 0 } => Negative,
             Operation.OpenConsumer => CheckConsumer(request.OpenConsumer.Name, request.OpenConsumer.Position),
@@ -57,45 +63,53 @@ internal static class StreamRequests
             Operation.DeleteConsumer => CheckConsumer(request.DeleteConsumer, 0),
             Operation.PutBlob => request.PutBlob.Data.Length > StreamLimits.MaxBlobBytes
                 ? $"A blob has at most {StreamLimits.MaxBlobBytes} bytes."
-                : CheckText(request.PutBlob.Key, "A blob's key"),
-            Operation.DeleteBlobs => CheckText(request.DeleteBlobs, "A prefix", 0),
+                : CheckText(request.PutBlob.Key.Span, "A blob's key"),
+            Operation.DeleteBlobs => CheckText(request.DeleteBlobs.Span, "A prefix", 0),
             Operation.Read when request.Read is { From: < 0 } or { To: < 0 } or { Limit: < 0 } => Negative,
             _ => null,
         };
     }
 
-    private static string? Check(AppendEvents append)
+    /// <inheritdoc cref="Check(StreamRequest)"/>
+    public static string? Check(in AppendView append)
     {
+        if (CheckName(append.Stream) is { } badName)
+        {
+            return badName;
+        }
+
         long bytes = 0, items = 0, previous = 0;
-        foreach (EventRecord each in append.Events)
+        foreach (EventView each in append)
         {
             if (previous == StreamLimits.MaxSequence || each.Sequence > StreamLimits.MaxSequence || (each.Sequence != 0 && each.Sequence <= previous))
             {
                 return $"The sequence numbers of an append must rise, between 1 and {StreamLimits.MaxSequence}.";
             }
 
-            for (int i = 0; i < each.Tags.Count; i++)
+            foreach (ReadOnlySpan<byte> tag in each.Tags)
             {
-                if (CheckText(each.Tags[i], "A tag", 0) is { } refusal)
+                if (CheckText(tag, "A tag", 0) is { } refusal)
                 {
                     return refusal;
                 }
             }
 
             previous = Math.Max(each.Sequence, previous + 1);
-            bytes += ProtoSize.Delimited(AppendEvents.EventsFieldNumber, each.CalculateSize());
-            items += 1 + each.Tags.Count;
+            bytes += ProtoSize.Delimited(AppendEvents.EventsFieldNumber, each.SizeBytes);
+            items += 1 + each.TagCount;
         }
 
         return items == 0 ? "An append needs at least one event."
             : items > StreamLimits.MaxAppendItems ? $"The append has {items} events and tags; the limit is {StreamLimits.MaxAppendItems}."
-            : bytes > StreamLimits.MaxAppendBytes ? $"The append is too large: its size limit is {StreamLimits.MaxAppendBytes} bytes."
-            : append.ExpectedSequence < 0 ? Negative
-            : null;
+            : CheckAppendBytes(bytes) ?? (append.ExpectedSequence < 0 ? Negative : null);
     }
 
-    private static string? CheckConsumer(ByteString name, long position) => position < 0 ? Negative : CheckText(name, "A consumer's name");
+    public static string? CheckName(ReadOnlySpan<byte> stream) => CheckText(stream, "A stream's name");
 
-    private static string? CheckText(ByteString text, string what, int minBytes = 1) =>
-        text.Length >= minBytes && text.Length <= StreamLimits.MaxNameBytes && Utf8.IsValid(text.Span) ? null : $"{what} has {minBytes} to {StreamLimits.MaxNameBytes} bytes of UTF-8.";
+    public static string? CheckAppendBytes(long bytes) => bytes > StreamLimits.MaxAppendBytes ? $"The append is too large: its size limit is {StreamLimits.MaxAppendBytes} bytes." : null;
+
+    private static string? CheckConsumer(ByteString name, long position) => position < 0 ? Negative : CheckText(name.Span, "A consumer's name");
+
+    private static string? CheckText(ReadOnlySpan<byte> text, string what, int minBytes = 1) =>
+        text.Length >= minBytes && text.Length <= StreamLimits.MaxNameBytes && Utf8.IsValid(text) ? null : $"{what} has {minBytes} to {StreamLimits.MaxNameBytes} bytes of UTF-8.";
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core.Coordinates;
@@ -38,7 +39,7 @@ public sealed class StateStoreTests
             switch (random.Next(100))
             {
                 case < 50 when !model.ContainsKey(from):
-                    store.AddOwned(key, other);
+                    store.Add(key, other);
                     model = model.Add(from, to);
                     break;
                 case < 70:
@@ -108,6 +109,32 @@ public sealed class StateStoreTests
         disk.Absorb(new MemoryStream(part));
         Assert.Equal(whole, BytesOf(disk.Capture()));
         Assert.Throws<InvalidDataException>(() => disk.Absorb(new MemoryStream(part)));
+    }
+
+    [Fact]
+    public void Added_entries_of_any_size_and_order_are_found_before_and_after_they_reach_the_disk()
+    {
+        using var replica = new DiskReplica();
+        var memory = new StateStore();
+        var random = new Random(1);
+        List<byte[]> keys = [];
+        while (memory.SizeBytes < 7 * 1024 * 1024)
+        {
+            // The keys of one kind arrive in order, and those of the other do not.
+            keys.Add(Encoding.ASCII.GetBytes(random.Next(2) == 0 ? $"a{keys.Count:D6}" : $"e{random.Next(50)}-{keys.Count}"));
+            byte[] value = new byte[random.Next(100) == 0 ? random.Next(100_000) : random.Next(600)];
+            random.NextBytes(value);
+            memory.Put(keys[^1], value);
+            replica.Store.Add(keys[^1], value);
+
+            byte[] earlier = keys[random.Next(keys.Count)];
+            Assert.True(memory.TryGet(earlier, out ReadOnlyMemory<byte> expected));
+            Assert.True(replica.Store.TryGet(earlier, out ReadOnlyMemory<byte> actual));
+            Assert.Equal(expected.Span, actual.Span);
+        }
+
+        Assert.Equal((memory.Count, memory.SizeBytes), (replica.Store.Count, replica.Store.SizeBytes));
+        Assert.True(BytesOf(memory.Capture()).AsSpan().SequenceEqual(BytesOf(replica.Store.Capture())));
     }
 
     [Fact]

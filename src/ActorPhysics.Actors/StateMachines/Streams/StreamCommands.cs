@@ -9,6 +9,8 @@ namespace ActorPhysics.Actors.StateMachines.Streams;
 /// <summary>Applies the valid commands of the <c>stream</c> machine. A command whose outcome is not <c>Done</c> changes nothing.</summary>
 internal sealed class StreamCommands(StreamTables tables)
 {
+    private readonly StreamReply _appended = Reply(StreamOutcome.Done);
+
     public StreamTables Tables { get; } = tables;
 
     public StreamTrimmer Trimmer { get; } = new(tables);
@@ -19,7 +21,6 @@ internal sealed class StreamCommands(StreamTables tables)
         StreamHead head = Tables.HeadOf(stream);
         return request.OperationCase switch
         {
-            Operation.Append => Append(stream, head, request.Append, context),
             Operation.Fence => Fence(stream, head, request.Fence, context.Time),
             Operation.Delete => Delete(stream, head, request.Delete),
             Operation.SetRetention => SetRetention(stream, head, request.SetRetention, context.Time),
@@ -32,32 +33,14 @@ internal sealed class StreamCommands(StreamTables tables)
         };
     }
 
-    private static StreamReply Reply(StreamOutcome outcome, StreamHead? head = null, bool hasMore = false) => new() { Outcome = outcome, Head = head, HasMore = hasMore };
-
-    /// <summary>Gives each event its sequence number; false if the numbers do not fit after <paramref name="last"/>.</summary>
-    private static bool TryNumber(AppendEvents append, long last)
+    /// <summary>The reply is valid until the next command.</summary>
+    public StreamReply Append(in ApplyContext context, in AppendView append)
     {
-        for (int i = 0; i < append.Events.Count; i++)
-        {
-            EventRecord record = append.Events[i];
-            record.Sequence = record.Sequence == 0 ? last + 1 : record.Sequence;
-            if (record.Sequence <= last || record.Sequence > StreamLimits.MaxSequence)
-            {
-                return false;
-            }
-
-            last = record.Sequence;
-        }
-
-        return true;
-    }
-
-    private StreamReply Append(ReadOnlySpan<byte> stream, StreamHead head, AppendEvents append, in ApplyContext context)
-    {
+        StreamHead head = Tables.HeadOf(append.Stream);
         StreamOutcome outcome = head.Pinned && !append.Pin ? StreamOutcome.Pinned
-            : append.HasEpoch && append.Epoch != head.Epoch ? StreamOutcome.Fenced
-            : append.HasExpectedSequence && append.ExpectedSequence != head.LastSequence ? StreamOutcome.Conflict
-            : TryNumber(append, head.LastSequence) ? StreamOutcome.Done
+            : append.Epoch is not null && append.Epoch != head.Epoch ? StreamOutcome.Fenced
+            : append.ExpectedSequence is not null && append.ExpectedSequence != head.LastSequence ? StreamOutcome.Conflict
+            : FitsAfter(append, head.LastSequence) ? StreamOutcome.Done
             : StreamOutcome.Conflict;
         if (outcome != StreamOutcome.Done)
         {
@@ -66,18 +49,37 @@ internal sealed class StreamCommands(StreamTables tables)
 
         // An append may trim a little more than it adds, so retention keeps up with any writer and no entry takes long.
         int budget = 16;
-        for (int i = 0; i < append.Events.Count; i++)
+        foreach (EventView each in append)
         {
-            EventRecord record = append.Events[i];
-            (record.Clock, record.Group) = (Tables.Tick(context.Time), context.Coordinate.Group.Value);
-            Tables.Add(stream, head, record);
-            budget += StreamTables.CostOf(record.Data.Length, record.Tags.Count);
+            Tables.Add(append.Stream, head, each with { Sequence = SequenceOf(each, head.LastSequence), Clock = Tables.Tick(context.Time), Group = context.Coordinate.Group.Value });
+            budget += StreamTables.CostOf(each.Data.Length, each.TagCount);
         }
 
         Tables.SaveClocks();
         head.Pinned |= append.Pin;
-        TrimAndSave(stream, head, context.Time, budget);
-        return new StreamReply { Outcome = StreamOutcome.Done, LastSequence = head.LastSequence };
+        TrimAndSave(append.Stream, head, context.Time, budget);
+        _appended.LastSequence = head.LastSequence;
+        return _appended;
+    }
+
+    private static StreamReply Reply(StreamOutcome outcome, StreamHead? head = null, bool hasMore = false) => new() { Outcome = outcome, Head = head, HasMore = hasMore };
+
+    private static long SequenceOf(in EventView record, long last) => record.Sequence == 0 ? last + 1 : record.Sequence;
+
+    private static bool FitsAfter(in AppendView append, long last)
+    {
+        foreach (EventView each in append)
+        {
+            long sequence = SequenceOf(each, last);
+            if (sequence <= last || sequence > StreamLimits.MaxSequence)
+            {
+                return false;
+            }
+
+            last = sequence;
+        }
+
+        return true;
     }
 
     private StreamReply Fence(ReadOnlySpan<byte> stream, StreamHead head, FenceWriters fence, LogTime now)

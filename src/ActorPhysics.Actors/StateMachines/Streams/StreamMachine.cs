@@ -23,15 +23,22 @@ internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine
 
     private StreamCommands Commands => _commands ??= new StreamCommands(new StreamTables(store));
 
-    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
-        StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out string? refusal) ? Done(Commands.Apply(context, request), result) : Refused(refusal, result);
+    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    {
+        if (AppendView.TryRead(command, out AppendView append))
+        {
+            return StreamRequests.Check(append) is { } limit ? Refused(limit, result) : Done(Commands.Append(context, append), result);
+        }
+
+        return StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out string? refusal) ? Done(Commands.Apply(context, request), result) : Refused(refusal, result);
+    }
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
         StreamRequests.TryRead(query, isQuery: true, out StreamRequest? request, out string? refusal) ? Done(StreamQueries.Answer(Commands.Tables, request), answer) : Refused(refusal, answer);
 
     public void OnTime(LogTime now) => Commands.Trimmer.RunDue(now);
 
-    public string? ValidateCommand(ReadOnlySpan<byte> command) => StreamRequests.TryRead(command, isQuery: false, out _, out string? refusal) ? null : refusal;
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => StreamRequests.CheckCommand(command);
 
     public string? ValidateQuery(ReadOnlySpan<byte> query) => StreamRequests.TryRead(query, isQuery: true, out _, out string? refusal) ? null : refusal;
 
@@ -40,13 +47,15 @@ internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine
     public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => StreamRequests.TryGetStream(query, out key);
 
     /// <summary>Under a quota, what exists can still be recovered, consumed and trimmed.</summary>
-    public bool MayGrow(ReadOnlySpan<byte> command) => StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out _) && request.OperationCase switch
-    {
-        Operation.Append or Operation.PutBlob => true,
-        Operation.Fence or Operation.SetRetention => !store.TryGet(StreamKeys.Head(request.Stream.Span), out _),
-        Operation.OpenConsumer => Commands.Tables.ConsumerOf(request.Stream.Span, request.OpenConsumer.Name) is null,
-        _ => false,
-    };
+    public bool MayGrow(ReadOnlySpan<byte> command) => AppendView.TryRead(command, out AppendView append)
+        ? StreamRequests.Check(append) is null
+        : StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out _) && request.OperationCase switch
+        {
+            Operation.PutBlob => true,
+            Operation.Fence or Operation.SetRetention => !store.TryGet(StreamKeys.Head(request.Stream.Span), out _),
+            Operation.OpenConsumer => Commands.Tables.ConsumerOf(request.Stream.Span, request.OpenConsumer.Name) is null,
+            _ => false,
+        };
 
     public IStateCapture Capture() => store.Capture();
 

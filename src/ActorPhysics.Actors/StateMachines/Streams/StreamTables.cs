@@ -1,6 +1,8 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
 
@@ -55,7 +57,12 @@ internal sealed class StreamTables
 
     public StreamHead HeadOf(ReadOnlySpan<byte> stream) => Find(StreamKeys.Head(stream), StreamHead.Parser) ?? new StreamHead();
 
-    public void Save(ReadOnlySpan<byte> stream, StreamHead head) => Store.PutOwned(StreamKeys.Head(stream), head.ToByteArray());
+    public void Save(ReadOnlySpan<byte> stream, StreamHead head)
+    {
+        byte[] encoded = new byte[head.CalculateSize()];
+        head.WriteTo(encoded.AsSpan());
+        Store.PutOwned(StreamKeys.Head(stream), encoded);
+    }
 
     public ConsumerRecord? ConsumerOf(ReadOnlySpan<byte> stream, ByteString name) => Find(StreamKeys.Consumer(stream, name.Span), ConsumerRecord.Parser);
 
@@ -78,27 +85,36 @@ internal sealed class StreamTables
         return cursor.MoveNext() ? EventRecord.Parser.ParseFrom(cursor.Value) : null;
     }
 
-    public void Add(ReadOnlySpan<byte> stream, StreamHead head, EventRecord record)
+    public void Add(ReadOnlySpan<byte> stream, StreamHead head, in EventView record)
     {
         // Sequence numbers and clocks only rise, so these keys are new, unless the event has a tag twice.
+        byte[] room = ArrayPool<byte>.Shared.Rent(record.SizeBytes);
+        var encoded = new ProtoWriter(room);
+        EventView.Encoder.Encode(ref encoded, record);
+        Store.Add(StreamKeys.Event(stream, record.Sequence), room.AsSpan(0, encoded.Position));
+        ArrayPool<byte>.Shared.Return(room);
+
         byte[] sequence = StreamKeys.Number(record.Sequence);
-        Store.AddOwned(StreamKeys.Event(stream, record.Sequence), record.ToByteArray());
-        for (int feed = 0; feed <= record.Tags.Count; feed++)
+        Store.Add(StreamKeys.FeedEntry(StreamKeys.AllFeed, record.Clock, record.Group, stream), sequence);
+        bool isFirstTag = true;
+        foreach (ReadOnlySpan<byte> tag in record.Tags)
         {
-            byte[] entry = StreamKeys.FeedEntry(FeedOf(record, feed), record, stream);
-            if (feed <= 1)
+            byte[] entry = StreamKeys.FeedEntry(StreamKeys.TagFeed(tag), record.Clock, record.Group, stream);
+            if (isFirstTag)
             {
-                Store.AddOwned(entry, sequence);
+                Store.Add(entry, sequence);
             }
             else
             {
                 Store.PutOwned(entry, sequence);
             }
+
+            isFirstTag = false;
         }
 
         if (head.LastSequence == 0)
         {
-            Store.AddOwned(StreamKeys.FeedEntry(StreamKeys.NameFeed, record, stream), sequence);
+            Store.Add(StreamKeys.FeedEntry(StreamKeys.NameFeed, record.Clock, record.Group, stream), sequence);
         }
 
         head.LastSequence = record.Sequence;
