@@ -15,7 +15,9 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
 {
     private const long MinGainBytes = 256 * 1024;
     private const long MinLogBytes = 1024 * 1024;
-    private const long CompactionBytes = 256 * 1024 * 1024;
+
+    // What the store rewrites when it merges its first two levels.
+    private const long CompactionBytes = 768 * 1024 * 1024;
 
     // About what the objects of a log entry take.
     private const int EntryOverheadBytes = 128;
