@@ -22,6 +22,7 @@ public readonly record struct ReportedReplica(ReplicaActor Actor, long Commands)
 internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
 {
     private readonly SortedDictionary<GroupId, GroupReport> _told = [];
+    private readonly HashSet<HostedReplica> _toldHosted = [];
     private readonly Dictionary<GroupId, CommandRate> _rates = [];
     private NodeId _toldTo;
 
@@ -33,8 +34,15 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
     {
         bool isWhole = toldTo != _toldTo;
         ImmutableArray<GroupReport>.Builder led = ImmutableArray.CreateBuilder<GroupReport>();
+        ImmutableArray<HostedReplica>.Builder hosted = ImmutableArray.CreateBuilder<HostedReplica>();
         foreach (ReportedReplica replica in replicas())
         {
+            // A replica that was still starting is missing from the whole report, and its group may be gone by now.
+            if (isWhole || !_toldHosted.Contains(Hosted(replica.Actor)))
+            {
+                hosted.Add(Hosted(replica.Actor));
+            }
+
             // Followers are sampled too: a new leader must not report all that it applied as a follower as its load.
             GroupId group = replica.Actor.Group;
             _rates[group] = _rates.GetValueOrDefault(group, new CommandRate(replica.Commands, time)).Sample(replica.Commands, time);
@@ -50,7 +58,7 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
             }
         }
 
-        return new Picture(isWhole, led.ToImmutable(), isWhole ? [.. replicas().Select(replica => Hosted(replica.Actor))] : []);
+        return new Picture(isWhole, led.ToImmutable(), hosted.ToImmutable());
     }
 
     /// <summary>The picture arrived.</summary>
@@ -60,8 +68,10 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
         if (picture.IsWhole)
         {
             _told.Clear();
+            _toldHosted.Clear();
         }
 
+        _toldHosted.UnionWith(picture.Hosted);
         foreach (GroupReport report in picture.Led)
         {
             _told[report.Group] = report;

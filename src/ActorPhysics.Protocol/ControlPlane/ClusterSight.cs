@@ -17,7 +17,7 @@ internal sealed class NodeSight
     /// <summary>Whether what it told was compared with what shall live there.</summary>
     public bool WasCompared { get; set; }
 
-    /// <summary>The replicas that live there, by the last whole report and by the orders that were done since.</summary>
+    /// <summary>The replicas that live there, by the last whole report, and by the reports and finished orders since.</summary>
     public SortedDictionary<GroupId, HostedReplica> Hosted { get; } = [];
 }
 
@@ -76,10 +76,11 @@ internal sealed class ClusterSight
         {
             sight.Hosted.Clear();
             sight.WasCompared = false;
-            foreach (HostedReplica hosted in report.Hosted)
-            {
-                sight.Hosted[hosted.Group] = hosted;
-            }
+        }
+
+        foreach (HostedReplica hosted in report.Hosted)
+        {
+            sight.Hosted[hosted.Group] = hosted;
         }
 
         foreach (GroupReport group in report.Led)

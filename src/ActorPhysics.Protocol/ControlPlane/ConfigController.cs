@@ -150,9 +150,9 @@ public sealed class ConfigController
     {
         _desk.Sight.Learn(_desk.Now, report);
         _placement.Welcome(report);
-        if (report.IsWhole)
+        if (report.IsWhole || !report.Hosted.IsEmpty)
         {
-            _groups.Compare(report.Node, _desk.Sight.Nodes[report.Node]);
+            _groups.Compare(report);
         }
 
         foreach (GroupReport group in report.Led)

@@ -134,19 +134,16 @@ internal sealed class GroupPursuit(ControlDesk desk)
         return (isOver || desk.Now - _closing[group] > desk.Policy.GiveUpAfter) && _closed.Add(group);
     }
 
-    /// <summary>
-    /// Compares what lives on a node with what shall live there, after the node told everything: a group that was forgotten is retired there, and a replica that
-    /// its group counts on and that the node does not hold, because it was away when it was ordered, is ordered again.
-    /// </summary>
-    public void Compare(NodeId node, NodeSight sight)
+    /// <summary>Retires the reported replicas whose groups are forgotten.</summary>
+    public void Compare(NodeReport report)
     {
-        foreach ((GroupId group, HostedReplica hosted) in sight.Hosted)
+        foreach ((GroupId group, GroupIncarnation incarnation, _) in report.Hosted)
         {
             // Only ids that were given: a state that is behind knows nothing of newer ones. An id is never given twice, so what is gone stays gone.
             bool isForgotten = group.CompareTo(GroupCharter.FirstMadeGroup) >= 0 && group.CompareTo(desk.State.LastGroup) <= 0 && !desk.State.Groups.ContainsKey(group);
             if (isForgotten)
             {
-                _leftovers[(group, node)] = hosted.Incarnation;
+                _leftovers[(group, report.Node)] = incarnation;
             }
         }
 

@@ -15,7 +15,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// <param name="Address">Where peers and clients reach it, as host:port.</param>
 /// <param name="IsWhole">Whether <paramref name="Led"/> holds every group that the node leads, and <paramref name="Hosted"/> every replica that lives there; else only what changed.</param>
 /// <param name="Led">Groups that this node leads.</param>
-/// <param name="Hosted">Of a whole report: the replicas that live on the node, retired ones not among them.</param>
+/// <param name="Hosted">Replicas that live on the node, retired ones not among them.</param>
 public sealed record NodeReport(
     NodeId Node,
     string Name,

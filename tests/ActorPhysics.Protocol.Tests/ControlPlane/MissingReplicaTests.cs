@@ -48,6 +48,23 @@ public sealed class MissingReplicaTests : ControllerBench
     }
 
     [Fact]
+    public void A_replica_of_a_forgotten_group_is_retired_although_it_starts_after_the_whole_report()
+    {
+        ConfigState state = Founding();
+        GroupRecord group = state.Groups.Values.Single();
+        ConfigState retiring = After(After(state, new NoteServing(group.Group)), new DeleteSpace("orders"));
+        Controller.Step(new OfficeTaken(Now, After(retiring, new ForgetGroup(group.Group))), Effects);
+        Report(new NodeId(3));
+        Assert.Empty(OrdersAfter(TimeSpan.FromSeconds(1)));
+
+        var late = new HostedReplica(group.Group, group.Charter.Incarnation, new ReplicaId(3));
+        Controller.Step(new ReportArrived(Now, new NodeReport(new NodeId(3), "n3", "n3:1", default, 1, IsWhole: false, [], [late])), Effects);
+
+        SendOrder order = Assert.Single(Sent());
+        Assert.Equal((new NodeId(3), group.Group), (order.To, Assert.IsType<RetireOrder>(order.Order).Group));
+    }
+
+    [Fact]
     public void A_node_that_was_absent_when_its_group_was_forgotten_is_told_when_it_is_back_though_it_does_not_tell_everything_again()
     {
         ConfigState state = Founding();

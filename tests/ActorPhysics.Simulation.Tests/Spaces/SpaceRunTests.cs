@@ -73,6 +73,7 @@ public sealed class SpaceRunTests
     [InlineData(6)]
     [InlineData(115)]
     [InlineData(704)]
+    [InlineData(74424340610)] // A replica of a forgotten group starts after its node's whole report.
     public void What_the_config_group_once_left_undone_is_done(ulong seed) => RunClean([SpaceSwarm.Draw(seed)]);
 
     [Fact]
