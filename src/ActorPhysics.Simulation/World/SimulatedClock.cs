@@ -13,6 +13,9 @@ internal sealed class SimulatedClock(EventQueue events, TimeSpan start, int part
     private const ulong WallStartMs = 1_700_000_000_000;
 
     private WorldTime _since;
+
+    // Ahead of the world while a turn stands still.
+    private WorldTime _lastRead;
     private MonotonicTime _then = new((long)start.TotalMicroseconds + 1);
     private TimeSpan _stall;
 
@@ -31,7 +34,8 @@ internal sealed class SimulatedClock(EventQueue events, TimeSpan start, int part
         {
             _stall += StallAtNextLook;
             StallAtNextLook = TimeSpan.Zero;
-            return At(events.Now + _stall);
+            _lastRead = events.Now + _stall;
+            return At(_lastRead);
         }
     }
 
@@ -48,13 +52,16 @@ internal sealed class SimulatedClock(EventQueue events, TimeSpan start, int part
     public MonotonicTime BeginTurn()
     {
         _stall = TimeSpan.Zero;
-        return At(events.Now);
+        _lastRead = events.Now;
+        return At(_lastRead);
     }
 
+    /// <summary>Changes the rate. A stalled turn has already read the time at its end, so the new rate begins there: otherwise the clock would go back.</summary>
     public void Drift(int partsPerMillion)
     {
-        _then = At(events.Now);
-        _since = events.Now;
+        WorldTime from = WorldTime.Max(events.Now, _lastRead);
+        _then = At(from);
+        _since = from;
         PartsPerMillion = partsPerMillion;
     }
 

@@ -74,6 +74,7 @@ public sealed class SpaceRunTests
     [InlineData(115)]
     [InlineData(704)]
     [InlineData(74424340610)] // A replica of a forgotten group starts after its node's whole report.
+    [InlineData(1066585131765)] // The clock of a leader with a lease slows down during a stalled turn.
     public void What_the_config_group_once_left_undone_is_done(ulong seed) => RunClean([SpaceSwarm.Draw(seed)]);
 
     [Fact]
