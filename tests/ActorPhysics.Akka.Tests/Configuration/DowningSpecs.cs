@@ -1,8 +1,11 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote;
 using Akka.TestKit.Xunit2;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
 
@@ -46,14 +49,14 @@ public sealed class DowningSpecs
     {
         var system = (ExtendedActorSystem)Create($"{settings}\nakka.loglevel = WARNING");
         using var kit = new TestKit(system);
-        system.EventStream.Subscribe(kit.TestActor, typeof(global::Akka.Event.Warning));
+        system.EventStream.Subscribe(kit.TestActor, typeof(Warning));
 
         system.Settings.InjectTopLevelFallback(PhysicsSettings.Reference);
         SystemChecks.Run(system, PhysicsSettings.Read(system.Settings.Config));
 
         kit.TestActor.Tell("end");
         int found = 0;
-        while (await kit.ExpectMsgAsync<object>(Patience) is global::Akka.Event.Warning warning)
+        while (await kit.ExpectMsgAsync<object>(Patience) is Warning warning)
         {
             found += warning.ToString().Contains("can down healthy voters", StringComparison.Ordinal) ? 1 : 0;
         }
@@ -63,7 +66,7 @@ public sealed class DowningSpecs
 
     private static async Task<bool> VoterSurvivesAsync(string clients)
     {
-        ActorSystem[] systems = [Create(""), Create($"actorphysics.node.id = 2\n{clients}"), Create($"actorphysics.node.id = 3\n{clients}")];
+        ActorSystem[] systems = [.. ((string[])["", $"actorphysics.node.id = 2\n{clients}", $"actorphysics.node.id = 3\n{clients}"]).Select(settings => Create($"{settings}\n{SwitchedDetector.Setting}"))];
         try
         {
             Cluster voter = Cluster.Get(systems[0]);
@@ -73,7 +76,10 @@ public sealed class DowningSpecs
             }
 
             await UntilAsync(() => voter.State.Members.Count(member => member.Status == MemberStatus.Up && member.HasRole("shop")) == 3);
+            Address[] others = [.. systems[1..].Select(system => Cluster.Get(system).SelfAddress)];
+            await UntilAsync(() => others.All(voter.FailureDetector.IsMonitoring));
             await Task.WhenAll(systems[1..].Select(system => system.Terminate()));
+            SwitchedDetector.SuspectAll(systems[0]);
             await UntilAsync(() => voter.SelfMember.Status != MemberStatus.Up || voter.State.Members.Count == 1);
             return voter.SelfMember.Status == MemberStatus.Up;
         }
@@ -85,4 +91,25 @@ public sealed class DowningSpecs
 
     private static ActorSystem Create(string settings) =>
         ActorSystem.Create("downing", BootstrapSetup.Create().WithConfig(ConfigurationFactory.ParseString($"akka.loglevel = OFF\n{Common}\n{settings}")).WithActorPhysics(_ => { }));
+
+    /// <summary>
+    /// Suspects all members at once, on request. Akka's own detector can notice two deaths seconds apart on a busy machine, and the resolver then decides twice.
+    /// </summary>
+    private sealed class SwitchedDetector : FailureDetector
+    {
+        private static readonly ConcurrentDictionary<EventStream, bool> Suspecting = [];
+        private readonly EventStream _events;
+        private volatile bool _hasHeartbeat;
+
+        public SwitchedDetector(Config _, EventStream events) => _events = events;
+
+        public static string Setting => $"akka.cluster.failure-detector.implementation-class = \"{typeof(SwitchedDetector).AssemblyQualifiedName}\"";
+
+        public override bool IsAvailable => !Suspecting.ContainsKey(_events);
+        public override bool IsMonitoring => _hasHeartbeat;
+
+        public static void SuspectAll(ActorSystem observer) => Suspecting[observer.EventStream] = true;
+
+        public override void HeartBeat() => _hasHeartbeat = true;
+    }
 }
