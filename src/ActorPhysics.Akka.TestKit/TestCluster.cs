@@ -189,7 +189,7 @@ public class TestCluster : IAsyncDisposable
         return _ports[node - 1];
     }
 
-    // The port of a killed node looks free, but the node needs it again.
+    // The port of a killed node can look free, but the node needs it again.
     private int UnusedPort() => LoopbackPorts.Find(_ports.Length + 1).Except(_ports).First();
 
     private Address AddressAt(int port, Config config)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -85,7 +86,7 @@ public sealed class ErrorTests
     {
         await using var cluster = new NodeProcesses();
         await cluster.StartAsync(1);
-        int port = NodeProcesses.FreePorts(1)[0];
+        int port = LoopbackPorts.Find(1)[0];
         string text = string.Create(CultureInfo.InvariantCulture, $"include required(file(\"n1.conf\"))\nactorphysics.listen.address = \"127.0.0.1:{port}\"\n");
         string otherPort = cluster.Write("same-folder.conf", text);
 
@@ -113,7 +114,7 @@ public sealed class ErrorTests
     [Fact]
     public async Task A_cluster_that_does_not_answer_ends_with_4()
     {
-        CliResult result = await Cli.RunAsync("get", "k", "--nodes", $"127.0.0.1:{NodeProcesses.FreePorts(1)[0]}", "--timeout", "1");
+        CliResult result = await Cli.RunAsync("get", "k", "--nodes", $"127.0.0.1:{LoopbackPorts.Find(1)[0]}", "--timeout", "1");
 
         Assert.True(result.ExitCode == 4, result.ToString());
         Assert.StartsWith("error: ", result.Errors, StringComparison.Ordinal);

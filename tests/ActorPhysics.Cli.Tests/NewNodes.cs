@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorPhysics.Client;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -21,7 +22,7 @@ internal sealed class NewNodes(LocalCluster cluster) : IAsyncDisposable
             actorphysics {
               journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
               cluster { id = "{{clusterId}}", nodes = [
-            {{seeds}}{{Line(node, new NodeAddress("127.0.0.1", NodeProcesses.FreePorts(1)[0]))}}  ] }
+            {{seeds}}{{Line(node, new NodeAddress("127.0.0.1", LoopbackPorts.Find(1)[0]))}}  ] }
               node { id = {{node}}, data-dir = "{{Path.Combine(cluster.Folder, string.Create(CultureInfo.InvariantCulture, $"new-n{node}"))}}" }
               config { group = 2 }
               groups = [ { id = 2, name = config, machine = config, members = [{{founders}}] } ]

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using ActorPhysics.Client;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -19,7 +18,7 @@ internal sealed class NodeProcesses : IAsyncDisposable
     public NodeProcesses(int count = Count, string settings = "")
     {
         _processes = new CliProcess?[count];
-        Ports = FreePorts(count);
+        Ports = LoopbackPorts.Find(count);
         Addresses = [.. Ports.Select(port => new NodeAddress("127.0.0.1", port))];
         IEnumerable<string> nodes = Ports.Select((port, index) =>
             string.Create(CultureInfo.InvariantCulture, $"{{ id = {index + 1}, name = n{index + 1}, address = \"127.0.0.1:{port}\" }}"));
@@ -99,16 +98,6 @@ internal sealed class NodeProcesses : IAsyncDisposable
         }
 
         _folder.Delete(recursive: true);
-    }
-
-    public static int[] FreePorts(int count)
-    {
-        // All are held at once, so that none is given out twice.
-        TcpListener[] holders = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        Array.ForEach(holders, holder => holder.Start());
-        int[] ports = [.. holders.Select(holder => ((IPEndPoint)holder.LocalEndpoint).Port)];
-        Array.ForEach(holders, holder => holder.Dispose());
-        return ports;
     }
 
     private CliProcess Take(int node)

@@ -1,6 +1,4 @@
 using System.Data.Common;
-using System.Net;
-using System.Net.Sockets;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Client;
@@ -9,6 +7,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Receivers;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -86,7 +85,7 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
 
     private static async Task<Store> OpenNodeAsync(string journal, string folder, string machine = "numbers")
     {
-        int port = FreePort();
+        int port = LoopbackPorts.Find(1)[0];
         var options = NodeOptions.FromText($$"""
             {{CommonSettings(port, machine)}}
             actorphysics.node.data-dir = "{{folder}}"
@@ -110,7 +109,7 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
 
     private static async Task<Store> OpenAkkaAsync(string database, string snapshots, string machine = "numbers", string plugin = "journal")
     {
-        int port = FreePort();
+        int port = LoopbackPorts.Find(1)[0];
         Config config = ConfigurationFactory.ParseString($$"""
             {{CommonSettings(port, machine)}}
             actorphysics.node.restart-pause = 100 ms
@@ -166,11 +165,4 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         """;
 
     private static string DatabaseIn(string folder) => Path.Combine(Directory.CreateDirectory(folder).FullName, "store.db");
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
 }

@@ -10,6 +10,7 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using NodeReport = ActorPhysics.Protocol.ControlPlane.NodeReport;
 
@@ -68,7 +69,7 @@ public sealed class NodeReportTests
     [Fact]
     public async Task A_node_that_nobody_knows_makes_itself_known_through_one_seed_and_serves()
     {
-        int port = TestCluster.FreePorts(1)[0];
+        int port = LoopbackPorts.Find(1)[0];
         await using var cluster = new TestCluster(nodes: 3, Settings);
         await cluster.StartAsync();
         Dictionary<int, Sink> sinks = await SinksAsync(cluster);
@@ -109,7 +110,7 @@ public sealed class NodeReportTests
     [Fact]
     public async Task A_witness_of_the_config_group_learns_where_the_nodes_are_though_it_holds_no_list_of_them()
     {
-        int port = TestCluster.FreePorts(1)[0];
+        int port = LoopbackPorts.Find(1)[0];
         await using var cluster = new TestCluster(nodes: 4, Settings);
         await cluster.StartAsync();
         var members = new MembershipClient(await cluster.ConnectAsync(), Config);

@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
@@ -45,7 +46,7 @@ public sealed class NodeStartTests
     {
         await using TestCluster cluster = await new TestCluster(nodes: 1).StartAsync();
         NodeOptions options = cluster.OptionsOf(1);
-        int otherPort = TestCluster.FreePorts(1)[0];
+        int otherPort = LoopbackPorts.Find(1)[0];
 
         string refusal = await RefusalAsync(cluster, options with { Listen = new ListenSettings { Address = new HostPort("127.0.0.1", otherPort) } });
 

@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
@@ -31,7 +29,7 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <param name="machines">The state machines that each node knows; null for the built-in ones.</param>
     public TestCluster(int nodes = 3, string settings = "", Func<int, StateMachineRegistry>? machines = null)
     {
-        _ports = FreePorts(nodes);
+        _ports = LoopbackPorts.Find(nodes);
         _settings = settings;
         _machines = machines ?? (_ => StateMachineRegistry.WithBuiltIns());
         _nodes = new Node?[nodes];
@@ -186,16 +184,6 @@ internal sealed class TestCluster : IAsyncDisposable
 
         await Task.WhenAll(Running.ToArray().Select(KillAsync));
         _folder.Delete(recursive: true);
-    }
-
-    public static int[] FreePorts(int count)
-    {
-        // All are held at once, so that none is given out twice.
-        TcpListener[] holders = [.. Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0))];
-        Array.ForEach(holders, holder => holder.Start());
-        int[] ports = [.. holders.Select(holder => ((IPEndPoint)holder.LocalEndpoint).Port)];
-        Array.ForEach(holders, holder => holder.Dispose());
-        return ports;
     }
 
     private Node Take(int number)
