@@ -53,6 +53,12 @@ internal sealed class SimulatedClock(EventQueue events, TimeSpan start, int part
     {
         _stall = TimeSpan.Zero;
         _lastRead = events.Now;
+        if (events.Now < _since)
+        {
+            // The stalled process has crashed, and its successor starts before the stall would have ended.
+            Drift(PartsPerMillion);
+        }
+
         return At(_lastRead);
     }
 

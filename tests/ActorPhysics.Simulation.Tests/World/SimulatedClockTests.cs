@@ -21,5 +21,19 @@ public sealed class SimulatedClockTests
         Assert.Equal(TimeSpan.FromMilliseconds(70), clock.BeginTurn().Since(atEndOfStall));
     }
 
+    [Fact]
+    public void A_process_that_restarts_within_a_stall_is_not_woken_early()
+    {
+        var events = new EventQueue();
+        var clock = new SimulatedClock(events, TimeSpan.Zero, partsPerMillion: 0) { StallAtNextLook = TimeSpan.FromMilliseconds(300) };
+        _ = clock.Now;
+        clock.Drift(100_000);
+
+        AdvanceTo(events, 100);
+        MonotonicTime due = clock.BeginTurn() + TimeSpan.FromMilliseconds(55);
+
+        Assert.InRange(clock.WhenReached(due).Microseconds, 150_000, 150_001);
+    }
+
     private static void AdvanceTo(EventQueue events, int milliseconds) => events.TryNext(new WorldTime(milliseconds * 1_000), out _);
 }
