@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 
 namespace ActorPhysics.Actors.Stores;
@@ -14,6 +15,9 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
 
     // About what an entry takes in memory besides its key and value.
     private const int EntryOverheadBytes = 32;
+
+    // Keys that still tie after this many passes of eight bytes are compared whole.
+    private const int MaxDigitPasses = 4;
 
     private readonly List<byte[]> _chunks = [];
     private readonly List<byte[]> _rented = [];
@@ -62,7 +66,9 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
             Span<Entry> entries = CollectionsMarshal.AsSpan(kind.Entries);
             if (!kind.IsSorted)
             {
-                entries.Sort((left, right) => KeyOf(left).SequenceCompareTo(KeyOf(right)));
+                ulong[] digits = ArrayPool<ulong>.Shared.Rent(entries.Length);
+                Sort(entries, digits, MaxDigitPasses);
+                ArrayPool<ulong>.Shared.Return(digits);
             }
 
             foreach (Entry entry in entries)
@@ -96,6 +102,57 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
     private ReadOnlySpan<byte> KeyOf(Entry entry) => _chunks[entry.Chunk].AsSpan(entry.Start, entry.KeyBytes);
 
     private ReadOnlySpan<byte> ValueOf(Entry entry) => _chunks[entry.Chunk].AsSpan(entry.Start + entry.KeyBytes, entry.ValueBytes);
+
+    /// <summary>Sorts by the eight bytes that follow the keys' common prefix, read as a number, and then each run of ties. Numbers compare without a visit to the chunks.</summary>
+    private void Sort(Span<Entry> entries, Span<ulong> digits, int passesLeft)
+    {
+        if (passesLeft == 0)
+        {
+            entries.Sort((left, right) => KeyOf(left).SequenceCompareTo(KeyOf(right)));
+            return;
+        }
+
+        ReadOnlySpan<byte> prefix = KeyOf(entries[0]);
+        foreach (Entry entry in entries[1..])
+        {
+            prefix = prefix[..prefix.CommonPrefixLength(KeyOf(entry))];
+        }
+
+        for (int i = 0; i < entries.Length; i++)
+        {
+            digits[i] = DigitOf(KeyOf(entries[i])[prefix.Length..]);
+        }
+
+        digits[..entries.Length].Sort(entries);
+        for (int start = 0, end = 1; start < entries.Length; start = end++)
+        {
+            while (end < entries.Length && digits[end] == digits[start])
+            {
+                end++;
+            }
+
+            if (end - start > 1)
+            {
+                Sort(entries[start..end], digits[start..end], passesLeft - 1);
+            }
+        }
+    }
+
+    /// <summary>The first eight bytes as a big-endian number, padded with zeros.</summary>
+    private static ulong DigitOf(ReadOnlySpan<byte> bytes)
+    {
+        if (BinaryPrimitives.TryReadUInt64BigEndian(bytes, out ulong digit))
+        {
+            return digit;
+        }
+
+        for (int i = 0; i < sizeof(ulong); i++)
+        {
+            digit = (digit << 8) | (i < bytes.Length ? bytes[i] : 0UL);
+        }
+
+        return digit;
+    }
 
     private Entry Allocate(int keyBytes, int valueBytes)
     {
