@@ -42,7 +42,7 @@ internal static class StreamKeys
     {
         Span<byte> position = stackalloc byte[PositionBytes];
         BinaryPrimitives.WriteUInt128BigEndian(position, new UInt128(clock, group));
-        return [.. feed, .. position, .. stream];
+        return Join(feed, position, stream);
     }
 
     /// <summary>A bound above all keys that continue the prefix with UTF-8, which has no byte 0xFF.</summary>
@@ -72,5 +72,15 @@ internal static class StreamKeys
 
     private static ReadOnlySpan<byte> ScopeOf(ReadOnlySpan<byte> key) => key.Slice(HeaderBytes, BinaryPrimitives.ReadUInt16BigEndian(key[1..]));
 
-    private static byte[] Key(char table, ReadOnlySpan<byte> scope, ReadOnlySpan<byte> suffix) => [(byte)table, (byte)(scope.Length >> 8), (byte)scope.Length, .. scope, .. suffix];
+    private static byte[] Key(char table, ReadOnlySpan<byte> scope, ReadOnlySpan<byte> suffix) => Join([(byte)table, (byte)(scope.Length >> 8), (byte)scope.Length], scope, suffix);
+
+    // A collection expression with this many parts compiles to a list that grows.
+    private static byte[] Join(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, ReadOnlySpan<byte> third)
+    {
+        byte[] key = new byte[first.Length + second.Length + third.Length];
+        first.CopyTo(key);
+        second.CopyTo(key.AsSpan(first.Length));
+        third.CopyTo(key.AsSpan(first.Length + second.Length));
+        return key;
+    }
 }
