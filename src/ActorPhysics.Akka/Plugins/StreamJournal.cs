@@ -93,24 +93,9 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
             }
         }
 
-        if (writes is [{ Rejection: null, PersistenceId: var persistenceId } only])
-        {
-            WriterClaim? claim = _connection.Claims.Find(request.PersistentActor, persistenceId);
-            await _queue.EnterAsync(persistenceId).ConfigureAwait(false);
-            try
-            {
-                await AppendAsync(new[] { only }, claim?.Epoch, cancellationToken).ConfigureAwait(false);
-            }
-            finally
-            {
-                _queue.Exit(persistenceId);
-            }
-        }
-        else
-        {
-            await StoreByIdAsync(request.PersistentActor, writes, cancellationToken).ConfigureAwait(false);
-        }
-
+        await (writes is [{ Rejection: null } only]
+            ? StoreAsync(request.PersistentActor, [only], cancellationToken)
+            : StoreByIdAsync(request.PersistentActor, writes, cancellationToken)).ConfigureAwait(false);
         return writes.TrueForAll(write => write.Rejection is null) ? null : writes.Select(write => write.Rejection).ToImmutableList();
     }
 
@@ -175,7 +160,7 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
         }
     }
 
-    private Task<Done[]> StoreByIdAsync(IActorRef actor, List<EncodedWrite> writes, CancellationToken cancellation) =>
+    private Task StoreByIdAsync(IActorRef actor, List<EncodedWrite> writes, CancellationToken cancellation) =>
         Task.WhenAll(writes.Where(write => write.Rejection is null).GroupBy(write => write.PersistenceId).Select(group => StoreAsync(actor, [.. group], cancellation)));
 
     private Task<Done> StoreAsync(IActorRef actor, EncodedWrite[] writes, CancellationToken cancellation)
