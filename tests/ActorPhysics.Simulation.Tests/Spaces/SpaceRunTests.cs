@@ -74,8 +74,13 @@ public sealed class SpaceRunTests
     [InlineData(115)]
     [InlineData(704)]
     [InlineData(74424340610)] // A replica of a forgotten group starts after its node's whole report.
-    [InlineData(1066585131765)] // The clock of a leader with a lease slows down during a stalled turn.
     public void What_the_config_group_once_left_undone_is_done(ulong seed) => RunClean([SpaceSwarm.Draw(seed)]);
+
+    [Fact]
+    public void A_lease_ends_in_time_when_the_leaders_clock_slows_down_during_a_stall() => RunClean([SpaceSwarm.Draw(1066585131765)]);
+
+    [Fact]
+    public void A_config_command_that_was_given_up_and_overtaken_takes_no_effect() => RunClean([SpaceSwarm.Draw(774446465716)]);
 
     [Fact]
     public void A_lease_read_that_waits_for_a_lock_is_not_answered_after_a_transfer() => RunClean([SpaceSwarm.Draw(8)]);

@@ -19,6 +19,7 @@ namespace ActorPhysics.Simulation.Spaces.Control;
 internal sealed class ConfigBook(SimulatedGroup group)
 {
     private readonly SortedSet<(SessionId Session, CommandSequence Sequence)> _executed = [];
+    private readonly SortedDictionary<SessionId, CommandSequence> _completed = [];
     private readonly SortedDictionary<(LogIndex Index, EntryOrdinal Ordinal), ConfigResult> _results = [];
     private readonly SortedDictionary<string, int> _ends = new(StringComparer.Ordinal);
     private ConfigEpoch _configuration = ConfigEpoch.Founding;
@@ -59,7 +60,7 @@ internal sealed class ConfigBook(SimulatedGroup group)
         var reader = new CommandBatchReader(entry.Commands.Span);
         while (reader.TryRead(out CommandView command))
         {
-            bool isNew = command.Kind == CommandKind.User && (command.Session.IsNone || _executed.Add((command.Session, command.Sequence)));
+            bool isNew = command.Kind == CommandKind.User && (command.Session.IsNone || TryAdmit(command));
             if (!isNew || !ConfigCodec.TryRead(command.Payload, out ConfigCommand? asked, out _))
             {
                 continue;
@@ -86,6 +87,14 @@ internal sealed class ConfigBook(SimulatedGroup group)
                 RequireWhole(asked);
             }
         }
+    }
+
+    /// <summary>A command takes effect once, and not after a later one of its session has said that the client no longer waits for it.</summary>
+    private bool TryAdmit(in CommandView command)
+    {
+        CommandSequence completed = _completed.GetValueOrDefault(command.Session);
+        _completed[command.Session] = completed = command.CompletedThrough > completed ? command.CompletedThrough : completed;
+        return command.Sequence > completed && _executed.Add((command.Session, command.Sequence));
     }
 
     private void Count(ConfigState before, ConfigCommand asked)
