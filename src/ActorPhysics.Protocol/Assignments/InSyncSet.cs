@@ -37,6 +37,9 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
 
     public bool IsSettled => _proposed is null;
 
+    /// <summary>A change is open, or a connected voter has yet to join. The set is reviewed at heartbeats, so the group must not be quiescent.</summary>
+    public bool HasWork => !IsSettled || peers.Exists(peer => peer is { Connected: true, Position: >= 0 } && !Contains(peer.Peer));
+
     /// <summary>Why writes are refused, or null.</summary>
     public string? Shortage => Current.InSync.Length < Quorums.MinInSync
         ? $"writes are refused: min-in-sync is {Quorums.MinInSync}, and the in-sync set is only {{{AssignmentText.Nodes(Current.InSync, state.Configuration)}}}"

@@ -151,6 +151,31 @@ public sealed class AssignedTests
     }
 
     [Fact]
+    public void Silence_is_not_offered_to_a_connected_backup_outside_the_set()
+    {
+        _replica = Holding(epoch: 1, [At(1, 1)], Pair(), _replica.Options with { QuiesceAfter = TimeSpan.FromMilliseconds(1) });
+        BecomePrimary();
+        Acknowledge(2);
+        _replica.Step(new EntriesApplied(_replica.Now, new LogIndex(2)));
+        _replica.Fire(LineTimer.Heartbeat);
+        _replica.Hear(new HeartbeatAnswer(_replica.From(2, 2), _replica.Sent.OfType<Heartbeat>().Single().Round));
+        _replica.Fire(LineTimer.Heartbeat);
+        Assert.Single(_replica.Sent.OfType<Quiesce>());
+
+        _replica.Pass(_replica.Options.ElectionTimeoutMaximum);
+        _replica.Fire(LineTimer.Heartbeat);
+        Answer();
+        Assert.Equal([One], Decided.InSync.ToArray());
+
+        for (int beat = 0; beat < 3; beat++)
+        {
+            _replica.Pass(_replica.Options.HeartbeatInterval);
+            _replica.Fire(LineTimer.Heartbeat);
+            Assert.IsType<Heartbeat>(Assert.Single(_replica.Sent));
+        }
+    }
+
+    [Fact]
     public void A_primary_whose_change_is_refused_steps_down()
     {
         BecomePrimary();

@@ -149,6 +149,10 @@ public sealed class SpaceRunTests
     public void A_primary_may_use_a_smaller_set_and_hand_over_before_the_config_groups_commit_is_seen() =>
         Assert.Contains("FullDisk", RunClean([SpaceSwarm.DrawAssigned(7_305_070)]).Keys);
 
+    [Fact]
+    public void A_backup_that_returns_to_an_idle_group_joins_the_in_sync_set_before_it_falls_silent() =>
+        Assert.Contains("InSyncChanged", RunClean([SpaceSwarm.DrawAssigned(229735922469)]).Keys);
+
     /// <returns>How often each kind of thing happened.</returns>
     private static SortedDictionary<string, int> RunClean(IEnumerable<SpacePlan> plans)
     {

@@ -54,7 +54,7 @@ internal sealed class LeaderSilence(ReplicaState state, Applier applier, IReadOn
     private bool IsDue => state.Options.QuiesceAfter is { } patience
         && state.Now.Since(_busyAt) >= patience
         && state.IsLevel
-        && inSync is not { IsSettled: false }
+        && inSync is not { HasWork: true }
         && state.LatestCommit?.Frontier == state.Log.Tail
         && state.Configuration.Stage == MembershipStage.Settled
         && state.Configuration.MayLead(state.Self)
