@@ -1,6 +1,6 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
 
 namespace ActorPhysics.Actors.Stores;
 
@@ -17,7 +17,7 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
     private const int EntryOverheadBytes = 32;
 
     // Keys that still tie after this many passes of eight bytes are compared whole.
-    private const int MaxDigitPasses = 4;
+    private const int MaxHeadPasses = 4;
 
     private readonly List<byte[]> _chunks = [];
     private readonly List<byte[]> _rented = [];
@@ -66,9 +66,9 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
             Span<Entry> entries = CollectionsMarshal.AsSpan(kind.Entries);
             if (!kind.IsSorted)
             {
-                ulong[] digits = ArrayPool<ulong>.Shared.Rent(entries.Length);
-                Sort(entries, digits, MaxDigitPasses);
-                ArrayPool<ulong>.Shared.Return(digits);
+                ulong[] heads = ArrayPool<ulong>.Shared.Rent(entries.Length);
+                Sort(entries, heads, MaxHeadPasses);
+                ArrayPool<ulong>.Shared.Return(heads);
             }
 
             foreach (Entry entry in entries)
@@ -104,7 +104,7 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
     private ReadOnlySpan<byte> ValueOf(Entry entry) => _chunks[entry.Chunk].AsSpan(entry.Start + entry.KeyBytes, entry.ValueBytes);
 
     /// <summary>Sorts by the eight bytes that follow the keys' common prefix, read as a number, and then each run of ties. Numbers compare without a visit to the chunks.</summary>
-    private void Sort(Span<Entry> entries, Span<ulong> digits, int passesLeft)
+    private void Sort(Span<Entry> entries, Span<ulong> heads, int passesLeft)
     {
         if (passesLeft == 0)
         {
@@ -120,38 +120,22 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
 
         for (int i = 0; i < entries.Length; i++)
         {
-            digits[i] = DigitOf(KeyOf(entries[i])[prefix.Length..]);
+            heads[i] = KeyHead.Of(KeyOf(entries[i])[prefix.Length..]);
         }
 
-        digits[..entries.Length].Sort(entries);
+        heads[..entries.Length].Sort(entries);
         for (int start = 0, end = 1; start < entries.Length; start = end++)
         {
-            while (end < entries.Length && digits[end] == digits[start])
+            while (end < entries.Length && heads[end] == heads[start])
             {
                 end++;
             }
 
             if (end - start > 1)
             {
-                Sort(entries[start..end], digits[start..end], passesLeft - 1);
+                Sort(entries[start..end], heads[start..end], passesLeft - 1);
             }
         }
-    }
-
-    /// <summary>The first eight bytes as a big-endian number, padded with zeros.</summary>
-    private static ulong DigitOf(ReadOnlySpan<byte> bytes)
-    {
-        if (BinaryPrimitives.TryReadUInt64BigEndian(bytes, out ulong digit))
-        {
-            return digit;
-        }
-
-        for (int i = 0; i < sizeof(ulong); i++)
-        {
-            digit = (digit << 8) | (i < bytes.Length ? bytes[i] : 0UL);
-        }
-
-        return digit;
     }
 
     private Entry Allocate(int keyBytes, int valueBytes)

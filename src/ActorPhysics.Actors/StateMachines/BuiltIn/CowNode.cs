@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 
 namespace ActorPhysics.Actors.StateMachines.BuiltIn;
@@ -55,7 +54,7 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
         }
 
         int shared = _shared;
-        ulong head = key.Length > shared ? HeadOf(key[shared..]) : 0;
+        ulong head = key.Length > shared ? KeyHead.Of(key[shared..]) : 0;
         int place = LowerBound(((ReadOnlySpan<ulong>)_heads)[..keys.Length], head);
 
         // A key that is here costs one comparison; only one that is not needs to be told from those with other leading bytes.
@@ -163,7 +162,7 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
         }
         else
         {
-            _heads[place] = HeadOf(key.Bytes[_shared..]);
+            _heads[place] = KeyHead.Of(key.Bytes[_shared..]);
         }
     }
 
@@ -174,21 +173,8 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
         _shared = keys.IsEmpty ? 0 : keys[0].Bytes.CommonPrefixLength(keys[^1].Bytes);
         for (int i = 0; i < keys.Length; i++)
         {
-            _heads[i] = HeadOf(keys[i].Bytes[_shared..]);
+            _heads[i] = KeyHead.Of(keys[i].Bytes[_shared..]);
         }
-    }
-
-    private static ulong HeadOf(ReadOnlySpan<byte> rest)
-    {
-        if (rest.Length >= sizeof(ulong))
-        {
-            return BinaryPrimitives.ReadUInt64BigEndian(rest);
-        }
-
-        Span<byte> padded = stackalloc byte[sizeof(ulong)];
-        padded.Clear();
-        rest.CopyTo(padded);
-        return BinaryPrimitives.ReadUInt64BigEndian(padded);
     }
 
     /// <summary>The first place whose head is not below <paramref name="head"/>.</summary>
