@@ -50,7 +50,7 @@ public sealed class KillTests(ITestOutputHelper output)
         await watch.StopAsync();
         output.WriteLine($"{load.Acknowledged} writes acknowledged, {load.Unknown} of unknown outcome, {watch.Samples} pictures of replicas");
         await load.AuditAsync();
-        await ReplicasReachOneStateAsync(cluster);
+        await StatusPicture.ReplicasAgreeAsync(cluster);
         await HistoryHasNoContradictionAsync(cluster);
     }
 
@@ -68,21 +68,6 @@ public sealed class KillTests(ITestOutputHelper output)
             },
             () => "no node leads");
         return leader;
-    }
-
-    private static Task ReplicasReachOneStateAsync(NodeProcesses cluster)
-    {
-        string seen = "";
-        return Eventually.HoldsAsync(
-            async () =>
-            {
-                StatusPicture picture = await StatusPicture.TakeAsync(cluster, "--state-hash");
-                ReplicaPicture[] replicas = picture.Groups.Single().Replicas;
-                seen = string.Join(", ", replicas.Select(replica => $"node {replica.Node}: {replica.StateHash}"));
-                string? hash = replicas[0].StateHash;
-                return replicas.Length == NodeProcesses.Count && hash is not null && replicas.All(replica => replica.StateHash == hash);
-            },
-            () => $"the replicas do not reach one state: {seen}");
     }
 
     private static async Task HistoryHasNoContradictionAsync(NodeProcesses cluster)

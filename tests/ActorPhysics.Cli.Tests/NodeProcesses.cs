@@ -58,7 +58,13 @@ internal sealed class NodeProcesses : IAsyncDisposable
         return path;
     }
 
-    public Task StartAllAsync() => Task.WhenAll(Enumerable.Range(1, _processes.Length).Select(StartAsync));
+    /// <summary>Ends when every replica follows a leader. A node serves clients before its peers have connected to it.</summary>
+    public async Task StartAllAsync()
+    {
+        await Task.WhenAll(Enumerable.Range(1, _processes.Length).Select(StartAsync));
+        CliResult? health = null;
+        await Eventually.HoldsAsync(async () => (health = await RunAsync("health", "--strict")).ExitCode == 0, () => $"{health}");
+    }
 
     public async Task StartAsync(int node)
     {

@@ -19,6 +19,8 @@ public sealed class RecoverCommandTests
         Assert.True(needless.ExitCode == 1, needless.ToString());
         Assert.Contains("has a leader", needless.Errors, StringComparison.Ordinal);
 
+        // Nodes 1 and 2 can acknowledge the write without node 3, and recovery keeps only what the survivor has.
+        await StatusPicture.ReplicasAgreeAsync(cluster);
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);
         CliResult dry = await LeaderlessAsync(cluster);

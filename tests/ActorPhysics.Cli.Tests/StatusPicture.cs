@@ -28,4 +28,20 @@ internal sealed record StatusPicture(NodePicture[] Nodes, GroupPicture[] Groups)
         Assert.True(result.ExitCode == 0, result.ToString());
         return JsonSerializer.Deserialize<StatusPicture>(result.Output, Json)!;
     }
+
+    /// <summary>Waits until the three replicas of the only group have the same state.</summary>
+    public static Task ReplicasAgreeAsync(NodeProcesses cluster)
+    {
+        string seen = "";
+        return Eventually.HoldsAsync(
+            async () =>
+            {
+                StatusPicture picture = await TakeAsync(cluster, "--state-hash");
+                ReplicaPicture[] replicas = picture.Groups.Single().Replicas;
+                seen = string.Join(", ", replicas.Select(replica => $"node {replica.Node}: {replica.StateHash}"));
+                string? hash = replicas[0].StateHash;
+                return replicas.Length == NodeProcesses.Count && hash is not null && replicas.All(replica => replica.StateHash == hash);
+            },
+            () => $"the replicas do not reach one state: {seen}");
+    }
 }
