@@ -270,6 +270,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         }
 
         var id = new HandoffId(decided.Change);
+        run.Report($"{id} decided");
         Handoff? seen = null;
         return await run.UntilAsync(async () =>
         {

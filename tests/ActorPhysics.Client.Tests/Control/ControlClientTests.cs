@@ -73,6 +73,7 @@ public sealed class ControlClientTests
 
         ControlResult result = await splitting.Soon();
         Assert.Equal(ControlOutcome.Done, result.Outcome);
+        Assert.Equal("h1 decided", said.All[0]);
         Assert.Contains("sh3", result.Detail, StringComparison.Ordinal);
         SpaceView view = (await control.DescribeAsync("orders").Soon())!;
         Assert.Equal(3, view.Map.Shards.Length);
