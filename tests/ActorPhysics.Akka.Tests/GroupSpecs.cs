@@ -138,6 +138,9 @@ public sealed class GroupSpecs
     public async Task A_system_that_ends_in_coordination_hands_its_leadership_over()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3);
+
+        // After a commit the leader knows a follower that is connected and up to date.
+        await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1));
         int leader = await cluster.LeaderAsync();
         LineRole? afterwards = null;
         CoordinatedShutdown shutdown = CoordinatedShutdown.Get(cluster[leader]);

@@ -81,7 +81,8 @@ public sealed class SpaceSpecs
         Assert.Equal(new Total(5, 1), total);
         Assert.Equal(total, (await sums.QueryAsync(new AskTotal(), patience: Patience)).Result);
         Assert.Empty(await client.ReplicasAsync());
-        ReplicaPicture replica = Assert.Single(await client.ReplicasAsync(new NodeId(1)), replica => replica.Group == reply.Coordinate.Group);
+        var leader = new NodeId((ulong)await cluster.LeaderAsync(reply.Coordinate.Group));
+        ReplicaPicture replica = Assert.Single(await client.ReplicasAsync(leader), replica => replica.Group == reply.Coordinate.Group);
         Assert.NotNull(ProofCodec.ProveCommit(reply.Proof.Span, replica.Configuration!));
     }
 

@@ -89,7 +89,10 @@ public sealed class SpacesCommandTests
         await RefusedAsync(cluster, 2, "members 1 replace", "move", "1", "--from", "n1", "--to", "n2");
         await DoneAsync(cluster, "split", "names", "1", "--at", "c");
         await DoneAsync(cluster, "put", "dog", "bark", "--space", "names");
-        Assert.Equal("bark\n", (await DoneAsync(cluster, "get", "dog", "--space", "names", "--level", "follower")).Output);
+        CliResult read = new(1, "", "");
+        await Eventually.HoldsAsync(
+            async () => (read = await cluster.RunAsync("get", "dog", "--space", "names", "--level", "follower")).ExitCode == 0, () => read.ToString());
+        Assert.Equal("bark\n", read.Output);
     }
 
     private static async Task<CliResult> DoneAsync(LocalCluster cluster, params string[] command)

@@ -41,7 +41,7 @@ public sealed class AdminTests
         ActorPhysicsClient client = await cluster.ConnectAsync();
 
         // A leader holds every committed write.
-        await client.TransferLeadershipAsync(new GroupId(1), new NodeId(3));
+        await HostCluster.UntilLeadsAsync(client, new GroupId(1), new NodeId(3));
         await cluster.KillAsync(1);
         await cluster.KillAsync(2);
         await HostCluster.UntilAsync(async () => (await cluster.RunAsync("recover", "1", "--dry-run")).ExitCode == 0);

@@ -26,9 +26,10 @@ public sealed class ClientTests
         var kv = new KvClient(client, Main);
         await kv.PutAsync("key", "before"u8.ToArray());
         await HostCluster.UntilAsync(async () => (await client.StatusAsync()).Count(report => report.Status is not null) == 3);
-        Assert.Equal(Enumerable.Range(1, 3).Select(node => $"{cluster.AddressOf(node)}"), (await client.StatusAsync())[0].Status!.Nodes.Select(node => node.Address));
+        string[] addresses = [.. Enumerable.Range(1, 3).Select(node => $"{cluster.AddressOf(node)}")];
+        await HostCluster.UntilAsync(async () => (await client.StatusAsync())[0].Status?.Nodes.Select(node => node.Address).SequenceEqual(addresses) == true);
 
-        await client.TransferLeadershipAsync(Main, new NodeId(1));
+        await HostCluster.UntilLeadsAsync(client, Main, new NodeId(1));
         await cluster.KillAsync(1);
 
         Assert.Equal("before", await TextAsync(kv.GetAsync("key")));

@@ -5,6 +5,7 @@ using ActorPhysics.Akka.Testing;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -63,6 +64,10 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
             await Task.Delay(TimeSpan.FromMilliseconds(20), CancellationToken.None);
         }
     }
+
+    /// <summary>Makes a node the leader of a group. A single transfer fails while that node has not yet connected to the leader.</summary>
+    public static Task UntilLeadsAsync(ActorPhysicsClient client, GroupId group, NodeId node) =>
+        UntilAsync(async () => await Record.ExceptionAsync(() => client.TransferLeadershipAsync(group, node)) is null);
 
     public NodeAddress AddressOf(int node) => new("127.0.0.1", _ports[node - 1]);
 

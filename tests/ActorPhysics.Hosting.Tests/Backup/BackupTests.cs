@@ -58,6 +58,8 @@ public sealed class BackupTests : IDisposable
     {
         await using TestCluster cluster = await new TestCluster().StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
+        await client.PutAsync("key", "before");
+        await cluster.SettledStatesAsync();
         ClusterCut cut = null!;
         await TestCluster.UntilAsync(() => (cut = new ClusterCut(client, CancellationToken.None)).CaptureAsync(pauseMs: 4000));
 

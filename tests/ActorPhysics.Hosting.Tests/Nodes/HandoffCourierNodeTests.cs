@@ -41,7 +41,6 @@ public sealed class HandoffCourierNodeTests
             await client.PutAsync(key, $"value of {key}", giver.Group.Value);
         }
 
-        await ConnectedAsync(cluster, 2, new NodeId(1));
         var handOut = new HandOut(new HandoffId(1), Space, ConfigEpoch.Founding, Upper, new HandoffParty(taker.Group, taker.Incarnation), new ShardMapVersion(2));
         HandoffAnswer handed = await CommandAsync(cluster, 1, giver.Group, CommandKind.HandOut, HandoffCodec.Encode(handOut));
         Assert.False(handed.IsRefused, handed.Reason);
@@ -73,7 +72,6 @@ public sealed class HandoffCourierNodeTests
     public async Task A_client_reads_no_parcel_and_a_node_that_does_not_lead_the_taker_fetches_none()
     {
         await using TestCluster cluster = await new TestCluster(nodes: 2, Settings).StartAsync();
-        await ConnectedAsync(cluster, 2, new NodeId(1));
         GroupCharter giver = Charters.Of(GroupCharter.FirstMadeGroup, 1) with { Keys = All };
         await HostAsync(cluster, 1, giver);
         byte[] read = ProtoEncoding.ToArray<ReadParcelOperation.Encoder, ReadParcelOperation>(new ReadParcelOperation(new HandoffId(1), 0, 1024));
@@ -124,7 +122,4 @@ public sealed class HandoffCourierNodeTests
         Assert.True(HandoffAnswer.TryDecode(answer.Result.Span, out HandoffAnswer? told));
         return told;
     }
-
-    private static Task ConnectedAsync(TestCluster cluster, int from, NodeId to) =>
-        TestCluster.UntilAsync(async () => await cluster[from].OnLoopAsync(() => cluster[from].IsConnected(to)));
 }

@@ -20,8 +20,6 @@ public sealed class NodeRequestTests
     public async Task Nodes_ask_each_other_in_both_directions_and_themselves_through_the_same_door()
     {
         await using TestCluster cluster = await new TestCluster(nodes: 2).StartAsync();
-        await ConnectedAsync(cluster, 1, Second);
-        await ConnectedAsync(cluster, 2, First);
 
         foreach ((int asker, NodeId asked) in (IEnumerable<(int, NodeId)>)[(1, Second), (2, First), (1, First)])
         {
@@ -38,7 +36,6 @@ public sealed class NodeRequestTests
         await using TestCluster cluster = await new TestCluster(nodes: 2).StartAsync();
         int leader = await cluster.LeaderAsync();
         int follower = 3 - leader;
-        await ConnectedAsync(cluster, leader, Node(follower));
         await TestCluster.UntilAsync(async () => (await cluster.GroupAsync(follower)).LeaderNode == Node(leader));
         byte[] read = ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Level = ConsistencyLevel.LeaseRead });
 
@@ -53,7 +50,6 @@ public sealed class NodeRequestTests
     public async Task A_node_orders_a_replica_to_another()
     {
         await using TestCluster cluster = await new TestCluster(nodes: 2).StartAsync();
-        await ConnectedAsync(cluster, 1, Second);
         GroupCharter charter = Charters.Of(GroupCharter.FirstMadeGroup, 2);
         byte[] order = ProtoEncoding.ToArray<HostReplicaOperation.Encoder, HostReplicaOperation>(new HostReplicaOperation(new ReplicaId(1), charter));
 
@@ -70,7 +66,6 @@ public sealed class NodeRequestTests
         await using TestCluster cluster = await new TestCluster(nodes: 3).StartAsync();
         int leader = await cluster.LeaderAsync();
         int asked = leader % 3 + 1;
-        await ConnectedAsync(cluster, leader, Node(asked));
 
         Task<PeerAnswer> open = await cluster[leader].OnLoopAsync(() =>
         {
@@ -94,7 +89,6 @@ public sealed class NodeRequestTests
     public async Task Patience_ends_and_too_many_requests_are_refused_at_once()
     {
         await using TestCluster cluster = await new TestCluster(nodes: 2).StartAsync();
-        await ConnectedAsync(cluster, 1, Second);
 
         PeerAnswer[] answers = await cluster[1].OnLoopAsync(() =>
         {
@@ -119,9 +113,6 @@ public sealed class NodeRequestTests
     }
 
     private static NodeId Node(int number) => new((ulong)number);
-
-    private static Task ConnectedAsync(TestCluster cluster, int from, NodeId to) =>
-        TestCluster.UntilAsync(async () => await cluster[from].OnLoopAsync(() => cluster[from].IsConnected(to)));
 
     /// <summary>Blocks the loop on which it is called until the node is gone.</summary>
     private static void KillNow(TestCluster cluster, int number) => cluster.KillAsync(number).GetAwaiter().GetResult();

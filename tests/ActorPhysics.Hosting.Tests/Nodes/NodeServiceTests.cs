@@ -143,7 +143,9 @@ public sealed class NodeServiceTests
 
         Assert.NotEqual(leader, await cluster.LeaderAsync());
         Assert.Equal("v", (await client.GetAsync("k")).Result);
-        Assert.Equal(1, cluster.Log.Count($"r{leader} handed over"));
+
+        // The third node's vote can reach the successor before the leader's order does.
+        Assert.Equal(1, cluster.Log.Count($"r{leader} handed over") + cluster.Log.Count($"by order of r{leader}"));
         Assert.Equal(0, cluster.Log.Count("was not handed over"));
     }
 

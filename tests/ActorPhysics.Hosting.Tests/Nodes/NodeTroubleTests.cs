@@ -163,6 +163,7 @@ public sealed class NodeTroubleTests
         await using TestCluster cluster = await new TestCluster().StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await client.PutAsync("k", "1");
+        await cluster.SettledStatesAsync();
         int follower = await cluster.LeaderAsync() % 3 + 1;
         await cluster.KillAsync(follower);
         Directory.Delete(Path.Combine(cluster.FolderOf(follower), "journal"), recursive: true);

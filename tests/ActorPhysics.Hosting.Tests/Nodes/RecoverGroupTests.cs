@@ -105,6 +105,7 @@ public sealed class RecoverGroupTests
         await using TestCluster cluster = await new TestCluster(nodes: 3).StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await client.PutAsync("k", "v");
+        await cluster.SettledStatesAsync();
         RecoveryClient recovery = new(client, TestCluster.FirstGroup);
         int leader = await cluster.LeaderAsync();
         RecoverySurvey healthy = await recovery.SurveyAsync();

@@ -120,7 +120,13 @@ public sealed class SpaceTests
         await PutAllAsync(client, "a");
         GroupRecord before = (await GroupsAsync(client)).First(group => group.Configuration.Members.Count(IsNoHomeOfTheConfigGroup) >= 2);
         int[] lost = [.. before.Configuration.Members.Where(IsNoHomeOfTheConfigGroup).Take(2).Select(member => (int)member.Node.Value)];
-        await cluster.SettledStatesAsync(before.Group.Value, [.. before.Configuration.Members.Select(member => (int)member.Node.Value)]);
+        int[] members = [.. before.Configuration.Members.Select(member => (int)member.Node.Value)];
+        foreach (int member in members)
+        {
+            await TestCluster.UntilAsync(async () => await cluster.FindGroupAsync(member, before.Group.Value) is not null);
+        }
+
+        await cluster.SettledStatesAsync(before.Group.Value, members);
         await Task.WhenAll(lost.Select(cluster.KillAsync));
 
         var recovery = new RecoveryClient(client, before.Group);

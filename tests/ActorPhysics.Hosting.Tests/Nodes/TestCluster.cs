@@ -70,9 +70,17 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>A node that was not started, with the given options.</summary>
     public Node Make(NodeOptions options) => new(options, _machines(checked((int)options.Node.Id.Value)), new Loggers(Log), time: null, Effects);
 
+    /// <summary>Ends when every node is connected to every other. A quorum can serve a second before the last node is dialled again.</summary>
     public async Task<TestCluster> StartAsync()
     {
         await Task.WhenAll(Enumerable.Range(1, _nodes.Length).Select(StartAsync));
+        foreach (int number in Running)
+        {
+            Node node = this[number];
+            NodeId[] others = [.. Running.Where(other => other != number).Select(other => new NodeId((ulong)other))];
+            await UntilAsync(async () => await node.OnLoopAsync(() => others.All(node.IsConnected)));
+        }
+
         return this;
     }
 
