@@ -45,10 +45,13 @@ internal sealed class PluginConnection
         _ = CloseAfterAsync(system.WhenTerminated);
     }
 
-    /// <summary>Used only by the journal actor. It is kept here to outlive that actor's restarts.</summary>
     public WriterClaims Claims { get; } = new();
 
-    public SnapshotLoads Loads { get; } = new();
+    /// <summary>Orders the fences, appends and deletions of events of each persistence id.</summary>
+    public KeyedQueue Writes { get; } = new();
+
+    /// <summary>Null until the journal's actor has started. Beside another journal it never does.</summary>
+    public IActorRef? Journal { get; set; }
 
     /// <summary>The limit of the node in this actor system. That of a remote cluster shows only in its refusals.</summary>
     public int MaxCommandBytes => _node?.Settings.MaxCommandBytes ?? int.MaxValue;
@@ -81,6 +84,18 @@ internal sealed class PluginConnection
                 throw new QuorumUnavailableException(_settings.Space.Name, failure);
             }
         }
+    }
+
+    /// <summary>Fences after the writes that this system's actors have sent to the journal so far, as the journal's own fence does.</summary>
+    public async Task<StreamInfo> FenceAsync(WriterClaim claim)
+    {
+        if (Journal is { } journal)
+        {
+            // The answer comes once the journal has queued everything before it in its mailbox.
+            await journal.Ask<ActorIdentity>(new Identify(messageId: null), _settings.RequestTimeout).ConfigureAwait(false);
+        }
+
+        return await Writes.RunAsync(claim.PersistenceId, () => CallAsync(streams => claim.FenceAsync(streams, CancellationToken.None))).ConfigureAwait(false);
     }
 
     public async IAsyncEnumerable<T> ReadAsync<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read, [EnumeratorCancellation] CancellationToken cancellation = default)

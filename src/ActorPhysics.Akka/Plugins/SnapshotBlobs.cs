@@ -17,6 +17,9 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
     private const string Parts = "part/";
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromDays(1);
 
+    /// <summary>Null for a tool, whose changes no fence stops.</summary>
+    public BlobWriter? Writer { get; init; }
+
     private ParallelOptions Window => new() { MaxDegreeOfParallelism = 32, CancellationToken = cancellation };
 
     public static Task<List<string>> EventlessIdsAsync(StreamClient streams, CancellationToken cancellation) => new SnapshotBlobs(streams, IdIndex, cancellation).KeysAsync("");
@@ -35,15 +38,24 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
             TotalBytes = data.Length,
             Upload = data.Length > partBytes ? $"{Sortable(DateTime.UtcNow.Ticks)}-{Guid.NewGuid():N}" : "",
         };
-        if ((await streams.DescribeAsync(persistenceId, cancellation).ConfigureAwait(false)).LastSequence == 0)
+        if ((await DescribeAsync().ConfigureAwait(false)).LastSequence == 0)
         {
             await streams.PutBlobAsync(IdIndex, persistenceId, ReadOnlyMemory<byte>.Empty, cancellation).ConfigureAwait(false);
         }
 
-        await Parallel.ForAsync(1, PartCount(head), Window, (index, token) =>
-            new ValueTask(streams.PutBlobAsync(persistenceId, PartKey(sequence, head, index), Part(index), token))).ConfigureAwait(false);
-        SnapshotHead? replaced = await ReadHeadAsync(sequence).ConfigureAwait(false);
-        await streams.PutBlobAsync(persistenceId, HeadKey(sequence), head.ToByteArray(), cancellation).ConfigureAwait(false);
+        SnapshotHead? replaced;
+        try
+        {
+            await Parallel.ForAsync(1, PartCount(head), Window, (index, token) => new ValueTask(PutAsync(PartKey(sequence, head, index), Part(index), token))).ConfigureAwait(false);
+            replaced = await ReadHeadAsync(sequence).ConfigureAwait(false);
+            await PutAsync(HeadKey(sequence), head.ToByteArray(), cancellation).ConfigureAwait(false);
+        }
+        catch (StreamFencedException)
+        {
+            await DeletePartsAsync(sequence, head).ConfigureAwait(false);
+            throw;
+        }
+
         await DeletePartsAsync(sequence, replaced).ConfigureAwait(false);
         return Done.Instance;
     }
@@ -74,11 +86,13 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
 
     public async Task<Done> DeleteAsync(SnapshotSelectionCriteria criteria)
     {
-        await Parallel.ForEachAsync(await ListAsync(criteria).ConfigureAwait(false), Window, async (sequence, token) =>
+        await DescribeAsync().ConfigureAwait(false);
+        await Parallel.ForEachAsync(await ListAsync(criteria).ConfigureAwait(false), Window, async (sequence, _) =>
         {
             if (await ReadHeadAsync(sequence).ConfigureAwait(false) is { } head && IsInTime(head, criteria))
             {
-                await streams.DeleteBlobsAsync(persistenceId, HeadKey(sequence), token).ConfigureAwait(false);
+                // Another head's refusal must not cancel this, or its parts could stay.
+                await DeleteByPrefixAsync(HeadKey(sequence)).ConfigureAwait(false);
                 await DeletePartsAsync(sequence, head).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);
@@ -100,6 +114,17 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
 
     private static bool IsInTime(SnapshotHead head, SnapshotSelectionCriteria criteria) =>
         head.TimestampTicks <= criteria.MaxTimeStamp.Ticks && head.TimestampTicks >= criteria.MinTimestamp.GetValueOrDefault().Ticks;
+
+    // The shard checks each change. This spares a fenced writer the upload, and tells it so even if it has nothing to delete.
+    private async Task<StreamInfo> DescribeAsync()
+    {
+        StreamInfo info = await streams.DescribeAsync(persistenceId, cancellation).ConfigureAwait(false);
+        return Writer is null || Writer.AtFence.Epoch == info.Epoch ? info : throw new StreamFencedException(persistenceId, consumer: null);
+    }
+
+    private Task PutAsync(string key, ReadOnlyMemory<byte> data, CancellationToken token) => Writer?.PutAsync(key, data, token) ?? streams.PutBlobAsync(persistenceId, key, data, token);
+
+    private Task DeleteByPrefixAsync(string prefix) => Writer?.DeleteAsync(prefix, cancellation) ?? streams.DeleteBlobsAsync(persistenceId, prefix, cancellation);
 
     private async Task<IEnumerable<long>> ListAsync(SnapshotSelectionCriteria criteria) => (await KeysAsync(Heads).ConfigureAwait(false))
         .Select(SequenceOf).Where(sequence => sequence >= criteria.MinSequenceNr && sequence <= criteria.MaxSequenceNr);
@@ -133,6 +158,7 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
         return read == data.Length ? new SerializedObject(head.Payload) { Data = UnsafeByteOperations.UnsafeWrap(data) } : null;
     }
 
+    // No fence stops this: the head is gone or was refused, and no other head ever names its parts.
     private Task DeletePartsAsync(long sequence, SnapshotHead? head) =>
         head is { Upload.Length: > 0 } ? streams.DeleteBlobsAsync(persistenceId, PartPrefix(sequence, head.Upload), cancellation) : Task.CompletedTask;
 
@@ -144,7 +170,7 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
         {
             if (string.CompareOrdinal(upload, cutoff) < 0 && (await ReadHeadAsync(sequence).ConfigureAwait(false))?.Upload != upload)
             {
-                await streams.DeleteBlobsAsync(persistenceId, PartPrefix(sequence, upload), cancellation).ConfigureAwait(false);
+                await DeleteByPrefixAsync(PartPrefix(sequence, upload)).ConfigureAwait(false);
             }
         }
     }

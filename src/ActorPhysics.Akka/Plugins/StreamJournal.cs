@@ -22,7 +22,6 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
 
     private readonly PluginConnection _connection = ActorPhysicsPersistence.Get(Context.System).Of(Context.Self.Path.Name);
     private readonly PayloadCodec _codec = new(Context.System, config.GetString("serializer"));
-    private readonly KeyedQueue _queue = new();
 
     // The base class calls the plugin's methods while it handles a request, but does not say which actor asked.
     private object? _request;
@@ -42,22 +41,16 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
             return InOrderAsync(persistenceId, async streams => (await streams.DescribeAsync(persistenceId, cancellationToken).ConfigureAwait(false)).LastSequence);
         }
 
-        ReplayMessages replay = Request<ReplayMessages>();
-        WriterClaim claim = _connection.Claims.Add(Context.Watch(replay.PersistentActor), persistenceId);
-        SnapshotSelectionCriteria? newer = _connection.Loads.Take(replay.PersistentActor);
-        return InOrderAsync(persistenceId, async streams =>
+        IActorRef actor = Context.Watch(Request<ReplayMessages>().PersistentActor);
+        if (_connection.Claims.OwnOf(actor, persistenceId) is { } fenced && fenced.TryStartReplay())
         {
-            StreamInfo fenced = await streams.FenceAsync(persistenceId, pin: true, cancellationToken).ConfigureAwait(false);
-            claim.Epoch = fenced.Epoch;
-            if (fenced.DeletedThrough >= replay.FromSequenceNr && newer is not null
-                && await new SnapshotBlobs(streams, persistenceId, cancellationToken).LoadAsync(newer).ConfigureAwait(false) is not null)
-            {
-                throw new InvalidOperationException(
-                    $"Another incarnation of '{persistenceId}' saved a snapshot and deleted the events through {fenced.DeletedThrough} during this recovery. It is fenced now: recover again.");
-            }
+            // A second fence could supersede an incarnation that has saved a snapshot since this one loaded its own.
+            return Task.FromResult(fenced.Writer.AtFence.LastSequence);
+        }
 
-            return fenced.LastSequence;
-        });
+        WriterClaim claim = _connection.Claims.Add(actor, persistenceId);
+        claim.TryStartReplay();
+        return InOrderAsync(persistenceId, async streams => (await claim.FenceAsync(streams, cancellationToken).ConfigureAwait(false)).LastSequence);
     }
 
     public override async Task ReplayMessagesAsync(
@@ -112,6 +105,12 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
         }
     }
 
+    protected override void PreStart()
+    {
+        base.PreStart();
+        _connection.Journal = Self;
+    }
+
     protected override bool AroundReceive(Receive receive, object message)
     {
         _request = message;
@@ -124,7 +123,7 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     {
         if (message is Terminated terminated)
         {
-            _connection.Claims.Remove(terminated.ActorRef);
+            _connection.Claims.StopSharing(terminated.ActorRef);
         }
 
         return message is Terminated;
@@ -132,7 +131,7 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
 
     private T Request<T>() => _request is T request ? request : throw new InvalidOperationException($"Akka.Persistence called the journal outside of {typeof(T).Name}.");
 
-    private Task<T> InOrderAsync<T>(string persistenceId, Func<StreamClient, Task<T>> call) => _queue.RunAsync(persistenceId, () => _connection.CallAsync(call));
+    private Task<T> InOrderAsync<T>(string persistenceId, Func<StreamClient, Task<T>> call) => _connection.Writes.RunAsync(persistenceId, () => _connection.CallAsync(call));
 
     private EncodedWrite Encode(AtomicWrite write)
     {
@@ -166,7 +165,7 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     private Task<Done> StoreAsync(IActorRef actor, EncodedWrite[] writes, CancellationToken cancellation)
     {
         WriterClaim? claim = _connection.Claims.Find(actor, writes[0].PersistenceId);
-        return _queue.RunAsync(writes[0].PersistenceId, () => AppendAsync(writes, claim?.Epoch, cancellation));
+        return _connection.Writes.RunAsync(writes[0].PersistenceId, () => AppendAsync(writes, claim?.Epoch, cancellation));
     }
 
     /// <summary>Appends writes of one persistence id in order, halving a batch until it fits into a command. A failure leaves the later writes unsent.</summary>

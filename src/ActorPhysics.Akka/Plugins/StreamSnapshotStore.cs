@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Protos;
+using ActorPhysics.Client.Streams;
 using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 using Akka.Configuration;
@@ -8,14 +9,21 @@ using Akka.Persistence.Snapshot;
 
 namespace ActorPhysics.Akka.Plugins;
 
-/// <summary>The snapshot-store plugin. A snapshot lives in the shard of its persistence id's events.</summary>
+/// <summary>The snapshot-store plugin. A snapshot lives in the shard of its persistence id's events, and is fenced with them.</summary>
 internal sealed class StreamSnapshotStore : SnapshotStore
 {
+    // The base class answers SnapshotSelectionCriteria.None by itself, but such a recovery must fence too.
+    private static readonly SnapshotSelectionCriteria NoSnapshot = new(maxSequenceNr: -1);
+
     private readonly PluginConnection _connection;
     private readonly PayloadCodec _codec;
     private readonly int _partBytes;
     private readonly KeyedQueue _queue = new();
+    private readonly RecoveryStarts _recoveries = new();
     private bool _isHandlingFailedSave;
+
+    // The claim of the recovery whose request is being handled.
+    private WriterClaim? _recovery;
 
     public StreamSnapshotStore(Config config)
     {
@@ -32,20 +40,28 @@ internal sealed class StreamSnapshotStore : SnapshotStore
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) => _connection.CheckHealthAsync(cancellationToken);
 
-    protected override async Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
+    protected override Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
-        IActorRef asker = Sender;
-        SelectedSnapshot? selected = await InOrderAsync(persistenceId, blobs => blobs.LoadAsync(criteria), cancellationToken).ConfigureAwait(false) is { } found
-            ? new SelectedSnapshot(found.Metadata, _codec.Deserialize(found.Snapshot))
-            : null;
-        _connection.Loads.Note(asker, criteria, selected?.Metadata.SequenceNr ?? 0);
-        return selected;
+        WriterClaim? recovery = _recovery;
+        return _queue.RunAsync(persistenceId, async () =>
+        {
+            // With the fence before the read, a snapshot of an earlier incarnation is either seen or refused.
+            if (recovery is not null)
+            {
+                await _connection.FenceAsync(recovery).ConfigureAwait(false);
+            }
+
+            return criteria.MaxSequenceNr >= 0
+                && await _connection.CallAsync(streams => new SnapshotBlobs(streams, persistenceId, cancellationToken).LoadAsync(criteria)).ConfigureAwait(false) is { } found
+                ? new SelectedSnapshot(found.Metadata, _codec.Deserialize(found.Snapshot))
+                : null;
+        });
     }
 
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         SerializedObject serialized = _codec.Serialize(snapshot);
-        return InOrderAsync(metadata.PersistenceId, blobs => blobs.SaveAsync(metadata, serialized, _partBytes), cancellationToken);
+        return ChangeAsync(metadata.PersistenceId, blobs => blobs.SaveAsync(metadata, serialized, _partBytes), cancellationToken);
     }
 
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
@@ -61,14 +77,42 @@ internal sealed class StreamSnapshotStore : SnapshotStore
     }
 
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        InOrderAsync(persistenceId, blobs => blobs.DeleteAsync(criteria), cancellationToken);
+        ChangeAsync(persistenceId, blobs => blobs.DeleteAsync(criteria), cancellationToken);
 
     protected override bool AroundReceive(Receive receive, object message)
     {
         _isHandlingFailedSave = message is SaveSnapshotFailure;
+        _recovery = null;
+        if (message is LoadSnapshot load && _recoveries.IsStart(Sender))
+        {
+            _recovery = _connection.Claims.Add(Context.Watch(Sender), load.PersistenceId);
+            message = load.Criteria.Equals(SnapshotSelectionCriteria.None) ? new LoadSnapshot(load.PersistenceId, NoSnapshot, load.ToSequenceNr) : load;
+        }
+
         return base.AroundReceive(receive, message);
     }
 
-    private Task<T> InOrderAsync<T>(string persistenceId, Func<SnapshotBlobs, Task<T>> call, CancellationToken cancellation) =>
-        _queue.RunAsync(persistenceId, () => _connection.CallAsync(streams => call(new SnapshotBlobs(streams, persistenceId, cancellation))));
+    protected override bool ReceivePluginInternal(object message)
+    {
+        if (message is Terminated terminated)
+        {
+            _connection.Claims.StopSharing(terminated.ActorRef);
+        }
+
+        return message is Terminated;
+    }
+
+    private async Task ChangeAsync<T>(string persistenceId, Func<SnapshotBlobs, Task<T>> change, CancellationToken cancellation)
+    {
+        WriterClaim? claim = _connection.Claims.Find(Sender, persistenceId);
+        try
+        {
+            await _queue.RunAsync(persistenceId, () => _connection.CallAsync(streams => change(new SnapshotBlobs(streams, persistenceId, cancellation) { Writer = claim?.Writer })))
+                .ConfigureAwait(false);
+        }
+        catch (StreamFencedException refusal)
+        {
+            throw new WriterSupersededException(persistenceId, refusal);
+        }
+    }
 }

@@ -13,7 +13,11 @@ internal static class StreamRequests
     /// <summary>A shard's clock is the log's time in milliseconds, followed by a counter of so many bits.</summary>
     public const int ClockCounterBits = 16;
 
-    private const string Malformed = "This is not a request of the stream machine.";
+    /// <summary>The first version of the machine that checks the epoch of a change to a blob.</summary>
+    public const int BlobEpochVersion = 2;
+
+    public const string Malformed = "This is not a request of the stream machine.";
+
     private const string Negative = "Sequence numbers and limits cannot be negative.";
 
     private static readonly MessageParser<StreamRequest> Parser = StreamRequest.Parser.WithDiscardUnknownFields(true);
@@ -35,7 +39,7 @@ internal static class StreamRequests
     {
         // The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.
         if (!GeneratedMessages.TryParse(Parser, encoded, out request) || request.CalculateSize() != encoded.Length || request.OperationCase == Operation.None
-            || TryGetStream(encoded, out _) == request.Stream.IsEmpty)
+            || TryGetStream(encoded, out _) == request.Stream.IsEmpty || request is { HasBlobEpoch: true, OperationCase: not (Operation.PutBlob or Operation.DeleteBlobs) })
         {
             refusal = Malformed;
             return false;

@@ -16,6 +16,7 @@ public sealed class StreamMachineTests
     private readonly StateStore _store = new();
     private StreamMachine _machine;
     private ulong _nowMs = 1000;
+    private int _version = StreamMachine.Definition.Version;
 
     public StreamMachineTests() => _machine = new StreamMachine(_store);
 
@@ -126,6 +127,7 @@ public sealed class StreamMachineTests
             new() { Stream = Text("s"), Append = new() { Events = { new EventRecord { Data = ByteString.CopyFrom(new byte[StreamLimits.MaxAppendBytes]) } } } },
             new() { Stream = Text("s"), PutBlob = new() { Key = Text("k"), Data = ByteString.CopyFrom(new byte[StreamLimits.MaxBlobBytes + 1]) } },
             new() { Stream = Text("s"), Describe = true },
+            new() { Stream = Text("s"), Fence = new(), BlobEpoch = 0 },
         ];
         byte[] valid = Append("s", 1).ToByteArray();
         byte[][] commands = [.. requests.Select(each => each.ToByteArray()), [], valid[..^1], [.. valid, 8, 1], [.. valid, .. Append("t", 2).ToByteArray()]];
@@ -133,6 +135,41 @@ public sealed class StreamMachineTests
         Assert.All(commands, command => Assert.Equal(MachineOutcome.Refused, _machine.Apply(default, command, new ArrayBufferWriter<byte>())));
         Assert.Equal(0, _store.Count);
         Assert.StartsWith("Streams take no part", CommandValidation.Validate(_machine, new CommandView { Kind = CommandKind.Prepare }, needsKey: true), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Blobs_change_only_under_the_current_epoch()
+    {
+        long stale = Apply(Fence("s")).Head.Epoch, current = Apply(Fence("s")).Head.Epoch;
+
+        Assert.Equal(StreamOutcome.Done, Apply(Put("kept", current)).Outcome);
+        Assert.Equal(StreamOutcome.Fenced, Apply(Put("stale", stale)).Outcome);
+        Assert.Equal(StreamOutcome.Fenced, Apply(new() { Stream = Text("s"), DeleteBlobs = Text(""), BlobEpoch = stale }).Outcome);
+        Assert.Equal(Text("kept"), Ask(new() { Stream = Text("s"), GetBlob = Text("k") }).Blob);
+
+        Apply(new() { Stream = Text("s"), DeleteBlobs = Text(""), BlobEpoch = current });
+        Assert.False(Ask(new() { Stream = Text("s"), GetBlob = Text("k") }).HasBlob);
+    }
+
+    [Fact]
+    public void Until_version_two_is_in_force_the_machine_answers_as_version_one_did()
+    {
+        Assert.True(Apply(Fence("s")).TakesBlobEpoch);
+        _version = 1;
+        StreamReply fence = Apply(Fence("s"));
+        byte[] put = Put("data", fence.Head.Epoch).ToByteArray();
+
+        Assert.Equal(new StreamReply { Outcome = StreamOutcome.Done, Head = fence.Head }, fence);
+        Assert.Equal(MachineOutcome.Refused, _machine.Apply(default, put, new ArrayBufferWriter<byte>()));
+        Assert.Equal([2, 1, 1], new[] { put, Fence("s").ToByteArray(), Append("s", 1).ToByteArray() }.Select(command => _machine.VersionOfCommand(command)));
+    }
+
+    [Fact]
+    public void A_quota_does_not_stop_the_fence_of_a_stream_that_has_only_blobs()
+    {
+        Apply(Put("data", epoch: 0));
+
+        Assert.Equal((false, true), (_machine.MayGrow(Fence("s").ToByteArray()), _machine.MayGrow(Fence("new").ToByteArray())));
     }
 
     [Fact]
@@ -147,6 +184,10 @@ public sealed class StreamMachineTests
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
 
+    private static StreamRequest Fence(string stream) => new() { Stream = Text(stream), Fence = new() };
+
+    private static StreamRequest Put(string data, long epoch) => new() { Stream = Text("s"), PutBlob = new() { Key = Text("k"), Data = Text(data) }, BlobEpoch = epoch };
+
     private static StreamRequest Append(string stream, params long[] sequences) => new()
     {
         Stream = Text(stream),
@@ -159,7 +200,7 @@ public sealed class StreamMachineTests
     private StreamReply Apply(StreamRequest command)
     {
         var result = new ArrayBufferWriter<byte>();
-        Assert.Equal(MachineOutcome.Done, _machine.Apply(new ApplyContext(default, default, new LogTime(_nowMs)), command.ToByteArray(), result));
+        Assert.Equal(MachineOutcome.Done, _machine.Apply(new ApplyContext(default, default, new LogTime(_nowMs)) { MachineVersion = _version }, command.ToByteArray(), result));
         return StreamReply.Parser.ParseFrom(result.WrittenSpan);
     }
 

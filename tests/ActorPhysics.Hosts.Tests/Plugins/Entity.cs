@@ -15,10 +15,10 @@ internal sealed class Entity(IActorRef actor, Recovered recovered)
 
     public IActorRef Actor => actor;
 
-    public static async Task<Entity> StartAsync(ActorSystem system, string id, Recovery? recovery = null, string plugin = "actorphysics")
+    public static async Task<Entity> StartAsync(ActorSystem system, string id, Recovery? recovery = null, string plugin = "actorphysics", string? journal = null)
     {
         var done = new TaskCompletionSource<Recovered>(TaskCreationOptions.RunContinuationsAsynchronously);
-        IActorRef actor = system.ActorOf(Props.Create<EntityActor>(id, recovery ?? Recovery.Default, plugin, done));
+        IActorRef actor = system.ActorOf(Props.Create<EntityActor>(id, recovery ?? Recovery.Default, journal ?? plugin, plugin, done));
         return new Entity(actor, await done.Task.WaitAsync(CommandLine.Patience));
     }
 
@@ -41,14 +41,14 @@ internal sealed class Entity(IActorRef actor, Recovered recovered)
         private List<Rejected> _rejections = [];
         private IActorRef _caller = ActorRefs.Nobody;
 
-        public EntityActor(string id, Recovery recovery, string plugin, TaskCompletionSource<Recovered> done)
+        public EntityActor(string id, Recovery recovery, string journal, string plugin, TaskCompletionSource<Recovered> done)
         {
             (PersistenceId, Recovery, _done) = (id, recovery, done);
-            (JournalPluginId, SnapshotPluginId) = ($"akka.persistence.journal.{plugin}", $"akka.persistence.snapshot-store.{plugin}");
+            (JournalPluginId, SnapshotPluginId) = ($"akka.persistence.journal.{journal}", $"akka.persistence.snapshot-store.{plugin}");
             List<object> events = [];
             SnapshotOffer? snapshot = null;
             Recover<SnapshotOffer>(offer => { snapshot = offer; });
-            Recover<RecoveryCompleted>(_ => done.SetResult(new Recovered(events, snapshot, LastSequenceNr)));
+            Recover<RecoveryCompleted>(_ => { done.TrySetResult(new Recovered(events, snapshot, LastSequenceNr)); });
             RecoverAny(events.Add);
             Command<object[][]>(writes =>
             {

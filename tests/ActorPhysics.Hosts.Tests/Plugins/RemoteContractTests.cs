@@ -48,22 +48,6 @@ public sealed class RemoteContractTests(RemoteFixture fixture) : PluginContract(
     }
 
     [Fact]
-    public async Task A_recovery_fails_if_the_earlier_writer_replaces_events_by_a_snapshot_before_the_fence()
-    {
-        Entity earlier = await WriteAsync(Id, "a", "b");
-
-        // This actor sends the two requests of a recovery one at a time.
-        Entity recovering = await WriteAsync($"{Id}-probe", "x");
-        await recovering.CallAsync<LoadSnapshotResult>(self => self.LoadSnapshot(Id, SnapshotSelectionCriteria.Latest, long.MaxValue));
-        await earlier.SaveAsync("ab");
-        await earlier.DeleteAsync(2);
-
-        await recovering.CallAsync<ReplayMessagesFailure>(self => self.Journal.Tell(new ReplayMessages(1, long.MaxValue, long.MaxValue, Id, recovering.Actor)));
-        Assert.Equal("ab", (await StartAsync()).Recovered.Snapshot?.Snapshot);
-        Assert.Null((await StartAsync(new Recovery(new SnapshotSelectionCriteria(1)))).Recovered.Snapshot);
-    }
-
-    [Fact]
     public async Task Events_past_a_size_limit_or_refused_by_an_adapter_are_rejected_and_the_actor_goes_on()
     {
         // The first is past this node's limit, the second past that of any stream.

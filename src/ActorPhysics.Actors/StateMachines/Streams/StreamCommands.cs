@@ -19,8 +19,9 @@ internal sealed class StreamCommands(StreamTables tables)
     {
         ReadOnlySpan<byte> stream = request.Stream.Span;
         StreamHead head = Tables.HeadOf(stream);
-        return request.OperationCase switch
+        StreamReply reply = request.OperationCase switch
         {
+            Operation.PutBlob or Operation.DeleteBlobs when request.HasBlobEpoch && request.BlobEpoch != head.Epoch => Reply(StreamOutcome.Fenced, head),
             Operation.Fence => Fence(stream, head, request.Fence, context.Time),
             Operation.Delete => Delete(stream, head, request.Delete),
             Operation.SetRetention => SetRetention(stream, head, request.SetRetention, context.Time),
@@ -31,6 +32,8 @@ internal sealed class StreamCommands(StreamTables tables)
             Operation.DeleteBlobs => DeleteBlobs(StreamKeys.Blob(stream, request.DeleteBlobs.Span)),
             _ => throw new ArgumentException($"{request.OperationCase} is no command.", nameof(request)),
         };
+        reply.TakesBlobEpoch = request.OperationCase is Operation.Fence or Operation.Delete && context.MachineVersion >= StreamRequests.BlobEpochVersion;
+        return reply;
     }
 
     /// <summary>The reply is valid until the next command.</summary>

@@ -10,12 +10,13 @@ using Operation = ActorPhysics.Wire.Protos.Streams.StreamRequest.OperationOneofC
 namespace ActorPhysics.Actors.StateMachines.Streams;
 
 /// <summary>The built-in machine <c>stream</c>: append-only streams of events, sharded by name. See docs/design/streams.md.</summary>
-internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState
+internal sealed class StreamMachine(StateStore store)
+    : IPartitionedStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState
 {
     // Caches a little of the store, so it is dropped whenever keys arrive or leave in bulk.
     private StreamCommands? _commands;
 
-    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore("stream", 1, store => new StreamMachine(store));
+    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore("stream", StreamRequests.BlobEpochVersion, store => new StreamMachine(store));
 
     public long? SizeBytes => store.SizeBytes;
 
@@ -30,8 +31,17 @@ internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine
             return StreamRequests.Check(append) is { } limit ? Refused(limit, result) : Done(Commands.Append(context, append), result);
         }
 
-        return StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out string? refusal) ? Done(Commands.Apply(context, request), result) : Refused(refusal, result);
+        if (!StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out string? refusal))
+        {
+            return Refused(refusal, result);
+        }
+
+        // Until a version is in force, its commands get the answer that older members give.
+        return VersionOf(request) > context.MachineVersion ? Refused(StreamRequests.Malformed, result) : Done(Commands.Apply(context, request), result);
     }
+
+    public int VersionOfCommand(ReadOnlySpan<byte> command) =>
+        !AppendView.TryRead(command, out _) && StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out _) ? VersionOf(request) : 1;
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
         StreamRequests.TryRead(query, isQuery: true, out StreamRequest? request, out string? refusal) ? Done(StreamQueries.Answer(Commands.Tables, request), answer) : Refused(refusal, answer);
@@ -52,7 +62,8 @@ internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine
         : StreamRequests.TryRead(command, isQuery: false, out StreamRequest? request, out _) && request.OperationCase switch
         {
             Operation.PutBlob => true,
-            Operation.Fence or Operation.SetRetention => !store.TryGet(StreamKeys.Head(request.Stream.Span), out _),
+            Operation.Fence => !HasHead(request.Stream.Span) && !HasBlobs(request.Stream.Span),
+            Operation.SetRetention => !HasHead(request.Stream.Span),
             Operation.OpenConsumer => Commands.Tables.ConsumerOf(request.Stream.Span, request.OpenConsumer.Name) is null,
             _ => false,
         };
@@ -98,6 +109,8 @@ internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine
         return hasTwo ? new SpaceKey([.. StreamKeys.StreamOf(slow.Key)]) : null;
     }
 
+    private static int VersionOf(StreamRequest request) => request.HasBlobEpoch ? StreamRequests.BlobEpochVersion : 1;
+
     private static MachineOutcome Done(StreamReply reply, IBufferWriter<byte> output)
     {
         int size = reply.CalculateSize();
@@ -110,6 +123,14 @@ internal sealed class StreamMachine(StateStore store) : IPartitionedStateMachine
     {
         Encoding.UTF8.GetBytes(reason, output);
         return MachineOutcome.Refused;
+    }
+
+    private bool HasHead(ReadOnlySpan<byte> stream) => store.TryGet(StreamKeys.Head(stream), out _);
+
+    private bool HasBlobs(ReadOnlySpan<byte> stream)
+    {
+        byte[] prefix = StreamKeys.Blob(stream, []);
+        return store.Scan(prefix, StreamKeys.After(prefix)).MoveNext();
     }
 
     private sealed class Part(byte[] clocks, IStateCapture keys) : IStateCapture
