@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
@@ -100,11 +99,10 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
     private GroupReport ReportOf(in ReportedReplica replica)
     {
         ReplicaActor actor = replica.Actor;
-        ConfigurationTrail trail = actor.Configurations;
         return new GroupReport(
             actor.Epoch,
-            trail.Newest,
-            trail.NewestFrom <= actor.Boundaries.Committed,
+            actor.Configurations.Newest,
+            actor.Engine.Stepper.IsConfigurationFinal,
             KeysOf(actor),
             new ByteSize(actor.Status.SizeBytes),
             (int)Math.Clamp(_rates[actor.Group].PerSecond, 1, int.MaxValue));

@@ -35,7 +35,7 @@ internal static class ReplicaReport
             status.Group, status.Incarnation, name, status.ConfigEpoch, status.LeaderEpoch, status.Leader, actor.NodeOf(status.Leader), LeaderAddress: "", [own, .. peers])
         {
             Configuration = trail.Newest,
-            IsConfigurationCommitted = trail.NewestFrom <= status.Boundaries.Committed,
+            IsConfigurationCommitted = actor.Engine.Stepper.IsConfigurationFinal,
             Ownership = actor.Ownership,
             SizeBytes = (ulong)status.SizeBytes,
             Transactions = actor.Transactions is { IsEmpty: false } transactions ? StatusOf(transactions) : [],

@@ -34,7 +34,7 @@ internal sealed class DesignCard(HostedGroup group)
             + "An entry's coordinate is (group, config epoch, leader epoch, index).",
         $"An entry of the leader's own epoch commits when it is {(IsDurable ? "durable" : "appended")} on {QuorumSummary.Describe(_configuration.Quorums.Rule, QuorumPhase.Commit)}. "
             + "Earlier entries commit with it. The commit certificate lists the acknowledgements."
-            + (IsAssigned ? $" The set changes by compare-and-set in the config group. Below min-in-sync = {_configuration.Quorums.MinInSync}, writes are refused." : ""),
+            + (IsAssigned ? $" The set changes by compare-and-set in the config group. Below min-in-sync = {_configuration.Quorums.MinInSync}, writes are refused and no command commits." : ""),
         Boundaries(),
         Retention(),
         _state.Ownership is { } keys

@@ -7,7 +7,7 @@ namespace ActorPhysics.Protocol.Assignments;
 /// <summary>What the config group has decided for one incarnation of a primary-backup group (docs/design/primary-backup.md).</summary>
 /// <param name="Version">Rises with every change; 0 before the first primary.</param>
 /// <param name="InSync">In ascending order, with the primary; empty once a forced recovery has ended the incarnation. Invariant: each of them durably holds every committed entry.</param>
-/// <param name="Floor">Every in-sync member holds the log through here, so one with less has lost its data. Nothing commits until it is set.</param>
+/// <param name="Floor">Every in-sync member holds the log through here, so one with less has lost its data. It is never above what may be committed, and nothing commits until it is set.</param>
 public sealed record Assignment(
     GroupId Group, GroupIncarnation Incarnation, ulong Version, LeaderEpoch Epoch, ReplicaId Primary, ImmutableArray<ReplicaId> InSync, LogPosition Floor)
 {

@@ -45,7 +45,12 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
         ? $"writes are refused: min-in-sync is {Quorums.MinInSync}, and the in-sync set is only {{{AssignmentText.Nodes(Current.InSync, state.Configuration)}}}"
         : null;
 
-    public string? Obstacle => Shortage ?? (_isUnanswered && !RequiredPeers.All(IsAlive) ? AssignmentText.NoConfigGroup : null);
+    /// <summary>Why strong reads are refused, or null. They need a commit in this epoch, and commands of an earlier one hold that back.</summary>
+    public string? ReadObstacle => state.InSyncThrough.Epoch == state.Epoch && state.LatestCommit?.Frontier.Epoch != state.Epoch && Shortage is { } shortage
+        ? $"{shortage}; so are strong reads, because the last writes in the log may or may not have been acknowledged"
+        : null;
+
+    public string? Obstacle => ReadObstacle ?? Shortage ?? (_isUnanswered && !RequiredPeers.All(IsAlive) ? AssignmentText.NoConfigGroup : null);
 
     /// <summary>Whether a joint configuration must stay, because the set has not moved to the new members yet.</summary>
     public bool DelaysMembership => state.Configuration.Stage == MembershipStage.Joint && !(IsSettled && HasNewMembers && !Current.InSync.Any(IsLeaving));
@@ -58,7 +63,7 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
     private IEnumerable<PeerProgress> RequiredPeers => peers.Where(peer => Required.Contains(peer.Position));
 
     /// <summary>Before its first commit a primary does not know where the trunk ends. An uncommitted configuration may name voters that the next primary lacks.</summary>
-    private bool KnowsTrunk => state.LatestCommit?.Frontier.Epoch == state.Epoch && state.IsConfigurationCommitted;
+    private bool KnowsTrunk => state.IsEpochEstablished && state.IsConfigurationFinal;
 
     private bool HasNewMembers => KnowsTrunk && peers.TrueForAll(peer => peer.Position < 0 || IsLeaving(peer.Peer) || Contains(peer.Peer) || !IsAlive(peer));
 
@@ -66,8 +71,17 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
 
     public bool MaySucceed(ReplicaId replica) => IsSettled && Contains(replica);
 
-    /// <summary>The highest index that may be committed.</summary>
-    public LogIndex CommitFrontier() => Current.Floor == default ? LogIndex.Zero : HeldByAll();
+    /// <summary>Moves <see cref="ReplicaState.InSyncThrough"/> up to what the set holds, and returns the highest index that may be committed.</summary>
+    public LogIndex Advance()
+    {
+        LogIndex held = Current.Floor == default ? LogIndex.Zero : HeldByAll();
+        if (held > state.InSyncThrough.Index && state.Log.EpochAt(held) == state.Epoch)
+        {
+            state.InSyncThrough = new LogPosition(state.Epoch, held);
+        }
+
+        return MinInSyncRules.CommitLimit(state, peers, held, Current.Floor.Index);
+    }
 
     /// <summary>Proposes the set that the peers' progress calls for, unless a change is open.</summary>
     /// <param name="always">Also an unchanged one, to find out whether the config group answers.</param>
@@ -84,7 +98,9 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
         bool setsFirstFloor = Current.Floor == default && state.Log.EpochAt(HeldByAll()) == state.Epoch;
         if (always || setsFirstFloor || !wanted.SequenceEqual(Current.InSync))
         {
-            LogPosition floor = setsFirstFloor ? new(state.Epoch, HeldByAll()) : KnowsTrunk ? state.LatestCommit!.Frontier : Current.Floor;
+            LogPosition floor = setsFirstFloor ? state.Log.PositionAt(MinInSyncRules.CommitLimit(state, peers, HeldByAll(), LogIndex.Zero))
+                : KnowsTrunk && state.LatestCommit?.Frontier is { } committed && committed.Epoch == state.Epoch ? committed
+                : Current.Floor;
             _proposed = Current with { Version = Current.Version + 1, InSync = wanted, Floor = floor };
             Resend();
         }
@@ -120,7 +136,7 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
     /// <returns>Whether the conflict must be ignored for now.</returns>
     public bool Withholds(PeerProgress peer, AppendConflict conflict)
     {
-        bool lacksTrunk = Required.Contains(peer.Position) && peer.Match == LogIndex.Zero && conflict.Hint.Index < LogIndex.Max(Current.Floor.Index, state.Boundaries.Committed);
+        bool lacksTrunk = Required.Contains(peer.Position) && peer.Match == LogIndex.Zero && conflict.Hint.Index < LogIndex.Max(Current.Floor.Index, state.FinalThrough);
         _incomplete = lacksTrunk && !_incomplete.Contains(peer.Peer) ? _incomplete.Add(peer.Peer) : _incomplete;
         return lacksTrunk;
     }
@@ -171,7 +187,7 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
         LogIndex held = state.Boundaries.Durable;
         foreach (PeerProgress peer in peers)
         {
-            held = required.Contains(peer.Position) ? LogIndex.Min(held, peer.Match) : held;
+            held = required.Contains(peer.Position) || IsAwaitedLearner(peer) ? LogIndex.Min(held, peer.Match) : held;
         }
 
         // A config group that was recovered by force may name a replica that is no voter here.
@@ -180,14 +196,20 @@ internal sealed class InSyncSet(ReplicaState state, List<PeerProgress> peers, As
 
     private bool Belongs(PeerProgress peer) => Contains(peer.Peer)
         ? peer.Position >= 0 && IsAlive(peer) && !_incomplete.Contains(peer.Peer) && !(IsLeaving(peer.Peer) && !IsLeaving(state.Self) && HasNewMembers)
-        : _joining.Contains(peer.Peer) && peer.Match >= state.Boundaries.Committed;
+        : _joining.Contains(peer.Peer) && peer.Match >= state.FinalThrough;
 
     // Under load a backup never draws level by itself, so commits wait for it once one append closes the gap.
     private bool MayJoin(PeerProgress peer) =>
-        !Contains(peer.Peer) && KnowsTrunk && peer.Position >= 0 && !IsLeaving(peer.Peer) && IsAlive(peer)
-        && peer.Mode == ReplicationMode.Replicate && peer.Match.Plus((ulong)state.Options.MaximumBatchEntries) >= state.Boundaries.Committed;
+        !Contains(peer.Peer) && KnowsTrunk && peer.Position >= 0 && !IsLeaving(peer.Peer) && IsOneAppendBehind(peer);
+
+    // Likewise a learner, whose copy is to stand in for that of a voter from the joint stage on.
+    private bool IsAwaitedLearner(PeerProgress peer) =>
+        peer.Position < 0 && Quorums.MinInSync > 1 && state.Configuration.Target?.Find(peer.Peer) is { Votes: true } && IsOneAppendBehind(peer);
+
+    private bool IsOneAppendBehind(PeerProgress peer) =>
+        IsAlive(peer) && peer.Mode == ReplicationMode.Replicate && peer.Match.Plus((ulong)state.Options.MaximumBatchEntries) >= state.FinalThrough;
 
     private bool IsAlive(PeerProgress peer) => peer.Connected && peer.IsLive(state.Now, state.PeerTimeout * (Current.Floor == default ? FoundingTimeouts : 1));
 
-    private bool IsLeaving(ReplicaId replica) => state.Configuration is { Stage: MembershipStage.Joint, Target: { } target } && target.Find(replica) is not { Votes: true };
+    private bool IsLeaving(ReplicaId replica) => MinInSyncRules.IsLeaving(state.Configuration, replica);
 }

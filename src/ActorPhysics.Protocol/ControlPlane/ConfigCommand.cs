@@ -57,7 +57,11 @@ public sealed record MergeShards(string Space, ShardId Left) : ConfigCommand;
 /// <summary>A group's placement shall change.</summary>
 /// <param name="ByOperator">Whether a person asked for it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BeginMove(PlacementMove Move, bool ByOperator) : ConfigCommand;
+public sealed record BeginMove(PlacementMove Move, bool ByOperator) : ConfigCommand
+{
+    /// <summary>The move repairs a group that a handoff waits for, so it must not wait for the handoff.</summary>
+    internal bool DuringHandoff { get; init; }
+}
 
 /// <summary>A move ended; its group's configuration is now this one.</summary>
 /// <param name="Configuration">The group's settled configuration.</param>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Ownership;
@@ -179,6 +180,15 @@ public sealed record ConfigState
     internal Assignment AssignmentOf(GroupId group, GroupIncarnation incarnation) =>
         Assignments.GetValueOrDefault(group, []).FirstOrDefault(each => each.Incarnation == incarnation)
         ?? new Assignment(group, incarnation, Version: 0, LeaderEpoch.None, ReplicaId.None, [], Floor: default);
+
+    /// <summary>Whether what the group commits is as durable as its space promises. After a forced recovery it is not, until it has members again.</summary>
+    internal bool HasPromisedCopies(GroupRecord group)
+    {
+        GroupConfiguration configuration = group.Configuration;
+        return configuration.Quorums.IsAssigned
+            ? AssignmentOf(group.Group, configuration.Incarnation).InSync.Length >= configuration.Quorums.MinInSync
+            : !group.BeganAnew || configuration.Quorums.Members.Length > group.Charter.Founding.Quorums.Members.Length / 2;
+    }
 
     internal ConfigState With(Assignment next) => this with
     {

@@ -20,7 +20,7 @@ internal static class GroupRules
             return other.Move == move ? (state, ConfigResult.Unchanged) : (state, ConfigResult.Busy($"{other.Id} of {move.Group} is under way"));
         }
 
-        if (group.Stage == GroupStage.Founding || state.HandoffOf(move.Group) is not null)
+        if (group.Stage == GroupStage.Founding || (state.HandoffOf(move.Group) is not null && !command.DuringHandoff))
         {
             return (state, ConfigResult.Busy(group.Stage == GroupStage.Founding ? $"{move.Group} is being founded" : $"{state.HandoffOf(move.Group)!.Id} concerns {move.Group}"));
         }

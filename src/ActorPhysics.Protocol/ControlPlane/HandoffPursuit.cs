@@ -25,11 +25,14 @@ internal sealed class HandoffPursuit(ControlDesk desk)
             case HandoffStage.Founding when IsKnownNotToDivide(handoff.Giver) || IsKnownNotToDivide(handoff.Taker):
                 desk.Propose(new CancelHandoff(handoff.Id), handoff.Id.Value);
                 break;
-            case HandoffStage.Founding when handoff.IsMerge && desk.SightOf(handoff.Giver) is not null && desk.SightOf(handoff.Taker) is not null:
+            case HandoffStage.Founding when handoff.IsMerge && desk.SightOf(handoff.Giver) is not null && desk.SightOf(handoff.Taker) is not null && IsTakerDurable(handoff):
                 desk.Propose(new NoteServing(handoff.Taker), handoff.Taker.Value);
                 break;
             case HandoffStage.Founding:
                 // The taker is founded like any group; when it serves the stage is over.
+                break;
+            case HandoffStage.Freezing when !IsTakerDurable(handoff):
+                // The giver goes on serving the keys until the taker can accept them.
                 break;
             case HandoffStage.Freezing:
                 Freeze(handoff);
@@ -48,6 +51,8 @@ internal sealed class HandoffPursuit(ControlDesk desk)
     public void Clear() => _since.Clear();
 
     private bool IsKnownNotToDivide(GroupId group) => desk.SightOf(group)?.Report.Keys is { Divides: false };
+
+    private bool IsTakerDurable(Handoff handoff) => desk.State.HasPromisedCopies(desk.State.Groups[handoff.Taker]);
 
     /// <summary>Has the giver hand out, and notes what proves that it did.</summary>
     private void Freeze(Handoff handoff)
@@ -93,7 +98,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
         && desk.SightOf(handoff.Giver)?.Report.Keys?.Range?.Intersect(handoff.Range) is not null;
 
     /// <summary>
-    /// The taker owns the keys, so the giver drops them. Either may have begun anew from a survivor that knows less: a taker that lacks the keys fetches them once
+    /// The giver drops the keys once the taker has them with all promised copies. Either may have begun anew from a survivor that knows less: a taker that lacks the keys fetches them once
     /// more, as long as there is a parcel, and a giver that took them for its own again hands them out once more.
     /// </summary>
     private void Release(Handoff handoff)
@@ -112,7 +117,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
         bool mayHaveParcel = giver.Report.Keys is { } keys && (keys.Outgoing == handoff.Id || keys.Version < handoff.Version);
         bool mayLack = desk.State.Groups[handoff.Taker].BeganAnew && mayHaveParcel;
         bool isTaken = !mayLack || (desk.SightOf(handoff.Taker) is { } taker && (Owns(taker.Report.Keys, handoff) || Fetch(handoff, taker)));
-        if (isTaken && desk.Order(giver.Leader, new ReleaseOrder(handoff.Giver, handoff.Id)))
+        if (isTaken && IsTakerDurable(handoff) && desk.Order(giver.Leader, new ReleaseOrder(handoff.Giver, handoff.Id)))
         {
             desk.Propose(new FinishHandoff(handoff.Id), handoff.Id.Value);
         }

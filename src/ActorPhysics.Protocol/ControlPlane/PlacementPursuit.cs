@@ -90,9 +90,12 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         foreach (PlacementMove move in PlacementPlanner.Plan(view, desk.Policy.Placement, desk.WallTime).Moves)
         {
             bool rests = _resting.TryGetValue(move.Group, out MonotonicTime until) && desk.Now < until;
-            if (!rests && desk.State.HandoffOf(move.Group) is null && desk.State.Groups[move.Group].Stage == GroupStage.Serving)
+            bool isInHandoff = desk.State.HandoffOf(move.Group) is not null;
+            GroupRecord group = desk.State.Groups[move.Group];
+            bool isNeededNow = move.Reason is PlacementReason.LostReplica or PlacementReason.MissingReplica && !desk.State.HasPromisedCopies(group);
+            if (!rests && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving)
             {
-                desk.Propose(new BeginMove(move, ByOperator: false), move.Group.Value);
+                desk.Propose(new BeginMove(move, ByOperator: false) { DuringHandoff = isInHandoff }, move.Group.Value);
             }
         }
     }

@@ -103,6 +103,9 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>The newest commit that this replica has heard of. Its log may end before it.</summary>
     internal CommitCertificate? LatestCommit => _state.LatestCommit;
 
+    /// <inheritdoc cref="ReplicaState.IsConfigurationFinal"/>
+    internal bool IsConfigurationFinal => _state.IsConfigurationFinal;
+
     internal ClockDriftBound ClockDrift => _state.Options.ClockDrift;
 
     internal bool IsFounder(ReplicaId replica) =>

@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Replication;
@@ -11,7 +12,7 @@ namespace ActorPhysics.Protocol.Membership;
 /// <summary>
 /// The leader's side of membership changes (Raft §6; seed §5.1.2): which change may begin, and which step of the one under way is due. It keeps
 /// nothing: what is left to do stands in the newest configuration of the log, so that the next leader goes on where this one stopped. One
-/// configuration follows another only when the former is committed and the leader has committed in its own epoch, so two changes never overlap.
+/// configuration follows another only when the former is final, and so is an entry of the leader's own epoch, so two changes never overlap.
 /// </summary>
 internal sealed class MembershipDriver(ReplicaState state)
 {
@@ -64,7 +65,7 @@ internal sealed class MembershipDriver(ReplicaState state)
         && successor is not null && successor.Match >= state.Configurations.NewestFrom;
 
     // A leader that has not committed in its own epoch may be unaware of a later configuration (the single-server bug of 2015 has the same root).
-    private bool MayGoOn => state.IsConfigurationCommitted && state.LatestCommit is { } commit && commit.Frontier.Epoch == state.Epoch;
+    private bool MayGoOn => state.IsConfigurationFinal && state.IsEpochEstablished;
 
     /// <summary>
     /// The halves are joined only when everybody who will vote has caught up and the new half has a living quorum: from then on the group cannot
@@ -98,7 +99,8 @@ internal sealed class MembershipDriver(ReplicaState state)
         {
             // The primary alone can commit, but the joint stage ends only when the set has moved to members that stay. A group below its minimum may still be repaired.
             int staying = target.Members.Count(member => member.Votes && living.Contains(configuration.Quorums.PositionOf(member.Replica)));
-            return staying >= Math.Min(configuration.Quorums.MinInSync, living.Count);
+            return staying >= Math.Min(configuration.Quorums.MinInSync, living.Count)
+                && (configuration.Quorums.MinInSync == 1 || MinInSyncRules.KeepsCopies(state, peers, target));
         }
 
         return configuration.Quorums.IsCommitQuorum(living);

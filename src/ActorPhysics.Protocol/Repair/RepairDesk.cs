@@ -25,7 +25,7 @@ internal sealed class RepairDesk(ReplicaState state, LeaderReads reads)
 
     public void Confirm()
     {
-        if (_waiting.Count == 0 || state.LatestCommit?.Frontier.Epoch != state.Epoch)
+        if (_waiting.Count == 0 || !state.IsEpochEstablished)
         {
             return;
         }

@@ -35,7 +35,8 @@ internal sealed class DurabilityMonitor(Observatory observatory) : Monitor(obser
             }
         }
 
-        bool held = silent.IsEmpty ? arithmetic.IsCommitQuorum(holders) : arithmetic.MeetsEveryElectionQuorum(holders.Union(silent));
+        // Nobody is elected where the config group assigns the primary.
+        bool held = silent.IsEmpty || quorums.IsAssigned ? arithmetic.IsCommitQuorum(holders) : arithmetic.MeetsEveryElectionQuorum(holders.Union(silent));
         if (!held && end != default)
         {
             Report(Symptom.CommittedNotDurable, InvariantNames.CommitQuorumDurability, $"{end} is committed and durably held only by {quorums.Describe(holders)}");

@@ -92,6 +92,12 @@ internal sealed class MembershipMonitor(Observatory observatory) : Monitor(obser
     {
         BookedConfiguration former = Book.InForceBelow(leader.Memory, proposed.At.Index);
         Require(former, proposed, leader.Id.ToString());
+        if (former.Configuration.Quorums.MinInSync > 1)
+        {
+            RequireHeldBySet(leader, former, proposed);
+            return;
+        }
+
         if (!Observatory.Trunk.IsTrunk(former.At))
         {
             Report(Symptom.ChangesOverlap, InvariantNames.MembershipSafety, $"{leader.Id} proposes {proposed} over {former}, which is wet");
@@ -105,6 +111,23 @@ internal sealed class MembershipMonitor(Observatory observatory) : Monitor(obser
         {
             Report(Symptom.ChangesOverlap, InvariantNames.MembershipSafety,
                 $"{leader.Id} proposes {proposed} before anything was committed in {proposed.At.Epoch}; the trunk ends at {Observatory.Trunk.End}");
+        }
+    }
+
+    /// <summary>Commands that wait for copies keep a primary from committing. It is enough that every possible successor has the former configuration and the primary's epoch.</summary>
+    private void RequireHeldBySet(Subject primary, BookedConfiguration former, BookedConfiguration proposed)
+    {
+        LogIndex needed = proposed.At.Index;
+        while (needed > former.At.Index && primary.Memory.At(needed.Previous)?.Epoch == proposed.At.Epoch)
+        {
+            needed = needed.Previous;
+        }
+
+        var position = new LogPosition(proposed.At.Epoch, needed);
+        ImmutableArray<ReplicaId> inSync = primary.Actor!.Engine.Stepper.Assignment?.InSync ?? [];
+        if (Observatory.Subjects.FirstOrDefault(each => inSync.Contains(each.Id) && !each.OwesRepair && !each.Vouches(position)) is { } lacking)
+        {
+            Report(Symptom.ChangesOverlap, InvariantNames.MembershipSafety, $"{primary.Id} proposes {proposed} while the in-sync member {lacking} lacks {position}");
         }
     }
 

@@ -50,6 +50,7 @@ internal sealed class Observatory
             _membership,
             new LeaderCompletenessMonitor(this),
             new DurabilityMonitor(this),
+            new CopiesMonitor(this),
             new StateMonitor(this),
             new BoundaryMonitor(this),
             new TrimMonitor(this),
@@ -81,9 +82,6 @@ internal sealed class Observatory
 
     /// <summary>Hears of every change of a role; null when nobody listens.</summary>
     public Action<Subject, LineRole>? RoleTaken { get; set; }
-
-    /// <summary>Hears of every entry of this group whose result a client is told; null when nobody listens.</summary>
-    public Action<LogPosition>? Acknowledged { get; set; }
 
     public WorldTime Now => _events.Now;
     public TraceHash Hash => _hash;
@@ -229,12 +227,6 @@ internal sealed class Observatory
 
         if (reply is ClientReply.Applied applied)
         {
-            // A retry whose session has moved here gets the place that its command had in the former group.
-            if (applied.Place.Coordinate.Group == Configuration.Group)
-            {
-                Acknowledged?.Invoke(applied.Place.Coordinate.Position);
-            }
-
             foreach (Monitor monitor in MonitorsOf(subject))
             {
                 monitor.Told(subject, applied.Frontier);

@@ -98,6 +98,13 @@ internal sealed class SimulatedReplica : ISupervisionListener
         Subject.RollBack();
     }
 
+    /// <summary>Its journal and snapshots are gone while the process is down. The node still knows that it has run.</summary>
+    public void LoseDisk()
+    {
+        Restore(new SimulatedDisk(_node.Condition, watcher: null));
+        _ranBefore = true;
+    }
+
     /// <summary>Its process is gone, with all that it had not made durable.</summary>
     public void Crash(Randomness.SeededRandom random)
     {

@@ -3,6 +3,7 @@ using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces;
@@ -35,7 +36,7 @@ internal sealed class SpaceFaults(SpaceRun run, IReadOnlyList<SimulatedNode> nod
             {
                 if (!_healed && TryApply(fault))
                 {
-                    _counts[fault.GetType().Name] = _counts.GetValueOrDefault(fault.GetType().Name) + 1;
+                    Count(fault.GetType().Name);
                     run.Trace?.Struck(fault);
                 }
             });
@@ -145,6 +146,8 @@ internal sealed class SpaceFaults(SpaceRun run, IReadOnlyList<SimulatedNode> nod
         }
     }
 
+    private void Count(string fault) => _counts[fault] = _counts.GetValueOrDefault(fault) + 1;
+
     private Partition? Resolve(Partition partition)
     {
         if (partition is { From: not 0, To: not 0 })
@@ -171,6 +174,11 @@ internal sealed class SpaceFaults(SpaceRun run, IReadOnlyList<SimulatedNode> nod
         // A failure from before the healing may come to light after it.
         if (!node.IsRunning)
         {
+            if (!_healed && (run.Driver as ConfigDriver)?.Losses.TryLose(node) == true)
+            {
+                Count("LostDisk");
+            }
+
             Start(node, version);
         }
     });

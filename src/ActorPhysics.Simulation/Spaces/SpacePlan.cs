@@ -34,6 +34,9 @@ public sealed record SpacePlan(
     /// <summary>Above 0, the space has assigned authority. The other spaces of the run stay elected.</summary>
     public int MinInSync { get; init; }
 
+    /// <summary>How many of a hundred crashes cost the node the disk of its primary-backup replicas.</summary>
+    internal int LostDisksPercent { get; init; }
+
     public int Nodes => World.Group.Nodes;
 }
 

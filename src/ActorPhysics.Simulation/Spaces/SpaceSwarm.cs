@@ -79,7 +79,7 @@ public static class SpaceSwarm
         };
     }
 
-    /// <summary>A small primary-backup space under the shipped config group. Some seeds add moves and splits, transactions with an elected space, effects or levels.</summary>
+    /// <summary>A small primary-backup space under the shipped config group. Some seeds add lost disks, moves and splits, transactions with an elected space, effects or levels.</summary>
     public static SpacePlan DrawAssigned(ulong seed)
     {
         SeededRandom random = SeededRandom.For(seed, AssignedPurpose);
@@ -115,12 +115,13 @@ public static class SpaceSwarm
                 Changes = random.OneIn(2) ? [] : [.. control.Changes.Where(change => change.Wish != ControlWish.CreateOther).Select(change => change with { At = change.At + start })],
             },
         };
-        return random.Below(8) switch
+        plan = random.Below(8) switch
         {
             0 or 1 => TransactionPlan.MayAdd(plan),
             2 => plan with { World = Swarm.WithLevels(plan.World) },
             _ => plan,
         };
+        return plan with { LostDisksPercent = random.Pick([0, 50, 100]) };
     }
 
     private static SpacePlan DrawControlled(ulong seed, SeededRandom random)

@@ -22,7 +22,7 @@ internal static class ConfigCommandMapping
             SplitShard = new() { Space = split.Space, Shard = split.Shard.Value, At = split.At is { } at ? SpaceMapping.ToMessage(at) : null },
         },
         MergeShards merge => new() { MergeShards = new() { Space = merge.Space, Left = merge.Left.Value } },
-        BeginMove begin => new() { BeginMove = new() { Move = ConfigRecordMapping.ToMessage(begin.Move), ByOperator = begin.ByOperator } },
+        BeginMove begin => new() { BeginMove = new() { Move = ConfigRecordMapping.ToMessage(begin.Move), ByOperator = begin.ByOperator, DuringHandoff = begin.DuringHandoff } },
         FinishMove finish => new() { FinishMove = ToMessage(finish) },
         NoteServing note => new() { NoteServing = new() { Group = note.Group.Value } },
         NoteConfiguration note => new() { NoteConfiguration = new() { Configuration = ConfigurationMapping.ToMessage(note.Configuration) } },
@@ -61,7 +61,9 @@ internal static class ConfigCommandMapping
             case Case.MergeShards:
                 return new MergeShards(reading.Text(message.MergeShards.Space), reading.Shard(message.MergeShards.Left));
             case Case.BeginMove:
-                return ConfigRecordMapping.FromMessage(message.BeginMove.Move, reading) is { } move ? new BeginMove(move, message.BeginMove.ByOperator) : null;
+                return ConfigRecordMapping.FromMessage(message.BeginMove.Move, reading) is { } move
+                    ? new BeginMove(move, message.BeginMove.ByOperator) { DuringHandoff = message.BeginMove.DuringHandoff }
+                    : null;
             case Case.FinishMove:
                 return FromMessage(message.FinishMove, reading);
             case Case.NoteServing:

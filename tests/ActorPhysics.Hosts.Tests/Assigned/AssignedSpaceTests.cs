@@ -27,6 +27,9 @@ public sealed class AssignedSpaceTests
         await pair.PutAsync("k", new byte[] { 1 });
         await strict.PutAsync("k", new byte[] { 2 });
 
+        // A backup that has not heard of the commit could not tell that the write has two copies.
+        await HostCluster.UntilAsync(async () => (await Failover.StatusAsync(client)).All(group => group.Replicas[0].Committed == group.Replicas[0].Appended));
+
         await Failover.KillPrimaryAsync(client, groups: 3, cluster.KillAsync, cluster.StartAsync);
 
         await HostCluster.UntilAsync(async () => (await client.Transactions.ExecuteAsync([orders.Add("a", -5), ledger.Add("b", 5)])).Fate == TransactionFate.Committed);

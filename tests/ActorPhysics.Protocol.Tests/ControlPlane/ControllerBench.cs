@@ -1,4 +1,6 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
@@ -7,12 +9,12 @@ using ActorPhysics.Protocol.Sessions;
 namespace ActorPhysics.Protocol.Tests.ControlPlane;
 
 /// <summary>A config controller on its own: a test steps its inputs one by one and looks at what it asks for.</summary>
-public abstract class ControllerBench
+public abstract class ControllerBench(bool plans = false)
 {
     private static readonly SpaceSettings Orders = new() { Name = "orders", Specification = "kv", InitialShards = 1 };
     private ulong _index;
 
-    private protected ConfigController Controller { get; } = new(new ConfigPolicy { Plans = false });
+    private protected ConfigController Controller { get; } = new(new ConfigPolicy { Plans = plans });
 
     private protected List<ConfigEffect> Effects { get; } = [];
 
@@ -21,7 +23,17 @@ public abstract class ControllerBench
     private protected static GroupReport Led(GroupRecord group, ulong epoch) =>
         new(new LeaderEpoch(epoch), group.Configuration, IsCommitted: true, Keys: null, default, Load: 1);
 
-    private protected ConfigState Founding()
+    private protected static GroupConfiguration Anew(GroupRecord group, ulong incarnation, params NodeId[] nodes)
+    {
+        GroupConfiguration former = group.Configuration;
+        Member[] members = [.. nodes.Select((node, place) => new Member(new ReplicaId(former.HighestReplica.Value + (ulong)place + 1), node, MemberRole.Voter))];
+        ReplicaId[] voters = [.. members.Select(member => member.Replica)];
+        QuorumRule rule = former.Quorums.IsAssigned ? new AssignedRule([.. voters], former.Quorums.MinInSync) : new MajorityRule([.. voters]);
+        QuorumSystem quorums = QuorumSystem.TryCreate(rule, former.FailureModel, out _)!;
+        return GroupConfiguration.Create(former.Group, new GroupIncarnation(incarnation), former.Epoch.Next, [.. members], quorums, former.FailureModel);
+    }
+
+    private protected ConfigState Founding(SpaceSettings? space = null)
     {
         ConfigState state = ConfigState.Empty;
         for (ulong id = 1; id <= 3; id++)
@@ -29,7 +41,7 @@ public abstract class ControllerBench
             state = After(state, new RegisterNode(new NodeId(id), $"n{id}", $"n{id}:1", default, 1));
         }
 
-        return After(state, new CreateSpace(Orders));
+        return After(state, new CreateSpace(space ?? Orders));
     }
 
     private protected ConfigState After(ConfigState state, ConfigCommand command)

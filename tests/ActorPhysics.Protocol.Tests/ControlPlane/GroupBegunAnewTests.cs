@@ -1,6 +1,5 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
@@ -153,14 +152,6 @@ public sealed class GroupBegunAnewTests : ControllerBench
         Report(Second, Led(anew.Groups[handoff.Taker], epoch: 3) with { Keys = new KeysReport(default, null, default, default, true) });
         Assert.DoesNotContain(Sent(), sent => sent.Order is ReleaseOrder);
         Assert.Contains(Sent(), sent => sent.Order is FetchOrder);
-    }
-
-    private static GroupConfiguration Anew(GroupRecord group, ulong incarnation, params NodeId[] nodes)
-    {
-        GroupConfiguration former = group.Configuration;
-        Member[] members = [.. nodes.Select((node, place) => new Member(new ReplicaId(former.HighestReplica.Value + (ulong)place + 1), node, MemberRole.Voter))];
-        QuorumSystem quorums = QuorumSystem.TryCreate(new MajorityRule([.. members.Select(member => member.Replica)]), former.FailureModel, out _)!;
-        return GroupConfiguration.Create(former.Group, new GroupIncarnation(incarnation), former.Epoch.Next, [.. members], quorums, former.FailureModel);
     }
 
     private GroupRecord Serving(out ConfigState serving)

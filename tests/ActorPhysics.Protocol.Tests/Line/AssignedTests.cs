@@ -19,11 +19,14 @@ public sealed class AssignedTests
 {
     private static readonly ReplicaId One = new(1);
     private static readonly ReplicaId Two = new(2);
+    private static readonly ReplicaId Three = new(3);
 
     private ConfigState _config = ConfigState.Empty.With(new Assignment(Groups.Id, Groups.Incarnation, 2, new LeaderEpoch(1), Two, [One, Two], At(1, 1)));
     private ReplicaUnderTest _replica = Holding(epoch: 1, [At(1, 1)], Pair());
 
     private Assignment Decided => _config.AssignmentOf(Groups.Id, Groups.Incarnation);
+
+    private MembershipStage Stage => _replica.Line.Configurations.Newest.Stage;
 
     private ulong Committed => _replica.Line.Boundaries.Committed.Value;
 
@@ -237,6 +240,86 @@ public sealed class AssignedTests
     }
 
     [Fact]
+    public void Below_min_in_sync_a_command_commits_only_when_its_second_copy_is_back_and_reads_go_on_without_it()
+    {
+        LoseBackupDuringWrite();
+        _replica.Step(new EntriesApplied(_replica.Now, new LogIndex(2)));
+        Read();
+        Assert.Equal(2UL, Committed);
+        Assert.Single(_replica.Effects.OfType<ServeReads>());
+
+        _replica.Step(new PeerConnected(_replica.Now, Two));
+        Acknowledge(3);
+
+        Assert.Equal(3UL, Committed);
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 3)]
+    public void A_new_primary_below_min_in_sync_serves_strong_reads_only_if_its_commands_are_known_to_be_committed(ulong floor, ulong committed)
+    {
+        _config = _config.With(Decided with { Primary = One, InSync = [One], Floor = At(1, floor) });
+        _replica = Holding(epoch: 1, [At(1, 1), At(1, 2)], Pair(minInSync: 2));
+        BecomePrimary();
+        Read();
+
+        Assert.Equal(committed, Committed);
+        Assert.Equal(committed == 0, _replica.Effects.OfType<RefuseRequests>().Any(refused => refused.Detail!.Contains("so are strong reads", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void The_first_floor_does_not_cover_a_command_that_has_one_copy()
+    {
+        (_config, _replica) = (ConfigState.Empty, Holding(epoch: 1, [], Pair(minInSync: 2)));
+        BecomePrimary();
+        Write();
+        _replica.Step(new PeerDisconnected(_replica.Now, Two));
+        Answer();
+        Answer();
+
+        Assert.Equal((1UL, At(2, 1)), (Committed, Decided.Floor));
+    }
+
+    [Fact]
+    public void A_lost_backup_is_replaced_although_a_command_holds_back_every_commit()
+    {
+        LoseBackupDuringWrite();
+        ChangeMembers(One, Three);
+        Acknowledge(4, Three);
+        Assert.Equal((MembershipStage.Learning, 2UL), (Stage, Committed));
+
+        _replica.Fire(LineTimer.Heartbeat);
+
+        Assert.Equal((MembershipStage.Joint, 4UL), (Stage, Committed));
+    }
+
+    [Fact]
+    public void A_backup_leaves_only_when_its_successor_holds_every_committed_command()
+    {
+        _replica = Holding(epoch: 1, [At(1, 1)], Pair(minInSync: 2));
+        BecomePrimary();
+        Acknowledge(2);
+        ChangeMembers(One, Three);
+        Write();
+        Acknowledge(4);
+        Acknowledge(3, Three);
+        _replica.Fire(LineTimer.Heartbeat);
+        Assert.Equal((MembershipStage.Learning, 4UL), (Stage, Committed));
+
+        // Commits wait for the learner now, or it would never draw level under load.
+        Write();
+        Acknowledge(5);
+        Assert.Equal(4UL, Committed);
+
+        Acknowledge(5, Three);
+        Write();
+        Acknowledge(7);
+
+        Assert.Equal((MembershipStage.Joint, 6UL), (Stage, Committed));
+    }
+
+    [Fact]
     public void A_commit_certificate_needs_every_member_of_the_set_that_it_names()
     {
         BecomePrimary();
@@ -303,5 +386,24 @@ public sealed class AssignedTests
         _replica.Persist();
     }
 
-    private void Acknowledge(ulong index) => _replica.Hear(new AppendAccepted(_replica.From(2, 2), new LogIndex(index)));
+    private void Read() => _replica.Step(new ReadRequested(_replica.Now, ReadLevel.Strong, [new RequestToken(2, 1)]));
+
+    private void LoseBackupDuringWrite()
+    {
+        _replica = Holding(epoch: 1, [At(1, 1)], Pair(minInSync: 2));
+        BecomePrimary();
+        Acknowledge(2);
+        Write();
+        _replica.Step(new PeerDisconnected(_replica.Now, Two));
+        Answer();
+    }
+
+    private void ChangeMembers(params ReplicaId[] voters)
+    {
+        var target = new MembershipTarget([.. voters.Select(voter => new Member(voter, new NodeId(voter.Value), MemberRole.Voter))], new AssignedRule([.. voters], 2));
+        _replica.Step(new MembershipRequested(_replica.Now, new RequestToken(5, 5), _replica.Configuration.Epoch, target));
+        _replica.Persist();
+    }
+
+    private void Acknowledge(ulong index, ReplicaId? from = null) => _replica.Hear(new AppendAccepted(_replica.From((from ?? Two).Value, 2), new LogIndex(index)));
 }

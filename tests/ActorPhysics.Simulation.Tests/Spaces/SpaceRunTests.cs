@@ -138,7 +138,7 @@ public sealed class SpaceRunTests
     {
         SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 30).Select(seed => SpaceSwarm.DrawAssigned((ulong)seed)));
 
-        Assert.True(happened["PrimaryAssigned"] > 40 && happened["InSyncChanged"] > 40, string.Join(", ", happened));
+        Assert.True(happened["PrimaryAssigned"] > 40 && happened["InSyncChanged"] > 40 && happened["LostDisk"] > 0, string.Join(", ", happened));
     }
 
     [Fact]

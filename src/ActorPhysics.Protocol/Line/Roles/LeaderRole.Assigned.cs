@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.Line.Effects;
 
 namespace ActorPhysics.Protocol.Line.Roles;
 
@@ -28,7 +29,7 @@ internal sealed partial class LeaderRole
 
         if (_inSync.Shortage is not null)
         {
-            // They will commit with too few copies, so they must not be acknowledged.
+            // They commit when enough copies are back, which may take longer than any client waits.
             Roles.Applier.AbandonWetWrites(State.Self);
         }
 
@@ -74,5 +75,16 @@ internal sealed partial class LeaderRole
         _reads.Confirm();
         SendRoundIfWanted();
         AdvanceCommit();
+        if (_inSync!.ReadObstacle is not null)
+        {
+            _reads.RefuseAll(Refusal.Unavailable);
+        }
+    }
+
+    /// <summary>Commands wait for copies. Repairs and changes of members bring those, so they must not wait for a commit.</summary>
+    private void GoOnWithoutCommit()
+    {
+        _repairs.Confirm();
+        GoOnWithMembership();
     }
 }

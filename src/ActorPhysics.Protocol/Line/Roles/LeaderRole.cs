@@ -87,6 +87,7 @@ internal sealed partial class LeaderRole : Role
 
     public override void Leave()
     {
+        State.InSyncThrough = default;
         _reads.RefuseAll(Refusal.Unavailable);
         Roles.Applier.AbandonWetWrites(State.Leader);
         if (_transfer is { } transfer)
@@ -256,6 +257,12 @@ internal sealed partial class LeaderRole : Role
     public override void OnRead(ReadRequested read)
     {
         Stir();
+        if (_inSync?.ReadObstacle is { } obstacle)
+        {
+            State.Emit(new RefuseRequests(read.Requests, Refusal.Unavailable, State.Self, obstacle));
+            return;
+        }
+
         if (read.Level == ReadLevel.Lease)
         {
             _reads.ServeByLease(read.Requests);
@@ -351,9 +358,15 @@ internal sealed partial class LeaderRole : Role
         }
 
         LogIndex frontier = State.Configuration.Quorums.CommitFrontier(_held);
-        frontier = _inSync?.CommitFrontier() ?? frontier;
+        LogPosition inSyncBefore = State.InSyncThrough;
+        frontier = _inSync?.Advance() ?? frontier;
         if (frontier <= State.Boundaries.Committed || State.Log.EpochAt(frontier) != State.Epoch)
         {
+            if (State.InSyncThrough != inSyncBefore)
+            {
+                GoOnWithoutCommit();
+            }
+
             return;
         }
 

@@ -185,8 +185,22 @@ internal sealed class ReplicaState
     /// <summary>The group has committed entries and this log is empty: only other empty replicas would elect it, and found a second group.</summary>
     private bool LacksHistory => Lineage.IsConfirmed && Log.End == LogIndex.Zero;
 
-    /// <summary>Whether the newest configuration is on the trunk: no other one can follow before that.</summary>
+    /// <summary>Whether the newest configuration is on the trunk.</summary>
     public bool IsConfigurationCommitted => Configurations.NewestFrom <= Boundaries.Committed;
+
+    /// <summary>
+    /// On a primary: its last own entry that the whole in-sync set holds. It is ahead of C only while commands wait for <c>min-in-sync</c> copies.
+    /// </summary>
+    public LogPosition InSyncThrough { get; set; }
+
+    /// <summary>No later leader prunes the log through here.</summary>
+    public LogIndex FinalThrough => LogIndex.Max(Boundaries.Committed, InSyncThrough.Index);
+
+    /// <summary>Whether no later leader can take the newest configuration back: no other one can follow before that.</summary>
+    public bool IsConfigurationFinal => Configurations.NewestFrom <= FinalThrough;
+
+    /// <summary>Whether an entry of this epoch is final. Until then a leader does not know which entries of earlier epochs are.</summary>
+    public bool IsEpochEstablished => LatestCommit?.Frontier.Epoch == Epoch || InSyncThrough.Epoch == Epoch;
 
     /// <summary>Whether the trunk says that this replica, a member once, is none any more. What is wet above that cannot bring it back.</summary>
     public bool IsRemoved => Configurations.InForceAt(Boundaries.Committed).HasRemoved(Self);
@@ -420,6 +434,7 @@ internal sealed class ReplicaState
         Boundaries = other.Boundaries.Fork();
         LatestCommit = other.LatestCommit;
         HeldCommit = other.HeldCommit;
+        InSyncThrough = other.InSyncThrough;
         Snapshot = other.Snapshot;
         Damage = other.Damage;
         VoteFloor = other.VoteFloor;
@@ -466,6 +481,7 @@ internal sealed class ReplicaState
         digest.Add(Boundaries.View);
         digest.Add(LatestCommit);
         digest.Add(HeldCommit);
+        digest.Add(InSyncThrough.Index);
         digest.Add(Snapshot);
         digest.Add(Damage is { } damage ? damage.PromiseLost ? 2UL : 1UL : 0UL);
         digest.Add(VoteFloor);

@@ -26,7 +26,6 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
             foreach (Assignment assignment in book.State.Assignments.Values.SelectMany(ofGroup => ofGroup))
             {
                 Observatory group = run.Find(assignment.Group)!.Observatory;
-                group.Acknowledged ??= entry => RequireCopies(group, entry);
                 _groups.Add((group, assignment));
             }
 
@@ -57,18 +56,9 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
         .Select(each => $"{each.Assignment.Group} stays at {each.Assignment}")
         .FirstOrDefault();
 
-    private static void RequireCopies(Observatory group, LogPosition entry)
-    {
-        int copies = group.Subjects.Count(subject => subject.Vouches(entry));
-        if (copies < group.Configuration.Quorums.MinInSync)
-        {
-            group.Report(Symptom.CommittedNotDurable, InvariantNames.CommitQuorumDurability, $"{entry} is acknowledged with {copies} copies, fewer than min-in-sync");
-        }
-    }
-
     private static void CheckDisk(Observatory group, Assignment assignment, Subject subject)
     {
-        if (assignment.InSync.Contains(subject.Id) && !subject.Vouches(group.Trunk.End))
+        if (assignment.InSync.Contains(subject.Id) && !subject.IsRolledBack && !subject.Vouches(group.Trunk.End))
         {
             group.Report(Symptom.CommittedNotDurable, InvariantNames.CommitQuorumDurability, $"{group.Trunk.End} is committed, and {subject} lacks it under {assignment}");
         }

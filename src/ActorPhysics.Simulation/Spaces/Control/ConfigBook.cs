@@ -5,6 +5,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Protocol.Placement;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Wire.Commands;
@@ -150,12 +151,14 @@ internal sealed class ConfigBook(SimulatedGroup group)
 
         foreach (Handoff handoff in State.Handoffs.Values)
         {
-            Require(State.Groups.GetValueOrDefault(handoff.Giver) is { Move: null } && State.Groups.GetValueOrDefault(handoff.Taker) is { Move: null },
-                $"after {asked} a group of {handoff.Id} is gone, or its members are to change meanwhile");
+            Require(IsAtRestOrInRepair(handoff.Giver) && IsAtRestOrInRepair(handoff.Taker), $"after {asked} a group of {handoff.Id} is gone, or is to be moved meanwhile");
         }
 
         bool isRead = ConfigCodec.TryRead(ConfigCodec.Encode(State.Parts), out ConfigParts? parts, out string? complaint);
         Require(isRead && ConfigState.TryRestore(parts!, out complaint) is not null, $"after {asked} the state cannot be restored: {complaint}");
+
+        bool IsAtRestOrInRepair(GroupId group) =>
+            State.Groups.GetValueOrDefault(group) is { Move: null or { ByOperator: false, Move.Reason: PlacementReason.LostReplica or PlacementReason.MissingReplica } };
     }
 
     private void Require(bool holds, string detail)

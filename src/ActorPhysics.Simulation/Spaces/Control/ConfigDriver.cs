@@ -31,11 +31,14 @@ internal sealed class ConfigDriver : ISpaceDriver
         (_run, _plan, _random) = (run, plan, random);
         _book = new ConfigBook(run.Find(SpaceRun.ConfigGroup)!);
         _assignments = new AssignmentJudge(run, _book);
+        Losses = new DiskLosses(run, _book);
         _operator = new SpaceOperator(run, _book, random.Fork());
         _mover = new ReplicaMover(run, random.Fork());
     }
 
     public ConfigState State => _book.State;
+
+    public DiskLosses Losses { get; }
 
     public bool IsIdle => _operator.IsIdle && Unfinished() is null;
 

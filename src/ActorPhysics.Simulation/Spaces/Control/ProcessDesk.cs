@@ -49,11 +49,17 @@ internal sealed class ProcessDesk : IProcessDesk, INodeDirectory, ISupervisionLi
             this,
             [.. node.Space.Find(SpaceRun.ConfigGroup)!.Founding.Members.Select(member => member.Node)],
             Reported);
-        _door = new ProcessDoor(node, new OrderDesk(SpaceRun.ConfigGroup, group => node.Find(group)?.Actor, _hosting, courier, () => _reporter, () => _actor));
+        var replacer = new ReplicaReplacer(loop, Requests, new LocalReplicas(node), _hosting);
+        _door = new ProcessDoor(node, new OrderDesk(SpaceRun.ConfigGroup, group => node.Find(group)?.Actor, _hosting, courier, () => _reporter, () => _actor), replacer);
         Requests.Door = _door;
         Assignments = new AssignmentClient(Requests, SpaceRun.ConfigGroup, () => node.Space.Nodes.Select(known => known.Node).OrderBy(known => known != node.Node));
         _outboxes = node.Space.Outside is { } outside ? new OutboxActors(outside, Requests, loop, this, node.Effects) : null;
         _reporter.Start();
+        if (node.Space.Plan.MinInSync > 0)
+        {
+            replacer.Start();
+        }
+
         if (node.Space.Plan.Transactions is { } transactions)
         {
             new TransactionWarden(
@@ -106,7 +112,9 @@ internal sealed class ProcessDesk : IProcessDesk, INodeDirectory, ISupervisionLi
     {
         Moved(replica);
         _reporter.Nudge();
-        if (change.Role == LineRole.Retired)
+
+        // A lost replica stays in the book until it is replaced.
+        if (change.Role == LineRole.Retired && replica.Actor is not { IsLost: true })
         {
             _hosting.Retired(replica.Group.Founding.Group, replica.Subject.Id);
         }

@@ -15,7 +15,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Spaces.Control;
 
 /// <summary>Where the requests of nodes come into a process and its answers go out, as at the door of the shipped node.</summary>
-internal sealed class ProcessDoor(ControlledNode node, OrderDesk orders) : IRequestReplies
+internal sealed class ProcessDoor(ControlledNode node, OrderDesk orders, ReplicaReplacer replacer) : IRequestReplies
 {
     private readonly SortedDictionary<ulong, Caller> _callers = [];
     private ulong _last;
@@ -57,6 +57,10 @@ internal sealed class ProcessDoor(ControlledNode node, OrderDesk orders) : IRequ
         if (OrderDesk.AreOfKind(request.Kind))
         {
             orders.Accept(caller, request);
+        }
+        else if (request.Kind == RequestKind.ReplaceLostReplica)
+        {
+            replacer.Accept(caller, request);
         }
         else if (node.Find(request.Group) is not { Actor: { } actor } replica)
         {

@@ -1,0 +1,104 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Quorums;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Placement;
+
+namespace ActorPhysics.Protocol.Tests.ControlPlane;
+
+/// <summary>A merge of two shards whose taker has fewer copies than its space promises.</summary>
+public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
+{
+    private ConfigState _state = ConfigState.Empty;
+
+    private Handoff Merge => _state.Handoffs.Values.Single();
+
+    private GroupRecord Taker => _state.Groups[Merge.Taker];
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void The_giver_stops_serving_only_if_the_taker_can_take_writes(int inSync, bool handsOut)
+    {
+        Begin(new AssignedShape(MinInSync: 2), replicas: 2);
+        SetInSync(inSync);
+        Run();
+
+        Assert.Equal(handsOut, Sent().Any(sent => sent.Order is HandOutOrder));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void The_giver_drops_the_keys_only_if_the_taker_has_min_in_sync(int inSync, bool releases)
+    {
+        Begin(new AssignedShape(MinInSync: 2), replicas: 2);
+        Publish();
+        SetInSync(inSync);
+        Run();
+
+        Assert.Equal(releases, Sent().Any(sent => sent.Order is ReleaseOrder));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void The_giver_drops_the_keys_only_if_a_recovered_taker_has_a_majority_of_its_replicas_again(int members, bool releases)
+    {
+        Begin(MajorityShape.Instance, replicas: 3);
+        Publish();
+        Recover(members);
+        Run();
+
+        Assert.Equal(releases, Sent().Any(sent => sent.Order is ReleaseOrder));
+    }
+
+    [Fact]
+    public void A_taker_that_the_handoff_waits_for_is_repaired_meanwhile()
+    {
+        Begin(new AssignedShape(MinInSync: 2), replicas: 2);
+        Recover(members: 1);
+        SetInSync(1);
+        Run();
+        OrdersAfter(new ConfigPolicy().PlanEvery);
+
+        BeginMove repair = Assert.Single(Effects.OfType<ProposeCommand>().Select(proposed => proposed.Command).OfType<BeginMove>());
+        Assert.IsType<AddReplica>(After(_state, repair).Groups[Merge.Taker].Move!.Move);
+        Assert.Equal(ConfigOutcome.Busy, _state.Apply(new BeginMove(repair.Move, ByOperator: false), default).Item2.Outcome);
+    }
+
+    private void Begin(QuorumShape quorums, int replicas)
+    {
+        _state = Founding(new SpaceSettings { Name = "orders", Specification = "kv", InitialShards = 2, Replicas = replicas, Quorums = quorums });
+        _state = _state.Groups.Keys.Aggregate(_state, (state, group) => After(state, new NoteServing(group)));
+        _state = After(_state, new MergeShards("orders", _state.Spaces["orders"].Map.Shards[0].Id));
+        _state = After(_state, new NoteServing(Merge.Taker));
+    }
+
+    private void Publish()
+    {
+        var freeze = new HandoffFreeze(new Coordinate(Merge.Giver, new ConfigEpoch(1), new LeaderEpoch(1), new LogIndex(5)), new byte[] { 1 }, 10, 7);
+        _state = After(After(_state, new NoteFrozen(Merge.Id, freeze)), new PublishHandoff(Merge.Id));
+    }
+
+    private void Recover(int members) =>
+        _state = After(_state, new NoteConfiguration(Anew(Taker, incarnation: 5, [.. Taker.Configuration.Members.Take(members).Select(member => member.Node)])));
+
+    private void SetInSync(int count)
+    {
+        var voters = Taker.Configuration.Quorums.Members;
+        _state = _state.With(new Assignment(Taker.Group, Taker.Configuration.Incarnation, 3, new LeaderEpoch(1), voters[0], voters[..count], default));
+    }
+
+    private void Run()
+    {
+        Controller.Step(new OfficeTaken(Now, _state), Effects);
+        var keys = new KeysReport(Merge.Version, KeyRange.All, default, default, Divides: true);
+        foreach (NodeId node in _state.Nodes.Keys)
+        {
+            Report(node, [.. _state.Groups.Values.Where(group => group.Configuration.Members[0].Node == node)
+                .Select(group => Led(group, epoch: 1) with { Keys = group.Group == Merge.Taker ? keys : null })]);
+        }
+    }
+}
