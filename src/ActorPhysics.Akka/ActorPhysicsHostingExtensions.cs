@@ -35,14 +35,18 @@ public static class ActorPhysicsHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
-        if (builder.Setups.OfType<PhysicsSetup>().Any())
+        HostedNode? replaced = builder.Setups.OfType<HostedNode>().FirstOrDefault(node => node.IsDefault);
+        if (replaced is null && builder.Setups.OfType<PhysicsSetup>().Any())
         {
-            throw new PhysicsConfigurationException("WithActorPhysics was called twice: an actor system has one node");
+            throw new PhysicsConfigurationException(
+                "WithActorPhysics was called twice, or after WithActorPhysicsPersistence had configured a node from its option Node or from HOCON: an actor system has one node");
         }
 
         Config application = builder.Configuration.GetOrElse(Config.Empty);
-        bool formsCluster = application.IsEmpty || !application.HasPath("akka.actor.provider");
-        Config config = SystemDefaults.AddTo(TypedOptions.Over(options, application));
+        Config config = SystemDefaults.AddTo(TypedOptions.Over(options, replaced is null ? application : SystemDefaults.ResetRoles(application)));
+        HostedNode hosted = replaced ?? new HostedNode { Options = options };
+        (hosted.Options, hosted.IsDefault, hosted.FormsCluster) = (options, false, application.IsEmpty || !application.HasPath("akka.actor.provider"));
+        builder.Setups.RemoveWhere(setup => setup is PhysicsSetup or DatabaseSetup);
         builder.AddHocon(config, HoconAddMode.Prepend);
         builder.AddSetup(builder.Setups.OfType<MultiDataOptionsSetup>().FirstOrDefault() ?? new MultiDataOptionsSetup());
         builder.AddSetup(new DatabaseSetup(config));
@@ -55,9 +59,15 @@ public static class ActorPhysicsHostingExtensions
         {
             Complete = (setup, system) => options.Registrations.ForEach(register => register(setup, ServicesOf(system))),
         });
+        if (replaced is not null)
+        {
+            return builder;
+        }
+
+        builder.AddSetup(hosted);
         builder.WithHealthCheck("actorphysics.live", (system, _, cancellation) => NodeHealthChecks.LiveAsync(system.GetActorPhysics(), cancellation), tags: ["live"]);
         builder.WithHealthCheck("actorphysics.ready", (system, _, cancellation) => NodeHealthChecks.ReadyAsync(system.GetActorPhysics(), cancellation), tags: ["ready"]);
-        return builder.StartActors((system, registry) => StartAsync(system, registry, options, formsCluster && builder.ActorRefProvider.IsEmpty));
+        return builder.StartActors((system, registry) => StartAsync(system, registry, hosted.Options, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
     }
 
     private static async Task StartAsync(ActorSystem system, IActorRegistry registry, ActorPhysicsOptions options, bool formsCluster)

@@ -29,6 +29,9 @@ public sealed class ActorPhysicsOptions
     /// <summary>False for a system that only uses the groups of others.</summary>
     public bool? TakesReplicas { get; set; }
 
+    /// <summary>True if each member of the Akka cluster is meant to run a single node, with leases and persistent actors of its own. Otherwise these fail in such a cluster.</summary>
+    public bool? IsIndependent { get; set; }
+
     /// <summary>The <c>host:port</c> at which the node serves the command line and <c>ActorPhysicsClient</c>.</summary>
     public string? ClientAddress { get; set; }
 

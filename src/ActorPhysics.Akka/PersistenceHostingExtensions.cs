@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Plugins;
 using Akka.Configuration;
 using Akka.Hosting;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
@@ -11,7 +12,7 @@ public sealed class ActorPhysicsPersistenceOptions
     /// <summary>The client addresses (<c>host:port</c>) of a cluster of either host. Empty to use the node of this actor system.</summary>
     public IList<string> ContactPoints { get; set; } = [];
 
-    /// <summary>The node to start in this actor system. By default a single node, unless there are contact points or <c>WithActorPhysics</c> was called before.</summary>
+    /// <summary>The node to start in this actor system. By default that of <c>WithActorPhysics</c>; without that call and without contact points, a single node.</summary>
     public ActorPhysicsOptions? Node { get; set; }
 
     /// <summary>The space of the events and snapshots. <c>akka-persistence</c> by default.</summary>
@@ -30,7 +31,7 @@ public sealed class ActorPhysicsPersistenceOptions
 /// <summary>The Akka.Persistence plugins for Akka.Hosting.</summary>
 public static class PersistenceHostingExtensions
 {
-    /// <summary>Keeps the events and snapshots of persistent actors in ActorPhysics. Call it after any calls that configure remoting, clustering or the node.</summary>
+    /// <summary>Keeps the events and snapshots of persistent actors in ActorPhysics. Call it after any calls that configure remoting or clustering.</summary>
     /// <exception cref="PhysicsConfigurationException">The options contradict each other. Other mistakes fail the start of the host.</exception>
     public static AkkaConfigurationBuilder WithActorPhysicsPersistence(this AkkaConfigurationBuilder builder, Action<ActorPhysicsPersistenceOptions>? configure = null)
     {
@@ -52,13 +53,31 @@ public static class PersistenceHostingExtensions
         }
 
         Config config = builder.Configuration.GetOrElse(Config.Empty).WithFallback(ActorPhysicsPersistence.DefaultConfiguration());
-        if (options.Node is not null || (config.GetStringList($"{Journal}.contact-points").Count == 0 && !builder.Setups.OfType<PhysicsSetup>().Any()))
+        if (options.Node is not null || config.GetStringList($"{Journal}.contact-points").Count == 0)
         {
-            ActorPhysicsOptions node = options.Node ?? new ActorPhysicsOptions();
-            node.NeedsConfigGroup = !config.HasPath("actorphysics.groups");
-            builder.WithActorPhysics(node);
+            UseNode(builder, options.Node, config);
         }
 
         return builder.WithExtension<ActorPhysicsPersistence>();
+    }
+
+    private static void UseNode(AkkaConfigurationBuilder builder, ActorPhysicsOptions? given, Config config)
+    {
+        bool addsNode = given is not null || !builder.Setups.OfType<PhysicsSetup>().Any();
+
+        // A node that nothing describes leaves no setting that another could contradict: it gets its config group only when it starts.
+        bool isDefault = addsNode && given is null && !NodeDefaults.NamesNodes(config);
+        if (addsNode)
+        {
+            ActorPhysicsOptions options = given ?? new ActorPhysicsOptions();
+            options.NeedsConfigGroup = !isDefault && !config.HasPath("actorphysics.groups");
+            builder.WithActorPhysics(options);
+        }
+
+        if (builder.Setups.OfType<HostedNode>().FirstOrDefault() is { } node)
+        {
+            node.KeepsJournal = true;
+            node.IsDefault |= isDefault;
+        }
     }
 }

@@ -46,10 +46,11 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     internal PhysicsNode(ExtendedActorSystem system, PhysicsSetup setup)
     {
         _system = system;
-        system.Settings.InjectTopLevelFallback(Plugins.NodeDefaults.For(system.Settings.Config).WithFallback(PhysicsSettings.ReferenceFor(system.Settings.Config)));
+        system.Settings.InjectTopLevelFallback(Plugins.NodeDefaults.For(system.Settings).WithFallback(PhysicsSettings.ReferenceFor(system.Settings.Config)));
         Settings = PhysicsSettings.Read(system.Settings.Config);
         setup.Complete?.Invoke(setup, system);
         SystemChecks.Run(system, Settings);
+        SingleNode = SingleNodeGuard.StartIfNeeded(system, Settings);
         NodeDiscovery.StartIfConfigured(system, Settings.Options);
         Wal.OtherStoreCheck.Run(system, Settings);
         if (Settings.Journal == Wal.WalSettings.Plugin)
@@ -84,6 +85,9 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// <exception cref="Persistence.JournalUnfitException">The journal cannot keep replicas.</exception>
     /// <exception cref="PhysicsConfigurationException">A group cannot be as it is configured, or the settings contradict the stored data.</exception>
     public Task Started => _started.Task;
+
+    /// <summary>Null if no other member of an Akka cluster can conflict with this node.</summary>
+    internal SingleNodeGuard? SingleNode { get; }
 
     Hosting.Configuration.NodeOptions IMonitoredNode.Options => Settings.Options;
 

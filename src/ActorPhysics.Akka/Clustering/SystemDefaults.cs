@@ -36,12 +36,22 @@ internal static class SystemDefaults
             config = config.WithFallback($"{ProviderKey} = \"{typeof(ReplicaAwareDowning).AssemblyQualifiedName}\"");
         }
 
-        return $"akka.cluster.roles = [{string.Join(", ", roles.Distinct(StringComparer.Ordinal).Select(HoconTree.Quote))}]" + config;
+        return WithRoles(config, roles);
+    }
+
+    /// <summary>Prepares a result of <see cref="AddTo"/>, which the application may have changed since, for the settings of another node.</summary>
+    public static Config ResetRoles(Config config)
+    {
+        IEnumerable<string> roles = config.GetStringList("akka.cluster.roles").Except([ReplicaAwareDowning.ReplicaRole, ReplicaAwareDowning.ProviderRole], StringComparer.Ordinal);
+        return WithRoles(config, config.GetString(ProviderKey) == typeof(ReplicaAwareDowning).AssemblyQualifiedName ? roles.Append(ReplicaAwareDowning.ProviderRole) : roles);
     }
 
     /// <summary>Whether the resolver's strategy is Akka's default.</summary>
     public static bool CountsAllMembers(Config config) =>
         config.GetString(StrategyKey, "keep-majority") == "keep-majority" && string.IsNullOrEmpty(config.GetString(ReplicaAwareDowning.RoleKey));
+
+    private static Config WithRoles(Config config, IEnumerable<string> roles) =>
+        $"akka.cluster.roles = [{string.Join(", ", roles.Distinct(StringComparer.Ordinal).Select(HoconTree.Quote))}]" + config;
 
     // The settings are not validated yet, and this must not throw.
     private static bool MayHoldReplicas(Config config) =>

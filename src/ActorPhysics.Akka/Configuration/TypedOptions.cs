@@ -23,7 +23,7 @@ internal static class TypedOptions
         (long Id, string Address)[] nodes = options.DiscoveryService is null
             ? [.. options.Nodes.Select((address, index) => (index + 1L, address))]
             : [(self, options.Address ?? RemotingAddress(application))];
-        int founders = options.Founders ?? Math.Clamp(nodes.Length, 1, DefaultVoters);
+        int founders = FoundersOf(options);
         string members = string.Join(", ", Enumerable.Range(1, founders));
         bool hasGroups = options.HasGroups;
         (string Name, string Machine, long Id)[] groups = hasGroups ? [.. options.Groups, ("config", ConfigSettings.MachineName, ConfigGroup)] : [];
@@ -33,7 +33,8 @@ internal static class TypedOptions
             ("cluster.discovery", Text(options.DiscoveryService)),
             ("cluster.nodes", List(nodes, node => $"id = {node.Id}, address = {Quote(node.Address)}")),
             ("node.id", options.NodeId is null ? null : $"{self}"),
-            ("node.takes-replicas", options.TakesReplicas is { } takes ? takes ? "on" : "off" : null),
+            ("node.takes-replicas", Switch(options.TakesReplicas)),
+            ("node.independent", Switch(options.IsIndependent)),
             ("node.client-address", Text(options.ClientAddress)),
             ("journal.connection-string", Text(options.ConnectionString)),
             ("journal.provider-name", Text(options.ProviderName)),
@@ -52,6 +53,8 @@ internal static class TypedOptions
         // With passive connections, a restarted node may never hear a peer that dialled it at the same moment.
         return WithRemoting(config, self).WithFallback($"{Tcp} {{ maximum-frame-size = 4 MiB, tcp-reuse-addr = off }}\nakka.remote.use-passive-connections = off");
     }
+
+    public static int FoundersOf(ActorPhysicsOptions options) => options.Founders ?? Math.Clamp(options.Nodes.Count, 1, DefaultVoters);
 
     private static void Check(ActorPhysicsOptions options, Config application)
     {
@@ -103,6 +106,8 @@ internal static class TypedOptions
 
         return $"{Setting("hostname")}:{Setting("port")}";
     }
+
+    private static string? Switch(bool? value) => value is { } isOn ? isOn ? "on" : "off" : null;
 
     private static string? Text(string? value) => value is null ? null : Quote(value);
 

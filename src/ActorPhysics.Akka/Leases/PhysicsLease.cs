@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Platform;
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
 using Akka;
@@ -23,6 +24,7 @@ public sealed class PhysicsLease : Lease
     private readonly Lock _gate = new();
     private readonly LeaseClaim _claim;
     private readonly ILoggingAdapter _log;
+    private readonly SingleNodeGuard? _guard;
     private Task _lastCall = Task.CompletedTask;
     private Holding? _holding;
 
@@ -31,6 +33,8 @@ public sealed class PhysicsLease : Lease
     public PhysicsLease(LeaseSettings settings, ExtendedActorSystem system)
         : this(settings, ClaimOf(settings, system.GetActorPhysics()), Logging.GetLogger(system, typeof(PhysicsLease)))
     {
+        _guard = system.GetActorPhysics().SingleNode?.AddUser();
+
         // Singletons and shards do not wait for their Release. If it were cut off, their successors would wait for the timeout.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExitingDone, $"finish-lease-{settings.LeaseName}", async () =>
         {
@@ -46,7 +50,10 @@ public sealed class PhysicsLease : Lease
     /// Null unless the lease is held. Each acquisition gets a higher token than all before it. Read it once when the work begins, send it with every
     /// write, and let the receiver refuse a token lower than one it has seen.
     /// </summary>
-    public long? FencingToken => _claim.Held?.Token;
+    public long? FencingToken => Held?.Token;
+
+    // A conflict counts at once, before the heartbeat's task has ended the term.
+    private LeaseTerm? Held => _guard?.Conflict is null ? _claim.Held : null;
 
     /// <summary>The lease of a cluster singleton on this member.</summary>
     /// <param name="manager">The singleton's <c>Context.Parent</c>.</param>
@@ -56,13 +63,13 @@ public sealed class PhysicsLease : Lease
     public static PhysicsLease OfShard(ActorSystem system, string typeName, string shardId, string configPath = ConfigPath) =>
         OfMember(system, $"shard-{typeName}-{shardId}", configPath);
 
-    public override bool CheckLease() => _claim.Held is not null;
+    public override bool CheckLease() => Held is not null;
 
     public override Task<bool> Acquire() => Acquire(leaseLostCallback: null);
 
     /// <summary>False while another holds the lease. After a holder has died, it is false for <c>heartbeat-timeout</c> from this instance's next attempt.</summary>
     /// <param name="leaseLostCallback">Called once if the lease ends without <see cref="Release"/>. While the lease is held, a new callback replaces the old.</param>
-    /// <exception cref="LeaseException">The group did not answer within <c>lease-operation-timeout</c>, or refused.</exception>
+    /// <exception cref="LeaseException">The group did not answer within <c>lease-operation-timeout</c>, or refused, or another member has leases of its own.</exception>
     public override Task<bool> Acquire(Action<Exception>? leaseLostCallback)
     {
         lock (_gate)
@@ -70,6 +77,7 @@ public sealed class PhysicsLease : Lease
             Task<bool>? call = null;
             return call = EnqueueAsync("acquired", async cancellation =>
             {
+                await (_guard?.CheckAsync(cancellation) ?? ValueTask.CompletedTask).ConfigureAwait(false);
                 LeaseTerm? term = await _claim.AcquireAsync(cancellation).ConfigureAwait(false);
                 if (term is null)
                 {
@@ -145,11 +153,20 @@ public sealed class PhysicsLease : Lease
     private async Task KeepAsync(Holding holding)
     {
         Task renewal = Task.CompletedTask;
+        string reason = "it was not renewed in time.";
         Exception? trouble = null;
         TimeSpan interval = Settings.TimeoutSettings.HeartbeatInterval;
         while (holding.Term.Remaining is { Ticks: > 0 } remaining)
         {
-            await Task.Delay(remaining < interval ? remaining + TimeSpan.FromMilliseconds(1) : interval).ConfigureAwait(false);
+            CancellationToken nextConflict = _guard?.NextConflict ?? CancellationToken.None;
+            if (_guard?.Conflict is { } conflict)
+            {
+                holding.Term.End();
+                (reason, trouble) = (conflict, null);
+                break;
+            }
+
+            await Task.Delay(remaining < interval ? remaining + TimeSpan.FromMilliseconds(1) : interval, nextConflict).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (renewal.IsCompleted && _claim.Held == holding.Term)
             {
                 trouble = renewal.Exception?.InnerException;
@@ -161,11 +178,11 @@ public sealed class PhysicsLease : Lease
             }
         }
 
-        await ReportLossAsync(holding, trouble).ConfigureAwait(false);
+        await ReportLossAsync(holding, reason, trouble).ConfigureAwait(false);
         await renewal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task ReportLossAsync(Holding holding, Exception? trouble)
+    private async Task ReportLossAsync(Holding holding, string reason, Exception? trouble)
     {
         (Task Acquired, Action<Exception> OnLost)? listener;
         lock (_gate)
@@ -177,7 +194,7 @@ public sealed class PhysicsLease : Lease
         {
             // Akka's contract: no callback before the task of its Acquire has completed.
             await (listener?.Acquired ?? Task.CompletedTask).ConfigureAwait(false);
-            listener?.OnLost(new LeaseException($"The lease '{Settings.LeaseName}' is lost: it was not renewed in time.", trouble));
+            listener?.OnLost(new LeaseException($"The lease '{Settings.LeaseName}' is lost: {reason}", trouble));
         }
         catch (Exception failure)
         {

@@ -25,6 +25,11 @@ internal static class NodeHealthChecks
             return HealthCheckResult.Unhealthy("the node is starting");
         }
 
+        if (node.SingleNode?.Conflict is { } conflict)
+        {
+            return HealthCheckResult.Unhealthy(conflict);
+        }
+
         NodeStatus status = await node.GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false);
         Health health = status.Groups.Any(group => group.Replicas.Any(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired }))
             ? Health.OfNode(status)

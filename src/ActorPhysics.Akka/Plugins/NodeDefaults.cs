@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Configuration;
+using Akka.Actor;
 using Akka.Configuration;
 
 namespace ActorPhysics.Akka.Plugins;
@@ -7,23 +8,39 @@ namespace ActorPhysics.Akka.Plugins;
 internal static class NodeDefaults
 {
     private const string FrameSize = "akka.remote.dot-netty.tcp.maximum-frame-size";
-    private static readonly string[] TopologyKeys = ["groups", "config.group", "cluster.nodes", "cluster.discovery", "node.id"];
 
-    /// <summary>The plugins' own defaults and, for a single node that exists only for them, a config group. The founders of a cluster are never guessed.</summary>
-    public static Config For(Config system)
+    /// <summary>The plugins' own defaults and, for a node that exists only for them, a config group.</summary>
+    public static Config For(Settings system)
     {
         Config defaults = ActorPhysicsPersistence.DefaultConfiguration();
-        bool isChosen = system.GetString("akka.persistence.journal.plugin") == ActorPhysicsPersistence.JournalId;
-        if (!isChosen || TopologyKeys.Any(key => system.HasPath($"actorphysics.{key}")))
+        if (Sets(system.Config, "groups", "config.group") || FoundersOf(system) is not { } founders)
         {
             return defaults;
         }
 
         // The frame size bounds commands even without remoting. A system with remoting has read it already.
         return defaults.WithFallback($$"""
-            actorphysics.groups = [ { id = {{TypedOptions.ConfigGroup}}, name = config, machine = config, members = [1] } ]
+            actorphysics.groups = [ { id = {{TypedOptions.ConfigGroup}}, name = config, machine = config, members = [{{string.Join(", ", Enumerable.Range(1, founders))}}] } ]
             actorphysics.config.group = {{TypedOptions.ConfigGroup}}
-            {{(system.HasPath(FrameSize) ? "" : $"{FrameSize} = 4 MiB")}}
+            {{(system.Config.HasPath(FrameSize) ? "" : $"{FrameSize} = 4 MiB")}}
             """);
     }
+
+    /// <summary>Whether the configuration names other nodes, or a way to find them.</summary>
+    public static bool NamesNodes(Config config) => Sets(config, "cluster.nodes", "cluster.discovery");
+
+    /// <summary>Null if the plugins need no config group, or nothing says who founds it. The founders of a cluster are never guessed.</summary>
+    private static int? FoundersOf(Settings system)
+    {
+        Config config = system.Config;
+        if (system.Setup.Get<HostedNode>() is { HasValue: true, Value: { KeepsJournal: true, Options: var options } node }
+            && (node.IsDefault || config.GetStringList($"{ActorPhysicsPersistence.JournalId}.contact-points").Count == 0))
+        {
+            return options.Founders is null && options.Nodes.Count == 0 && NamesNodes(config) ? null : TypedOptions.FoundersOf(options);
+        }
+
+        return config.GetString("akka.persistence.journal.plugin") == ActorPhysicsPersistence.JournalId && !NamesNodes(config) && !Sets(config, "node.id") ? 1 : null;
+    }
+
+    private static bool Sets(Config config, params string[] keys) => keys.Any(key => config.HasPath($"actorphysics.{key}"));
 }

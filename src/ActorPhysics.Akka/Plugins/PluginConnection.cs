@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Akka.Clients;
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
@@ -17,6 +18,7 @@ internal sealed class PluginConnection
     private readonly ILoggingAdapter _log;
     private readonly ActorPhysicsClient _client;
     private readonly PhysicsNode? _node;
+    private readonly SingleNodeGuard? _guard;
     private readonly StreamClient _streams;
     private readonly Lock _gate = new();
     private Task _opened;
@@ -28,8 +30,10 @@ internal sealed class PluginConnection
         if (_node is not null && _node.Settings.ConfigGroup == default)
         {
             throw new PhysicsConfigurationException(
-                $"{settings.Id} needs contact-points, or a node with a config group in this actor system (actorphysics.config.group, or the option Node of WithActorPhysicsPersistence)");
+                $"{settings.Id} needs contact-points, or a node with a config group in this actor system (actorphysics.config.group, or Nodes or Founders in ActorPhysicsOptions)");
         }
+
+        _guard = _node?.SingleNode?.AddUser();
 
         // This client dials on demand, so the cluster may start after the application.
         _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(new ClientOptions
@@ -57,12 +61,17 @@ internal sealed class PluginConnection
     public int MaxCommandBytes => _node?.Settings.MaxCommandBytes ?? int.MaxValue;
 
     /// <summary>Completes when the space exists. Callers share one attempt, and a failed attempt is repeated for the next caller.</summary>
-    public Task OpenAsync()
+    /// <exception cref="PhysicsConfigurationException">Another member of the Akka cluster has a journal of its own.</exception>
+    public async Task OpenAsync()
     {
+        Task opened;
         lock (_gate)
         {
-            return _opened = _opened.IsFaulted || _opened.IsCanceled ? EnsureSpaceAsync() : _opened;
+            opened = _opened = _opened.IsFaulted || _opened.IsCanceled ? EnsureSpaceAsync() : _opened;
         }
+
+        await opened.ConfigureAwait(false);
+        await (_guard?.CheckAsync(CancellationToken.None) ?? ValueTask.CompletedTask).ConfigureAwait(false);
     }
 
     /// <param name="call">One command, or several that are harmless to repeat.</param>
@@ -78,6 +87,10 @@ internal sealed class PluginConnection
             catch (SessionExpiredException expired) when (!expired.MayHaveTakenEffect && !isRetry)
             {
                 // The next command opens a new session.
+            }
+            catch (OperationCanceledException) when (_guard?.Conflict is { } conflict)
+            {
+                throw new PhysicsConfigurationException(conflict);
             }
             catch (Exception failure) when (IsOutage(failure))
             {
@@ -100,7 +113,9 @@ internal sealed class PluginConnection
 
     public async IAsyncEnumerable<T> ReadAsync<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
-        IAsyncEnumerator<T> items = read(_streams, cancellation).GetAsyncEnumerator(cancellation);
+        // A live query that waits for events makes no further call that could fail.
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _guard?.NextConflict ?? CancellationToken.None);
+        IAsyncEnumerator<T> items = read(_streams, ended.Token).GetAsyncEnumerator(ended.Token);
         await using (items.ConfigureAwait(false))
         {
             while (await CallAsync(_ => items.MoveNextAsync().AsTask()).ConfigureAwait(false))
@@ -122,6 +137,10 @@ internal sealed class PluginConnection
         catch (Exception failure) when (failure is TimeoutException or QuorumUnavailableException)
         {
             return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, $"No quorum of the space '{_settings.Space.Name}' answers.", failure);
+        }
+        catch (PhysicsConfigurationException wrong)
+        {
+            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, wrong.Message, wrong);
         }
     }
 

@@ -37,14 +37,20 @@ internal sealed class HostedNodes : IAsyncDisposable
 
     public static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
 
-    public async Task<IHost> StartAsync(ActorPhysicsOptions options, string hocon = "")
+    public string DatabaseOf(long? node) => $"Data Source={_folder}/ü {node}.db";
+
+    public Task<IHost> StartAsync(ActorPhysicsOptions options, string hocon = "")
     {
-        options.ConnectionString = $"Data Source={_folder}/ü {options.NodeId}.db";
+        options.ConnectionString = DatabaseOf(options.NodeId);
+        return StartAsync(akka => akka.WithActorPhysics(options), hocon);
+    }
+
+    public async Task<IHost> StartAsync(Action<AkkaConfigurationBuilder> configure, string hocon = "")
+    {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(new Add(100)).AddHealthChecks();
-        builder.Services.AddAkka("hosted", akka => akka
-            .AddHocon($"akka {{ loglevel = WARNING, cluster.seed-node-timeout = 1 s, coordinated-shutdown.run-by-actor-system-terminate = off }}\n{hocon}", HoconAddMode.Prepend)
-            .WithActorPhysics(options));
+        builder.Services.AddAkka("hosted", akka => configure(akka
+            .AddHocon($"akka {{ loglevel = WARNING, cluster.seed-node-timeout = 1 s, coordinated-shutdown.run-by-actor-system-terminate = off }}\n{hocon}", HoconAddMode.Prepend)));
         IHost host = builder.Build();
         await host.StartAsync();
         _hosts.Add(host);

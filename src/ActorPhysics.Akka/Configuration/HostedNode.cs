@@ -1,0 +1,18 @@
+using Akka.Actor.Setup;
+
+namespace ActorPhysics.Akka.Configuration;
+
+/// <summary>What the calls on an Akka.Hosting builder have said about its node, so that they work in any order.</summary>
+internal sealed class HostedNode : Setup
+{
+    public required ActorPhysicsOptions Options { get; set; }
+
+    /// <summary>The application configures no clustering, so the node joins the others by itself.</summary>
+    public bool FormsCluster { get; set; }
+
+    /// <summary>The node exists only because the persistence plugins need one. A later <c>WithActorPhysics</c> replaces it.</summary>
+    public bool IsDefault { get; set; }
+
+    /// <summary>The persistence plugins use the node, which therefore needs a config group.</summary>
+    public bool KeepsJournal { get; set; }
+}
