@@ -2,15 +2,18 @@ namespace ActorPhysics.Protocol.Crdts;
 
 /// <summary>
 /// A value of an application's type. A join cannot be undone, so combined parts take the earliest of their dots and are deleted together.
-/// Deltas that this node cannot join, because the type is not registered or its code throws, are kept as bytes: replication goes on, and only
-/// requests for this value are refused.
+/// Deltas are kept as bytes until their join has been encoded and read back. If the type is not registered or its code throws, replication and
+/// checkpoints go on with those bytes, and only requests for this value are refused.
 /// </summary>
 internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorState<CustomState.Deltas>(name)
 {
     /// <summary>The join of the parts' states; null when it must be computed again.</summary>
     private object? _joined;
 
-    public override string? Problem => Attempt(crdt => Joined(crdt));
+    /// <summary>What <see cref="Problem"/> encoded, for the read that follows it.</summary>
+    private byte[]? _answer;
+
+    public override string? Problem => Attempt(crdt => _answer = crdt.Encode(Joined(crdt)));
 
     public override string? Prepare(CrdtUpdate update, in UpdateContext context, CrdtWriter delta, ref byte[] result)
     {
@@ -33,6 +36,7 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
 
     public override void Apply(Dot dot, ref CrdtReader delta)
     {
+        _answer = null;
         byte[] bytes = delta.Bytes().ToArray();
         Append(delta.Unsigned() is var last and > 0 ? Find(dot with { Sequence = last }) : Add(dot, new Deltas()), [bytes]);
         Part?[] stable = delta.List((ref reader) => Find(dot with { Sequence = reader.Unsigned() }));
@@ -48,19 +52,20 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
     public override void Delete(Dot[] seen)
     {
         base.Delete(seen);
-        _joined = null;
+        (_joined, _answer) = (null, null);
     }
 
     public override void Merge(CrdtState other, MergeClocks clocks)
     {
         base.Merge(other, clocks);
-        _joined = null;
+        (_joined, _answer) = (null, null);
     }
 
     public override CrdtValue Read(CrdtQuery query, ref int budgetBytes)
     {
         List<ReadOnlyMemory<byte>> values = [];
-        _ = Attempt(crdt => values.Add(crdt.Encode(Joined(crdt))));
+        _ = Attempt(crdt => values.Add(_answer ?? crdt.Encode(Joined(crdt))));
+        _answer = null;
         budgetBytes -= values.Sum(value => value.Length);
         return new CrdtValue(Type) { Values = values };
     }
@@ -71,7 +76,20 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
     public override void Restore(ref CrdtReader input) => Parts =
         [.. input.List(static (ref reader) => new Part(reader.Dot(), new Deltas { Pending = new(reader.List(static (ref each) => each.Bytes().ToArray())) }))];
 
-    private byte[][] Encode(Deltas deltas) => deltas.State is null ? [.. deltas.Pending] : [type!.Encode(deltas.State), .. deltas.Pending];
+    private byte[][] Encode(Deltas deltas)
+    {
+        if (deltas.HasChanged)
+        {
+            _ = Attempt(crdt =>
+            {
+                byte[] whole = crdt.Encode(deltas.State!);
+                _ = crdt.Decode(whole);
+                (deltas.Folded, deltas.HasChanged) = ([whole], false);
+            });
+        }
+
+        return [.. deltas.Folded, .. deltas.Pending];
+    }
 
     /// <param name="part">Null if a concurrent delete has removed it.</param>
     private void Append(Part? part, byte[][] deltas)
@@ -99,7 +117,8 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
         {
             object delta = crdt.Decode(bytes);
             (part.State, _joined) = (crdt.Join(part.State ?? crdt.Bottom, delta), _joined is null ? null : crdt.Join(_joined, delta));
-            part.Pending.Dequeue();
+            part.Folded.Add(part.Pending.Dequeue());
+            part.HasChanged = true;
         }
     }
 
@@ -115,8 +134,9 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
             action(type);
             return null;
         }
-        catch (Exception fault) when (fault is not OutOfMemoryException)
+        catch (Exception fault)
         {
+            // No other replica relies on this failure, so even a lack of memory concerns only this value.
             return $"The type {Type} threw {fault.GetType().Name}: {fault.Message}";
         }
     }
@@ -124,6 +144,12 @@ internal sealed class CustomState(string name, CustomCrdt? type) : AccumulatorSt
     internal sealed class Deltas
     {
         public object? State { get; set; }
+
+        /// <summary>Invariant: their join is <see cref="State"/>.</summary>
+        public List<byte[]> Folded { get; set; } = [];
+
+        /// <summary>Whether <see cref="State"/> has changed since it was last encoded.</summary>
+        public bool HasChanged { get; set; }
 
         public Queue<byte[]> Pending { get; init; } = new();
     }

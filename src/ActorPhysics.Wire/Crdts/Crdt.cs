@@ -43,12 +43,13 @@ public abstract class Crdt<TState, TUpdate>(string name, ICommandCodec<TState>? 
         : value.Type == Name ? (TState)Decode(value.Bytes.Span)
         : throw new FormatException($"The value has the type {value.Type}, not {Name}.");
 
-    internal sealed override object Join(object state, object delta) => Merge((TState)state, (TState)delta);
+    internal sealed override object Join(object state, object delta) => Merge((TState)state, (TState)delta) ?? throw new InvalidOperationException("Merge returned null.");
 
     internal sealed override object? Prepare(object state, ReadOnlySpan<byte> update, Dot dot, out string? refusal)
     {
         if (!_updates.TryDecode(update, out TUpdate? decoded, out refusal) || (refusal = Validate((TState)state, decoded)) is not null)
         {
+            refusal ??= "The update cannot be decoded.";
             return null;
         }
 
@@ -58,7 +59,9 @@ public abstract class Crdt<TState, TUpdate>(string name, ICommandCodec<TState>? 
     internal sealed override byte[] Encode(object state) => ToBytes(_states, (TState)state);
 
     internal sealed override object Decode(ReadOnlySpan<byte> state) =>
-        _states.TryDecode(state, out TState? decoded, out string? refusal) ? decoded : throw new FormatException(refusal);
+        _states.TryDecode(state, out TState? decoded, out string? refusal) && decoded is not null
+            ? decoded
+            : throw new FormatException(refusal ?? "The codec returned null.");
 
     private static byte[] ToBytes<T>(ICommandCodec<T> codec, T value)
     {
