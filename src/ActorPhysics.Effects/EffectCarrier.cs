@@ -30,14 +30,18 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
             return DeliveryResult.Failed($"no deliverer for '{destination}' is registered on this node");
         }
 
+        // The deliverer's token has no timer of its own: a callback that throws on a timer's thread ends the process.
         using var limit = new CancellationTokenSource(timeout, time);
+        var cancellation = new CancellationTokenSource();
         try
         {
-            // A deliverer that does not listen is not waited for either.
-            return await deliverer.DeliverAsync(delivery, limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
+            // A deliverer that blocks or does not listen is not waited for either.
+            DeliveryResult result = await Task.Run(() => deliverer.DeliverAsync(delivery, cancellation.Token), CancellationToken.None).WaitAsync(limit.Token).ConfigureAwait(false);
+            return result with { Reason = result.Reason ?? "" };
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
+            _ = cancellation.CancelAsync();
             return DeliveryResult.Failed($"no answer within {timeout}");
         }
         catch (Exception fault)
