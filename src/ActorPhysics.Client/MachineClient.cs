@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Machines;
@@ -42,9 +43,23 @@ internal static class MachineReplies
         Decode(await task.ConfigureAwait(false), codec);
 
     public static Reply<T> Decode<T>(in Reply<ReadOnlyMemory<byte>> reply, ICommandCodec<T> codec) =>
-        codec.TryDecode(reply.Result.Span, out T? value, out string? refusal)
+        TryDecode(codec, reply.Result.Span, out T? value, out string? refusal)
             ? reply.With(value)
             : throw new ReplyUnreadableException(refusal, reply.Coordinate);
+
+    /// <summary>Takes an exception for a refusal: the codec's own would not tell the caller that the command has taken effect.</summary>
+    public static bool TryDecode<T>(ICommandCodec<T> codec, ReadOnlySpan<byte> encoded, [MaybeNullWhen(false)] out T value, [NotNullWhen(false)] out string? refusal)
+    {
+        try
+        {
+            return codec.TryDecode(encoded, out value, out refusal);
+        }
+        catch (Exception fault)
+        {
+            (value, refusal) = (default, $"the codec threw {fault.GetType().Name}: {fault.Message}");
+            return false;
+        }
+    }
 }
 
 /// <summary>

@@ -261,7 +261,7 @@ internal sealed class ResponseRules(ClientCore core)
 
     /// <summary>A state machine's refusal is part of the history, so its reason comes as the command's result.</summary>
     private static string Reason(in ClientResponse response) =>
-        Text(response.Outcome == ResponseOutcome.Refused && response.Detail.IsEmpty ? response.Result : response.Detail);
+        Text(response.Outcome is (ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge) && response.Detail.IsEmpty ? response.Result : response.Detail);
 
     private static string Text(ReadOnlySpan<byte> utf8) =>
         utf8.IsEmpty ? string.Empty : Encoding.UTF8.GetString(utf8[..Math.Min(utf8.Length, LongestDetail)]);

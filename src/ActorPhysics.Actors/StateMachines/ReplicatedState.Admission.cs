@@ -19,8 +19,21 @@ public sealed partial class ReplicatedState
 
     internal bool IsCanonical => !IsLogOnly && Traits.IsCanonical;
 
-    /// <summary>The machine's own estimate, plus the ranges in transit; null if it gives none.</summary>
-    internal long? SizeBytes => Traits.Quota?.SizeBytes + (_keys?.TransitBytes ?? 0);
+    /// <summary>The machine's own estimate, plus the ranges in transit; null if it gives none or throws. The size of a snapshot then stands in.</summary>
+    internal long? SizeBytes
+    {
+        get
+        {
+            try
+            {
+                return Traits.Quota?.SizeBytes + (_keys?.TransitBytes ?? 0);
+            }
+            catch (Exception fault) when (fault is not Core.InvariantViolationException)
+            {
+                return null;
+            }
+        }
+    }
 
     /// <summary>Whether a plain command or a part may make the state larger. A retry that only fetches its recorded outcome does not.</summary>
     internal bool MayGrow(in CommandView command)
@@ -34,8 +47,17 @@ public sealed partial class ReplicatedState
     }
 
     // A command for another shard must get its redirect.
-    private bool MayGrow(ReadOnlySpan<byte> command) =>
-        (_keys is null || (Judge.TryGetKey(command, out ReadOnlySpan<byte> key) && _keys.Owns(key))) && (Traits.Quota?.MayGrow(command) ?? true);
+    private bool MayGrow(ReadOnlySpan<byte> command)
+    {
+        try
+        {
+            return (_keys is null || (Judge.TryGetKey(command, out ReadOnlySpan<byte> key) && _keys.Owns(key))) && (Traits.Quota?.MayGrow(command) ?? true);
+        }
+        catch (Exception fault) when (fault is not Core.InvariantViolationException)
+        {
+            return true;
+        }
+    }
 
     /// <summary>The machine version that a plain command or a part needs.</summary>
     internal int VersionOf(in CommandView command)

@@ -5,6 +5,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -36,22 +37,35 @@ public sealed partial class ReplicatedState
             return _keys is null && table is { HasLocks: true } ? CommandValidation.Validate(_machine, command, needsKey: true) : null;
         }
 
-        return CommandValidation.HasPayloads(command.Kind) && TransactionCodec.TryDecode(command.Payload, out PartOrder? part) && part.Checks.Length > 0
-            ? DryRunChecks(part, table, out isUndecided)
-            : null;
+        // A retry gets the recorded vote.
+        if (!CommandValidation.HasPayloads(command.Kind) || !TransactionCodec.TryDecode(command.Payload, out PartOrder? part) || StateOf(part.Id) != PartState.Unknown)
+        {
+            return null;
+        }
+
+        bool needsCopy = part.Commands.Length > (command.Kind == CommandKind.Prepare ? 0 : 1) && _machine is not BuiltIn.KvMachine && Definition.Disk is null;
+        return (part.Checks.Length > 0 ? DryRunChecks(part, table, out isUndecided) : null) ?? (needsCopy ? DryRunCopy(part) : null);
+    }
+
+    private string? DryRunCopy(PartOrder part)
+    {
+        try
+        {
+            Judge.RequireCopy(part);
+            return null;
+        }
+        catch (Exception fault) when (fault is not InvariantViolationException)
+        {
+            return CommandValidation.Shorten($"The transaction needs a copy of the state, which failed: {fault.GetType().Name}: {fault.Message}");
+        }
     }
 
     private string? DryRunChecks(PartOrder part, TransactionTable? table, out bool isUndecided)
     {
         isUndecided = false;
-        if (StateOf(part.Id) != PartState.Unknown)
-        {
-            // A retry gets the recorded vote.
-            return null;
-        }
-
         try
         {
+            using var lossy = new LossyEncodingScope(isActive: true);
             if (Judge.FindKeys(part, out PartKeys keys) is null && keys.Written.Concat(keys.Read).All(key => _keys is null || _keys.Owns(key.Bytes)))
             {
                 isUndecided = keys.Written.Concat(keys.Read).Any(key => table?.WriterOf(key.Bytes) is not null);

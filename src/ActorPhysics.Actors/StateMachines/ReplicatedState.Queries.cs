@@ -96,7 +96,7 @@ public sealed partial class ReplicatedState
     private static QueryOutcome Failed(Exception fault, int start, Wire.Buffers.PooledBuffer answer)
     {
         answer.Truncate(start);
-        answer.Write(Encoding.UTF8.GetBytes($"The query failed: {fault.GetType().Name}: {fault.Message}"));
+        answer.Write(Encoding.UTF8.GetBytes(CommandValidation.Shorten($"The query failed: {fault.GetType().Name}: {fault.Message}")!));
         return QueryOutcome.Refused;
     }
 }

@@ -13,6 +13,7 @@ using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Space;
 
@@ -420,6 +421,7 @@ public sealed partial class ReplicatedState
         {
             // A vote depends on the bytes of answers and results, so a transaction that release 0.1.0 logged must see the bytes that it saw then.
             using var json = new PlainJsonScope(!command.IsValidated && _machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind));
+            using var lossy = new LossyEncodingScope(isActive: true);
             int start = results.Results.Count;
             CommandStatus status = OpenTransactions().Obey(context, command, _keys, _sessions, results.Results);
             if (results.Results.Count <= AppliedBatch.MaxResultBytes)
@@ -442,9 +444,20 @@ public sealed partial class ReplicatedState
     {
         int start = results.Results.Count;
         MachineOutcome outcome;
+        bool hasResult = true;
         try
         {
-            outcome = _machine.Apply(context, command, results.Results);
+            try
+            {
+                outcome = _machine.Apply(context, command, results.Results);
+            }
+            catch (UnencodableResultException lost)
+            {
+                (outcome, hasResult) = (MachineOutcome.Done, false);
+                results.Results.Truncate(start);
+                results.Results.Write(lost.Reason);
+            }
+
             if (_parts.Outbox.Emitted.Emitted.Count > 0 && outcome == MachineOutcome.Done)
             {
                 TakeEffects(context, command);
@@ -468,7 +481,7 @@ public sealed partial class ReplicatedState
             return outcome == MachineOutcome.Done ? CommandStatus.ResultTooLarge : CommandStatus.Refused;
         }
 
-        return outcome == MachineOutcome.Done ? CommandStatus.Applied : CommandStatus.Refused;
+        return !hasResult ? CommandStatus.ResultTooLarge : outcome == MachineOutcome.Done ? CommandStatus.Applied : CommandStatus.Refused;
     }
 
     private void RequireNext(Coordinate at)

@@ -66,10 +66,12 @@ public sealed class ReplicatedStateCapture : IDisposable
     public void Dispose()
     {
         Parts.Dispose();
-        _machine.Dispose();
         Keys?.Outgoing.Dispose();
         Keys?.Incoming.Dispose();
         Checkpoint?.Dispose();
+
+        // Last, because it may be the user's and throw.
+        _machine.Dispose();
     }
 
     /// <summary>Makes this the content of a snapshot.</summary>

@@ -81,7 +81,7 @@ public sealed class StateMachineRegistry
         {
             PayloadProblem = ProblemOf(codecs.Command) ?? ProblemOf(codecs.Result) ?? ProblemOf(codecs.Query) ?? ProblemOf(codecs.Answer)
                 ?? (untyped is null || ExpectsJsonElement((Delegate?)onStore ?? create, typeof(TCommand)) ? null : untyped),
-            PayloadWarning = untyped ?? UntypedIn(codecs.Query),
+            PayloadWarning = untyped ?? UntypedIn(codecs.Query) ?? (codecs.Command as ICodecWarning)?.Warning,
             FactoryToInspect = create,
             CreateOnStore = onStore is null ? null : store => Wrap(onStore(store), codecs),
         });

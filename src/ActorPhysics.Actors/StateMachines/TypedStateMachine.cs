@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Core;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -25,8 +26,16 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
             return Refuse(refusal, result);
         }
 
-        codecs.Result.Encode(machine.Apply(context, decoded), result);
-        return MachineOutcome.Done;
+        TResult value = machine.Apply(context, decoded);
+        try
+        {
+            codecs.Result.Encode(value, result);
+            return MachineOutcome.Done;
+        }
+        catch (Exception fault) when (fault is not (InvariantViolationException or OutOfMemoryException))
+        {
+            throw Unencodable(value, fault);
+        }
     }
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
@@ -70,6 +79,8 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
 
     /// <summary>Nobody can tell, so every such query waits.</summary>
     public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) => true;
+
+    private UnencodableResultException Unencodable(TResult result, Exception fault) => new(fault, () => _transactional?.ObjectionIn(result));
 
     private static MachineOutcome Refuse(string refusal, IBufferWriter<byte> output)
     {

@@ -45,7 +45,7 @@ internal static class MachineCalls
         IActorRef actor, GroupOperation operation, ICommandCodec<T> codec, object? message = null, CausalSession? session = null)
     {
         OperationReply reply = await RequireAsync(actor, operation, message, session).ConfigureAwait(false);
-        return codec.TryDecode(reply.Result.Span, out T? result, out string? refusal)
+        return MachineReplies.TryDecode(codec, reply.Result.Span, out T? result, out string? refusal)
             ? (result, reply)
             : throw new OperationException(reply with { Outcome = ResponseOutcome.BadRequest, Detail = $"the result cannot be read: {refusal}" });
     }

@@ -126,6 +126,10 @@ internal sealed class StatusReporter(NodeCore node)
                         // Hashing found the state damaged, so the replica must stop.
                         _broken.Add((replica, fault));
                     }
+                    catch (Exception)
+                    {
+                        // This group is reported without a hash. Its next snapshot logs the reason.
+                    }
                 }
             }
 

@@ -5,6 +5,7 @@ using System.Runtime.ExceptionServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Wire.Machines;
@@ -20,7 +21,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     private static readonly string NotOfType = $"The payload is no JSON of {typeof(TValue).Name}.";
 
     [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _scratch;
+    private static PooledBuffer? _scratch;
 
     private readonly JsonSerializerOptions _options;
     private readonly Lazy<bool> _isSimple;
@@ -125,11 +126,15 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <summary>The usual case: one pass, and nothing is read back.</summary>
     private bool TryEncodeSimple(TValue value, IBufferWriter<byte> output)
     {
-        ArrayBufferWriter<byte> scratch = _scratch ?? new();
+        PooledBuffer scratch = _scratch ?? new(maxBytes: PayloadLimits.MaxBytes);
         _scratch = null;
         try
         {
             RoundTrip.Serialize(value, Contract.Guarded, scratch);
+        }
+        catch (BufferLimitException fault)
+        {
+            throw PayloadLimits.TooLarge(fault);
         }
         catch (Exception fault) when (fault is NotSupportedException || SaysNoValue(fault))
         {
@@ -139,8 +144,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         // The writer turns a lone surrogate into the replacement character.
         bool isExact = scratch.WrittenSpan.IndexOf("\\uFFFD"u8) < 0 && (RuntimeFeature.IsDynamicCodeSupported || typeof(TValue).IsPrimitive || ReadsBack(scratch.WrittenSpan));
         output.Write(isExact ? scratch.WrittenSpan : default);
-        scratch.ResetWrittenCount();
-        _scratch = scratch.Capacity <= LongestKeptScratchBytes ? scratch : null;
+        scratch.Clear();
+        scratch.ReleaseIfIdle(LongestKeptScratchBytes);
+        _scratch = scratch;
         return isExact;
     }
 

@@ -53,17 +53,17 @@ internal sealed class SnapshotVerifier
 
     public CaptureScope Enter(bool isPart = false) => new(_hints) { IsPart = isPart };
 
-    /// <summary>A state that JSON refuses fails the snapshot and not the replica, so the refusal is thrown when the capture is written.</summary>
+    /// <summary>A Capture that throws fails the snapshot and not the replica, so the exception is thrown when the capture is written.</summary>
     public IStateCapture Capture(IReplicatedStateMachine machine)
     {
         using CaptureScope scope = Enter();
         try
         {
-            return machine.Capture();
+            return machine.Capture() ?? throw new InvalidOperationException($"Capture of state machine '{_name}' returned null.");
         }
-        catch (NotSupportedException refusal) when (scope.Problem is not null)
+        catch (Exception fault) when (fault is not InvariantViolationException)
         {
-            return new DelegatingCapture(_ => ExceptionDispatchInfo.Throw(refusal));
+            return new DelegatingCapture(_ => ExceptionDispatchInfo.Throw(fault));
         }
     }
 

@@ -105,7 +105,7 @@ internal sealed class KeyDesk
         return owned;
     }
 
-    /// <summary>What JSON would lose of the state on its way to another shard; null if nothing. Asked before the order is proposed: applying it cannot be undone.</summary>
+    /// <summary>Why the keys would not arrive whole at another shard; null if they would. Asked before the order is proposed: applying it cannot be undone.</summary>
     public string? LossOnHandOut(ReadOnlySpan<byte> payload, LogTime now)
     {
         if (_machine is null || !HandoffCodec.TryDecode(payload, out HandOut? order) || Ownership.FindGiven(order.Id) is not null)
@@ -115,10 +115,42 @@ internal sealed class KeyDesk
 
         if (_checked is not { } last || last.Id != order.Id || (last.Loss is not null && now.MillisecondsSince(last.At) > RecheckAfterMs))
         {
-            _checked = (order.Id, now, _definition.Verifier.JsonLossIn(_machine));
+            _checked = (order.Id, now, _definition.Verifier.JsonLossIn(_machine) ?? DryRun(_machine, order.Range));
         }
 
         return _checked.Value.Loss;
+    }
+
+    /// <summary>Moves the range out of a copy of a user's machine and back in. Returns why that threw; null if it did not.</summary>
+    private string? DryRun(IPartitionedStateMachine machine, KeyRange range)
+    {
+        if (!_definition.VerifiesSnapshots)
+        {
+            return null;
+        }
+
+        try
+        {
+            if ((MachineCopies.TryFork(machine) ?? (_definition.Verifier.Obstacle is null ? MachineCopies.Restored(_definition, machine) : null)) is IPartitionedStateMachine copy)
+            {
+                using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
+                var parcel = new ParcelBytes();
+                using (IStateCapture part = copy.Partition(range, Ownership.Kind))
+                {
+                    using var output = new ParcelOutput(parcel);
+                    ReplicatedStateFormat.WriteChunks(new HashingWriter(output), part.WriteTo);
+                }
+
+                using Stream input = parcel.Picture().OpenRead();
+                ParcelFormat.AbsorbKeys(new HashingReader(input), copy);
+            }
+
+            return null;
+        }
+        catch (Exception fault) when (fault is not Core.InvariantViolationException)
+        {
+            return CommandValidation.Shorten($"State machine '{_definition.Name}' cannot move the keys {range}: {fault.GetType().Name}: {fault.Message}");
+        }
     }
 
     public HandoffAnswer Obey(HandOut order, GroupId self, ConfigEpoch at, SessionTable sessions)

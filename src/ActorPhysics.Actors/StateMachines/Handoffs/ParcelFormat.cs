@@ -71,21 +71,24 @@ internal static class ParcelFormat
 
         framed.Section(MaxHeaderBytes);
         SessionTable sessions = ReplicatedStateFormat.ReadSessions(framed);
-        using (var chunks = new ChunkReadStream(framed))
-        {
-            machine.Absorb(chunks);
-            if (!chunks.AtEnd())
-            {
-                throw new InvalidDataException("The state machine left a part of the parcel unread.");
-            }
-        }
-
+        AbsorbKeys(framed, machine);
         if (version == VersionWithParts)
         {
             parts.Absorb(framed);
         }
 
         return sessions;
+    }
+
+    /// <summary>Reads the machine's own section of a parcel.</summary>
+    public static void AbsorbKeys(HashingReader framed, IPartitionedStateMachine machine)
+    {
+        using var chunks = new ChunkReadStream(framed);
+        machine.Absorb(chunks);
+        if (!chunks.AtEnd())
+        {
+            throw new InvalidDataException("The state machine left a part of the parcel unread.");
+        }
     }
 
     private static bool IsParcel(HashingReader framed, out uint version)

@@ -1,3 +1,4 @@
+using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.StateMachines.Past;
@@ -36,14 +37,20 @@ internal sealed class RecentPast(IReplicatedStateMachine machine)
 
         if (to.MillisecondsSince(_asked) > UnaskedMs)
         {
-            _isKept = false;
-            _stretches.Clear();
+            Forget();
             return;
         }
 
         if (ReadMoments.AtOrAfter(from) < to)
         {
-            _stretches.Add(new Stretch(from, to, Copy() ?? throw new InvalidOperationException("The machine could be copied before, and cannot be any more.")));
+            if (MachineCopies.TryFork(machine) is not { } copy)
+            {
+                // The next read tries again and reports the failure.
+                Forget();
+                return;
+            }
+
+            _stretches.Add(new Stretch(from, to, copy));
         }
 
         int past = _stretches.FindIndex(stretch => to.MillisecondsSince(stretch.Until) <= KeptMs);
@@ -56,6 +63,24 @@ internal sealed class RecentPast(IReplicatedStateMachine machine)
 
     /// <summary>A transaction commits at a time that the log has passed already: whatever was after that time has its commands as well.</summary>
     public void Amend(LogTime committed, Action<IReplicatedStateMachine> commands)
+    {
+        try
+        {
+            AmendCopies(committed, commands);
+        }
+        catch (Exception fault) when (fault is not InvariantViolationException)
+        {
+            Forget();
+        }
+    }
+
+    private void Forget()
+    {
+        _isKept = false;
+        _stretches.Clear();
+    }
+
+    private void AmendCopies(LogTime committed, Action<IReplicatedStateMachine> commands)
     {
         for (int i = _stretches.Count - 1; i >= 0 && _stretches[i].Until > committed; i--)
         {

@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
-using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Transactions;
@@ -129,6 +128,15 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         return null;
     }
 
+    /// <summary>Makes the copy on which the part would be tried, and throws what that throws.</summary>
+    public void RequireCopy(PartOrder order)
+    {
+        if (FindKeys(order, out PartKeys keys) is null && !TryRemember(keys.Written, out _))
+        {
+            _ = Fork();
+        }
+    }
+
     /// <summary>What the commands would result in, or the first complaint; the machine stays as it is.</summary>
     public PartComplaint? Try(in ApplyContext context, PartOrder order, PartKeys keys, out ImmutableArray<ReadOnlyMemory<byte>> results)
     {
@@ -191,14 +199,13 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         int bytes = 0;
         foreach (ReadOnlyMemory<byte> command in commands)
         {
-            _room.ResetWrittenCount();
-            if (target.Apply(contexts.IsEmpty ? context : contexts[told.Count], command.Span, _room) != MachineOutcome.Done)
+            if (Run(target, contexts.IsEmpty ? context : contexts[told.Count], command.Span, out string? objection) != MachineOutcome.Done)
             {
                 context.Effects?.Clear();
                 return new PartComplaint(AbortReason.Refused, Words());
             }
 
-            if (_transactional?.ObjectionIn(command.Span, _room.WrittenSpan) is { } objection)
+            if (objection is not null)
             {
                 context.Effects?.Clear();
                 return new PartComplaint(AbortReason.Precondition, objection.Length <= LongestDetail ? objection : objection[..LongestDetail]);
@@ -250,24 +257,26 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         }
     }
 
-    private IReplicatedStateMachine Fork()
+    private IReplicatedStateMachine Fork() => MachineCopies.TryFork(machine) ?? definition.ForkOnDisk(machine) ?? MachineCopies.Restored(definition, machine);
+
+    /// <summary>Leaves the result in the room; nothing if it cannot be encoded.</summary>
+    private MachineOutcome Run(IReplicatedStateMachine target, in ApplyContext context, ReadOnlySpan<byte> command, out string? objection)
     {
-        if ((_transactional?.Fork() ?? definition.ForkOnDisk(machine)) is { } fork)
+        _room.ResetWrittenCount();
+        MachineOutcome outcome;
+        try
         {
-            return fork;
+            outcome = target.Apply(context, command, _room);
+        }
+        catch (UnencodableResultException lost)
+        {
+            _room.ResetWrittenCount();
+            objection = lost.FindObjection();
+            return MachineOutcome.Done;
         }
 
-        using CaptureScope scope = definition.Verifier.Enter();
-        using var bytes = new MemoryStream();
-        using (IStateCapture capture = machine.Capture())
-        {
-            capture.WriteTo(bytes);
-        }
-
-        bytes.Position = 0;
-        IReplicatedStateMachine copy = definition.Create();
-        copy.Restore(bytes);
-        return copy;
+        objection = outcome == MachineOutcome.Done ? _transactional?.ObjectionIn(command, _room.WrittenSpan) : null;
+        return outcome;
     }
 
     private string Words() => Encoding.UTF8.GetString(_room.WrittenSpan[..Math.Min(_room.WrittenCount, LongestDetail)]);

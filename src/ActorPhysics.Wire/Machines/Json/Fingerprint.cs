@@ -39,6 +39,7 @@ internal sealed class Fingerprint
     private readonly int _depthLimit;
     private int _depth;
     private int _nesting;
+    private long _payloadBytes;
     private bool _hasCycle;
 
     public Fingerprint(JsonContract contract, object? value, Type type, JsonRules rules)
@@ -81,6 +82,12 @@ internal sealed class Fingerprint
 
     private void Walk(object? value, TypeShape declared, MemberHash member)
     {
+        if (_rules.Role == ValueRole.Payload
+            && (_payloadBytes += PayloadLimits.BytesPerValue + ((value as string)?.Length ?? (value as byte[])?.Length ?? 0)) > PayloadLimits.MaxBytes)
+        {
+            throw PayloadLimits.TooLarge();
+        }
+
         // Programs cast such a member to JsonElement, so any other type would halt their groups. Registration reports the member.
         if (declared.Kind == ShapeKind.Box && _rules.Role == ValueRole.Payload && !member.IsUnrestored)
         {
