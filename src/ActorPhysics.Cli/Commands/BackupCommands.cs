@@ -16,11 +16,12 @@ internal static class BackupCommands
     public static Command CreateBackup()
     {
         var file = new Argument<string>("file") { Description = "Where to write. An earlier backup of that name is replaced when the new one is complete." };
+        var complete = new Option<bool>("--require-complete") { Description = "Wait for missing members of causal spaces, and then fail. By default they are left out and named." };
         var access = new ClusterAccess();
         Option<bool> json = JsonText.Option();
         var command = new Command("backup", "Save all groups of a running cluster as they are at one instant. Example: actorphysics backup monday.backup")
         {
-            file, json,
+            file, complete, json,
         };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
@@ -29,7 +30,8 @@ internal static class BackupCommands
             BackupSummary summary = await BackupFile.SaveAsync(path, async output =>
             {
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-                return await new BackupClient(client).WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
+                var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete) };
+                return await backup.WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
             return Report("saved", path, summary, folder: null, parsed.GetValue(json));
         });
@@ -73,11 +75,18 @@ internal static class BackupCommands
                 ["groups"] = summary.Groups,
                 ["bytes"] = bytes,
                 ["settings"] = settings,
+                ["incomplete"] = !summary.Gaps.IsEmpty,
+                ["gaps"] = JsonText.ArrayOf(summary.Gaps, gap => new JsonObject { ["space"] = gap.Space, ["node"] = gap.Node == default ? null : gap.Node.Value, ["reason"] = gap.Reason }),
             });
             return ExitCodes.Done;
         }
 
         Console.WriteLine($"{verb}: {summary.Groups} groups of cluster {summary.Cluster} as of {takenAt}, {bytes:N0} bytes");
+        foreach (BackupGap gap in summary.Gaps)
+        {
+            Console.WriteLine($"incomplete: {gap}");
+        }
+
         if (settings is not null)
         {
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");

@@ -13,10 +13,15 @@ public sealed class BackupClient(ActorPhysicsClient client)
     private const uint FirstPauseMs = 1000;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Whether to wait for missing members of causal spaces, and then fail. By default they are left out, and named in <see cref="BackupSummary.Gaps"/>.</summary>
+    public bool RequiresComplete { get; init; }
+
     /// <summary>Writes a backup. It looks for a cut for <see cref="ClientOptions.RequestTimeout"/>; the copying has no time limit.</summary>
     /// <param name="output">If it can seek, the backup starts again when a node is lost half way.</param>
     /// <param name="progress">Told after each chunk.</param>
-    /// <exception cref="RequestTimedOutException">Some group had no leader, or a node was lost. What was written does not restore.</exception>
+    /// <exception cref="RequestTimedOutException">
+    /// Some group had no leader, a causal space had too few members, or a node was lost. What was written does not restore.
+    /// </exception>
     /// <exception cref="RequestRefusedException">This client may not take backups, or a state cannot be serialized.</exception>
     public async Task<BackupSummary> WriteAsync(Stream output, IProgress<BackupProgress>? progress = null, CancellationToken cancellation = default)
     {
@@ -30,7 +35,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
             var cut = new ClusterCut(client, cancellation);
             try
             {
-                if (await cut.TakeAsync(pauseMs).ConfigureAwait(false) is { } manifest)
+                if (await cut.TakeAsync(pauseMs, allowsGaps: !RequiresComplete).ConfigureAwait(false) is { } manifest)
                 {
                     await CopyAsync(cut, manifest, output, progress, cancellation).ConfigureAwait(false);
                     return manifest.Summary;

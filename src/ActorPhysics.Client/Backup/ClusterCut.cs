@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -19,7 +20,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     private readonly ulong _id = (ulong)Random.Shared.NextInt64();
     private readonly SortedDictionary<GroupId, (NodeAddress Node, BackupGroup Group)> _sources = [];
     private readonly ConcurrentQueue<string> _troubles = new();
-    private CausalExport? _causal;
+    private readonly CausalExport _causal = new(client, cancellation);
     private NodeAddress[] _nodes = [];
     private BackupManifest[] _answers = [];
 
@@ -29,8 +30,25 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     public bool HasPaused { get; private set; }
 
     /// <summary>Null when the attempt failed.</summary>
-    public async Task<BackupManifest?> TakeAsync(uint pauseMs) =>
-        await CaptureAsync(pauseMs).ConfigureAwait(false) ? await ConfirmAsync().ConfigureAwait(false) : null;
+    /// <param name="allowsGaps">False makes a gap a failure.</param>
+    public async Task<BackupManifest?> TakeAsync(uint pauseMs, bool allowsGaps = true)
+    {
+        if (!await CaptureAsync(pauseMs).ConfigureAwait(false) || await ConfirmAsync().ConfigureAwait(false) is not { } manifest)
+        {
+            return null;
+        }
+
+        await using ConfiguredAsyncDisposable keepAlive = KeepAlive().ConfigureAwait(false);
+        await _causal.FindMembersAsync([.. Required().Where(CausalSpaceRecord.IsCausal)], _nodes).ConfigureAwait(false);
+        manifest = manifest with { Gaps = [.. manifest.Gaps, .. _causal.Gaps] };
+        if ((_causal.Obstacle ?? (allowsGaps || manifest.Gaps.IsEmpty ? null : $"it would be incomplete: {string.Join("; ", manifest.Gaps)}")) is not { } trouble)
+        {
+            return manifest;
+        }
+
+        _troubles.Enqueue($"{trouble}.");
+        return null;
+    }
 
     public async Task<bool> CaptureAsync(uint pauseMs)
     {
@@ -53,6 +71,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         return new BackupManifest(_answers[0].Cluster, _answers.Max(answer => answer.ConfigGroup), [.. Required().Select(group => _sources[group].Group)])
         {
             TakenAt = now,
+            Gaps = [.. _answers.SelectMany(answer => answer.Gaps).Distinct()],
         };
     }
 
@@ -62,8 +81,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     {
         if (CausalSpaceRecord.IsCausal(group))
         {
-            _causal = offsetBytes == 0 ? new CausalExport(client, group, cancellation) : _causal!;
-            return await _causal.ReadAsync((int)offsetBytes).ConfigureAwait(false);
+            return await _causal.ReadAsync(group, (int)offsetBytes).ConfigureAwait(false);
         }
 
         byte[] request = new BackupRequest(BackupStep.Read, _id, OffsetBytes: offsetBytes).Encode();

@@ -24,7 +24,7 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
                 asker.Answer(ResponseOutcome.BadRequest, "the backup request is malformed, or of a later version");
                 break;
             case { Step: BackupStep.Describe }:
-                asker.Answer(LedGroup.ManifestOf(node.Options, [.. Leaders().Select(replica => new LedGroup(replica))]).Encode());
+                asker.Answer(LedGroup.ManifestOf(node, [.. Leaders().Select(replica => new LedGroup(replica))]).Encode());
                 break;
             case var known when _cuts.ContainsKey(known.Cut):
                 Continue(asker, request.Group, known);

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
 
@@ -17,9 +18,11 @@ internal sealed class LedGroup(ReplicaActor replica)
 
     public ReplicaActor Replica { get; } = replica;
 
-    public static BackupManifest ManifestOf(NodeOptions options, IReadOnlyList<LedGroup> groups)
+    public static BackupManifest ManifestOf(NodeCore node, IReadOnlyList<LedGroup> groups)
     {
-        ConfigState config = groups.FirstOrDefault(group => group.Replica.Group == options.Config.Group)?._config ?? ConfigState.Empty;
+        NodeOptions options = node.Options;
+        ConfigState? led = groups.FirstOrDefault(group => group.Replica.Group == options.Config.Group)?._config;
+        ConfigState config = led ?? ConfigState.Empty;
         Dictionary<GroupId, GroupSettings> named = options.Groups.ToDictionary(group => group.Id);
         SpaceRecord? deleted = config.Spaces.Values.FirstOrDefault(space => space.Stage == SpaceStage.Deleting);
 
@@ -29,8 +32,14 @@ internal sealed class LedGroup(ReplicaActor replica)
         {
             Required = [.. named.Keys, .. RestoredConfig.GroupsToKeep(config).Select(group => group.Group), .. causal.Select(space => space.Id)],
             Obstacle = deleted is null ? "" : $"the space '{deleted.Description.Name}' is still being deleted",
+            Gaps = led is null ? [] : [.. node.Registry.Causal.Values.Select(item => item.Space).Where(space => IsForgotten(space, led))
+                .Select(space => new BackupGap(space.Name, default, "the config group has lost it, as after a forced recovery"))],
         };
     }
+
+    /// <summary>The nodes go on running a causal space that the config group has lost, and a restore could not place it.</summary>
+    private static bool IsForgotten(CausalSpaceRecord space, ConfigState config) =>
+        !space.IsDeleted && !config.CausalSpaces.Values.Any(known => known.Space == space.Space && known.Name == space.Name);
 
     /// <param name="settings">Null for a group of a space, whose name and machine the config group has.</param>
     private BackupGroup Describe(GroupSettings? settings) =>

@@ -161,7 +161,7 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
     private void Reach(CutStage stage)
     {
         Stage = stage;
-        _waiting!.Answer(LedGroup.ManifestOf(node.Options, [.. _captured.Values.Select(captured => captured.Group)]).Encode());
+        _waiting!.Answer(LedGroup.ManifestOf(node, [.. _captured.Values.Select(captured => captured.Group)]).Encode());
     }
 
     public void ResumeAll()

@@ -151,7 +151,7 @@ internal sealed class CausalRequests(NodeCore node)
         if (export.Offset == 0 && !_exports.ContainsKey(export.Id))
         {
             CausalImage image = replica.History.Capture();
-            _exports[export.Id] = (CausalCodec.Encode(new CausalCheckpoint(image, [], [])), image.Seen, default);
+            _exports[export.Id] = (CausalCodec.Encode(new CausalCheckpoint(image, [], replica.History.Orphans)), image.Seen, default);
         }
 
         if (!_exports.Remove(export.Id, out var captured) || (uint)export.Offset > captured.Bytes.Length)

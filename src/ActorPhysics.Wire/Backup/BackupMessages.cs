@@ -42,8 +42,9 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
     public LogTime TakenAt { get; init; }
     public ImmutableArray<GroupId> Required { get; init; } = [];
     public string Obstacle { get; init; } = "";
+    public ImmutableArray<BackupGap> Gaps { get; init; } = [];
 
-    public BackupSummary Summary => new(Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)TakenAt.UnixMilliseconds), Groups.Length);
+    public BackupSummary Summary => new(Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)TakenAt.UnixMilliseconds), Groups.Length) { Gaps = Gaps };
 
     public static BackupManifest? Decode(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(Protos.BackupManifest.Parser, bytes, out Protos.BackupManifest? message)
@@ -52,6 +53,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
                 TakenAt = new LogTime(message.TakenAtMs),
                 Required = [.. message.Required.Select(id => new GroupId(id))],
                 Obstacle = message.Obstacle,
+                Gaps = [.. message.Gaps.Select(gap => new BackupGap(gap.Space, new NodeId(gap.Node), gap.Reason))],
             }
             : null;
 
@@ -63,6 +65,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         TakenAtMs = TakenAt.UnixMilliseconds,
         Required = { Required.Select(id => id.Value) },
         Obstacle = Obstacle,
+        Gaps = { Gaps.Select(gap => new Protos.BackupManifest.Types.Gap { Space = gap.Space, Node = gap.Node.Value, Reason = gap.Reason }) },
     }.ToByteArray();
 
     private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) =>
@@ -82,4 +85,23 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
 /// <param name="Cluster">The id of the cluster that it was taken from.</param>
 /// <param name="TakenAt">The time of the cut, by the clock of the client that took it.</param>
 /// <param name="Groups">How many groups it has.</param>
-public sealed record BackupSummary(string Cluster, DateTimeOffset TakenAt, int Groups);
+public sealed record BackupSummary(string Cluster, DateTimeOffset TakenAt, int Groups)
+{
+    /// <summary>What it lacks; empty for a complete backup. Files of release 0.2.0 and earlier do not say.</summary>
+    public ImmutableArray<BackupGap> Gaps { get; init; } = [];
+
+    public bool Equals(BackupSummary? other) => other is not null && (Cluster, TakenAt, Groups) == (other.Cluster, other.TakenAt, other.Groups) && Gaps.SequenceEqual(other.Gaps);
+
+    public override int GetHashCode() => (Cluster, TakenAt, Groups).GetHashCode();
+}
+
+/// <summary>Acknowledged writes of a causal space that a backup may lack.</summary>
+/// <param name="Space">The space's name.</param>
+/// <param name="Node">The member that was left out, with the writes that only it has; <c>default</c> if the whole space was.</param>
+/// <param name="Reason">Why, for people.</param>
+public sealed record BackupGap(string Space, NodeId Node, string Reason)
+{
+    public override string ToString() => Node == default
+        ? $"causal space '{Space}' is left out: {Reason}"
+        : $"causal space '{Space}' lacks any writes that only {Node} has: {Reason}";
+}

@@ -1,0 +1,71 @@
+using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
+using ActorPhysics.Client.Causal;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Wire.Backup;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests;
+
+public sealed class IncompleteBackupTests
+{
+    private const string Gap = "causal space 'carts' lacks any writes that only n2 has: it did not answer";
+
+    private const string Settings = """
+        actorphysics {
+          groups = [ { id = 2, name = config, machine = config, members = [1] } ]
+          spaces = [ { name = carts, mode = causal, replicas = 2 } ]
+        }
+        """;
+
+    [Theory]
+    [BothHosts]
+    public async Task A_backup_names_a_silent_member_of_a_causal_space_and_so_does_its_file(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 2) { Overrides = _ => Settings }.StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync(1);
+        await new CausalSpaceClient(client, "carts").UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 2);
+        string file = Path.Combine(cluster.Folder, "backup");
+        Assert.Empty((await BackupFile.SaveAsync(file, output => new BackupClient(client) { RequiresComplete = true }.WriteAsync(output))).Gaps);
+        await cluster.KillAsync(2);
+
+        BackupSummary saved = await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output));
+
+        Assert.Equal(new BackupGap("carts", new NodeId(2), "it did not answer"), Assert.Single(saved.Gaps));
+        Assert.Equal(saved, BackupFile.Verify(file));
+        Assert.Equal(saved, BackupFile.Restore(file, Path.Combine(cluster.Folder, "restored")));
+        Assert.NotEqual(saved, saved with { Gaps = [] });
+    }
+
+    [Fact]
+    public async Task The_commands_name_what_is_lacking_and_fail_only_when_asked_to_or_when_no_member_runs()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2) { Overrides = _ => Settings }.StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync(1);
+        await new CausalSpaceClient(client, "carts").UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 2);
+        await cluster.KillAsync(2);
+        string file = Path.Combine(cluster.Folder, "backup");
+
+        string[] said = (await cluster.SucceedsAsync("backup", file)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        Assert.StartsWith("saved: ", said[0], StringComparison.Ordinal);
+        Assert.Equal([$"incomplete: {Gap}"], said[1..]);
+        JsonNode restored = JsonNode.Parse((await CommandLine.RunAsync("restore", file, "--data", Path.Combine(cluster.Folder, "restored"), "--json")).Output)!;
+        Assert.True((bool)restored["incomplete"]!);
+        Assert.Equal("""[{"space":"carts","node":2,"reason":"it did not answer"}]""", restored["gaps"]!.ToJsonString());
+
+        byte[] earlier = await File.ReadAllBytesAsync(file);
+        CliResult strict = await CommandLine.RunAsync("backup", file, "--require-complete", "--timeout", "2", "--nodes", $"{cluster.AddressOf(1)}");
+        Assert.Equal(4, strict.ExitCode);
+        Assert.Contains(Gap, strict.Errors, StringComparison.Ordinal);
+        Assert.Equal(earlier, await File.ReadAllBytesAsync(file));
+
+        await cluster.SucceedsAsync("spaces", "remove-member", "carts", "node-1", "--force");
+        CliResult none = await CommandLine.RunAsync("backup", file, "--timeout", "2", "--nodes", $"{cluster.AddressOf(1)}");
+        Assert.Equal(4, none.ExitCode);
+        Assert.Contains("no member of causal space 'carts' runs; n2: it did not answer", none.Errors, StringComparison.Ordinal);
+    }
+}
