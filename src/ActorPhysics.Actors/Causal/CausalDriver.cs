@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -33,8 +34,9 @@ internal sealed class CausalDriver(CausalReplica replica, CausalStorage storage,
     // An idle replica takes a checkpoint after this fraction of the usual growth.
     private const int IdleFraction = 16;
 
-    private byte[]? _record;
+    private JournalRecord[]? _records;
     private bool _isAppending;
+    private bool _hasAppended;
     private JournalFault? _fault;
     private bool _isCheckpointAsked;
     private bool _isCheckpointing;
@@ -122,9 +124,17 @@ internal sealed class CausalDriver(CausalReplica replica, CausalStorage storage,
                 return;
             }
 
-            storage.Appended(_record!);
-            (_record, _idleAt) = (null, loop.Now + (HeartbeatsUntilIdle * options.Heartbeat));
-            stepper.Persisted();
+            storage.Appended(_records!);
+            (_records, _idleAt) = (null, loop.Now + (HeartbeatsUntilIdle * options.Heartbeat));
+            if (_hasAppended)
+            {
+                stepper.Persisted();
+            }
+            else
+            {
+                _hasAppended = true;
+                worker.Start(new RegisterJob(this, storage.Last), loop);
+            }
         });
     }
 
@@ -149,7 +159,8 @@ internal sealed class CausalDriver(CausalReplica replica, CausalStorage storage,
         switch (effect)
         {
             case CausalEffect.Append append:
-                _record = CausalCodec.Encode(append.Events);
+                // A run's first guarded record also replaces one whose original was lost.
+                _records = storage.RecordsOf(append.Events, isGuarded: !_hasAppended || replica.IsWritingEscrow);
                 break;
             case CausalEffect.Checkpoint:
                 _isCheckpointAsked = true;
@@ -165,10 +176,10 @@ internal sealed class CausalDriver(CausalReplica replica, CausalStorage storage,
 
     private void Write()
     {
-        if (_record is not null && !_isAppending && (_fault is null || loop.Now >= _retryAt))
+        if (_records is not null && !_isAppending && (_fault is null || loop.Now >= _retryAt))
         {
             _isAppending = true;
-            storage.Append(_record, this);
+            storage.Append(_records, this);
         }
 
         if (!_isCheckpointing && loop.Now >= _retryAt && (_isCheckpointAsked || IsCheckpointDue()))
@@ -216,11 +227,39 @@ internal sealed class CausalDriver(CausalReplica replica, CausalStorage storage,
         host.Warn(problem);
     }
 
+    /// <summary>A run's first record counts once the registry knows of it. From then on a journal without this run is noticed.</summary>
+    private sealed class RegisterJob(CausalDriver driver, JournalSequence reached) : IBackgroundJob
+    {
+        private Exception? _fault;
+
+        public void Run() => driver.Storage.Register(reached);
+
+        public void Failed(Exception fault) => _fault = fault;
+
+        public void RunOnLoop() => driver.Step(stepper =>
+        {
+            if (_fault is not null)
+            {
+                ExceptionDispatchInfo.Throw(_fault);
+            }
+
+            stepper.Persisted();
+        });
+    }
+
     private sealed record CheckpointJob(CausalDriver Driver, CausalCheckpoint Checkpoint, JournalSequence Through, long JournalBytes, bool WasAsked) : IBackgroundJob
     {
         public Exception? Fault { get; private set; }
 
-        public void Run() => Driver.Storage.Write(Checkpoint);
+        public void Run()
+        {
+            Driver.Storage.Write(Checkpoint, Through);
+            if (WasAsked)
+            {
+                // It holds events that are in no journal record, so nothing else would show its loss.
+                Driver.Storage.Register(Through);
+            }
+        }
 
         public void Failed(Exception fault) => Fault = fault;
 

@@ -1,7 +1,9 @@
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Configuration.Binding;
 using Akka.Configuration;
+using Akka.Persistence.Snapshot;
 using LinqToDB;
+using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Akka.Configuration;
 
@@ -19,6 +21,11 @@ internal static class PluginChecks
         {
             throw new PhysicsConfigurationException($"the persistence plugin cannot start: {plugin}.class "
                 + (name is null ? $"is not set. The built-in journals are {PluginDatabase.Journal} and {Wal.WalSettings.Plugin}" : $"names no type that can be loaded: {name}"));
+        }
+
+        if (name is not null && typeof(MemorySnapshotStore).IsAssignableFrom(Type.GetType(name)))
+        {
+            throw new PhysicsConfigurationException($"{plugin} keeps snapshots in memory, and they replace the log: acknowledged writes would end with the process. Use {PluginDatabase.SnapshotStore}");
         }
     }
 
@@ -47,6 +54,11 @@ internal static class PluginChecks
         {
             throw new PhysicsConfigurationException($"{database.Plugin}.connection-string is not of the form \"Data Source=FILE\" that SQLite needs: {wrong.Message}");
         }
+
+        if (database.Provider == ProviderName.SQLiteMS && IsInMemory(new SqliteConnectionStringBuilder(database.ConnectionString)))
+        {
+            throw new PhysicsConfigurationException($"{database.Plugin}.connection-string names a database in memory: acknowledged writes would end with the process. Use \"Data Source=FILE\"");
+        }
     }
 
     /// <summary>The folder is not created: it may be a volume that is not mounted, and the node would start empty.</summary>
@@ -57,4 +69,8 @@ internal static class PluginChecks
             throw new PhysicsConfigurationException($"{database.Plugin}.connection-string: the folder {folder} does not exist");
         }
     }
+
+    private static bool IsInMemory(SqliteConnectionStringBuilder connection) => connection.Mode == SqliteOpenMode.Memory || connection.DataSource == ":memory:"
+        || (connection.DataSource.StartsWith("file:", StringComparison.OrdinalIgnoreCase)
+            && connection.DataSource["file:".Length..].Split('?', '&').Any(part => part is ":memory:" or "mode=memory" or "vfs=memdb"));
 }

@@ -26,6 +26,9 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
     private NodeManifest? _ofNode;
     private NodeManifest? _ofAddress;
 
+    /// <inheritdoc cref="NodeManifest.SnapshotStore"/>
+    public uint SnapshotStore => _wanted.SnapshotStore;
+
     /// <summary>Whether the snapshot store's settings differ from those of the last start. Known after <see cref="CheckAsync"/>.</summary>
     public bool HasSnapshotStoreChanged => _ofNode is not null && _ofNode.SnapshotStore != _wanted.SnapshotStore;
 

@@ -40,6 +40,12 @@ internal sealed class PluginSnapshotStore(IActorRef plugin, string owner, ulong 
 
     public int PartBytes { get; } = partBytes;
 
+    /// <summary>Asks the plugin for a replica's newest catalogue, of whatever incarnation.</summary>
+    public static LoadSnapshot LoadNewestCatalogue(string owner, JournalStreamId stream) => new(CatalogueOf(owner, stream), SnapshotSelectionCriteria.Latest, long.MaxValue);
+
+    /// <summary>The incarnation that wrote a catalogue; 0 for none.</summary>
+    public static ulong IncarnationOf(SelectedSnapshot? catalogue) => (ulong)(catalogue?.Metadata.SequenceNr ?? 0) >> 32;
+
     public ISnapshotWriter Create(SnapshotName name, ReadOnlyMemory<byte> header)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(header.Length, MaxHeaderBytes, nameof(header));
@@ -278,7 +284,9 @@ internal sealed class PluginSnapshotStore(IActorRef plugin, string owner, ulong 
         };
     }
 
-    private string CatalogueOf(JournalStreamId stream) => $"{owner}/{stream}/snapshots";
+    private static string CatalogueOf(string owner, JournalStreamId stream) => $"{owner}/{stream}/snapshots";
+
+    private string CatalogueOf(JournalStreamId stream) => CatalogueOf(owner, stream);
 
     private string PartsOf(JournalStreamId stream, ulong edition) => $"{CatalogueOf(stream)}/{edition}";
 

@@ -71,6 +71,12 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
 
     protected bool IsOver { get; private set; }
 
+    /// <summary>
+    /// Whether the replica goes on under its id after its journal was lost. Its incarnations must then continue above those in the snapshot store, or it
+    /// would miss its snapshot now, and find it later in place of a newer one.
+    /// </summary>
+    protected virtual bool OutlivesItsJournal => false;
+
     public static string IdOf(string cluster, JournalStreamId stream) => $"actorphysics/{cluster}/{stream}";
 
     public void Persist(StreamEvent recorded, Action durable) => PersistAsync(recorded, _ =>
@@ -119,8 +125,11 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
             case StreamEvent recorded:
                 _history.Add(recorded, LastSequenceNr);
                 break;
+            case RecoveryCompleted when OutlivesItsJournal && _node.Settings.Wal is null:
+                SnapshotStore.Tell(PluginSnapshotStore.LoadNewestCatalogue(PersistenceId, _hosted.Stream));
+                break;
             case RecoveryCompleted:
-                Begin();
+                Begin(after: 0);
                 break;
             default:
                 break;
@@ -163,7 +172,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
         return Context.ActorOf(Props.Create(() => new JournalReader(journal, id, LookBeat, sqlite)));
     }
 
-    private void Begin()
+    private void Begin(ulong after)
     {
         if (_history.Incarnation < _hosted.Incarnation || LastSequenceNr < _hosted.LastMessage)
         {
@@ -181,7 +190,7 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
             return;
         }
 
-        ulong incarnation = _history.Incarnation + 1;
+        ulong incarnation = Math.Max(_history.Incarnation, after) + 1;
         PersistAsync(new IncarnationBegan(incarnation, _node.Roster.SystemName), _ => Fence.Count(() => Begun(incarnation)));
     }
 
@@ -208,6 +217,13 @@ internal abstract class FencedStreamActor : UntypedPersistentActor, IStreamPersi
     {
         switch (message)
         {
+            case LoadSnapshotResult catalogue:
+                Begin(PluginSnapshotStore.IncarnationOf(catalogue.Snapshot));
+                break;
+            case LoadSnapshotFailed failure:
+                End($"the snapshot store could not be read: {failure.Cause.Message}", mayReturn: true);
+                Context.Stop(Self);
+                break;
             case CheckFence:
                 Check();
                 break;

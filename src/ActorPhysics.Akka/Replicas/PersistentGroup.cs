@@ -30,7 +30,11 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
     /// <summary>Null unless the journal is an SQLite file.</summary>
     public required SqliteHighestQuery? Highest { get; init; }
 
+    public BirthRecorder Births { get; } = new();
+
     public bool MayShareStorage => true;
+
+    public uint SnapshotStore => Manifest.SnapshotStore;
 
     public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new PersistentGroup(this, node, origin, settings);
 
@@ -153,8 +157,12 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
         host.Context.System.EventStream.Publish(new ReplicaEnded(Node.Id, Id, reason, MayReturn: false));
     }
 
-    public override void OnRoleChanged(GroupConfiguration configuration, RoleChanged change) =>
+    public override void OnRoleChanged(GroupConfiguration configuration, RoleChanged change)
+    {
+        // The first role follows the run's first durable record.
+        host.Births.Record(Node, Stream);
         host.Context.System.EventStream.Publish(new ReplicaRoleChanged(Node.Id, Id, change.Role, change.Epoch, configuration.Find(change.Leader)?.Node ?? default, change.Reason));
+    }
 
     public override string QuarantineCommand(LogIndex entry) => $"ActorPhysics.Get(system).QuarantineAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
 }

@@ -48,8 +48,11 @@ internal sealed class ReplicaActor : FencedStreamActor
         private RecoveredState? _recovered;
         private Exception? _fault;
 
-        public void Run() =>
-            _recovered = ReplicaRecovery.Recover(actor._hosted.Settings, actor._hosted.Origin.Founding, journal, snapshots, ranBefore: false);
+        public void Run()
+        {
+            PersistentGroup group = actor._hosted;
+            _recovered = ReplicaRecovery.Recover(group.Settings, group.Origin.Founding, journal, snapshots, BirthRecorder.HasRun(group.Node, group.Stream));
+        }
 
         public void Failed(Exception fault) => _fault = fault;
 

@@ -76,6 +76,10 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
             : throw denied.Failure!;
     }
 
+    /// <summary>Ends at the first node that has a disk. False if none answers.</summary>
+    public async Task<bool> AreAllJournalsInMemoryAsync(CancellationToken cancellation) =>
+        await FindAsync(answer => answer.IsOld || answer.Reply is { IsVolatile: false }, cancellation).ConfigureAwait(false) is null && Answers.Exists(answer => answer.Reply is not null);
+
     private async Task<CausalAnswer> AskAsync(NodeAddress node)
     {
         try

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
@@ -32,6 +33,12 @@ public sealed class ControlClient(ActorPhysicsClient client)
     {
         ArgumentNullException.ThrowIfNull(settings);
         ControlRun run = Run(progress, timeout, cancellation);
+        if ((settings.Mode == SpaceMode.Causal || settings.FailureModel is not CrashStop)
+            && await new CausalSurvey(client, settings.Name).AreAllJournalsInMemoryAsync(cancellation).ConfigureAwait(false))
+        {
+            return new ControlResult(ControlOutcome.Refused, $"'{settings.Name}' needs journals that survive the process; journal.kind is memory, which is only for crash-stop groups");
+        }
+
         if (settings.Mode == SpaceMode.Causal)
         {
             return await new CausalControl(client, settings.Name, run).CreateAsync(settings).ConfigureAwait(false);

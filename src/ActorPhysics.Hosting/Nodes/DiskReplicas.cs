@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Hosting.Storage;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line.Effects;
@@ -22,6 +23,8 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
 
     // Replicas whose first run is not yet marked on disk.
     private readonly List<JournalStreamId> _unmarked = [];
+
+    public bool IsVolatile => _storage.Journal is MemoryJournal;
 
     public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new DiskGroup(this, node, origin, settings);
 

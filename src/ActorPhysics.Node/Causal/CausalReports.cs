@@ -13,7 +13,7 @@ internal static class CausalReports
 
     public static InspectReply Of(NodeCore node, Requester requester, Inspect inspect)
     {
-        var reply = new InspectReply { Node = node.Id.Value };
+        var reply = new InspectReply { Node = node.Id.Value, IsVolatile = node.Ports.Replicas.IsVolatile };
         foreach (CausalItem item in node.Registry.Causal.Values.Where(item => !item.Space.IsDeleted && (inspect.Space.Length == 0 || inspect.Space == item.Space.Name)))
         {
             reply.Spaces.Add(Of(node, item, inspect.Space.Length > 0 ? (int)Math.Min(inspect.Events, MaxEvents) : 0));
@@ -31,6 +31,7 @@ internal static class CausalReports
     {
         { Driver: { } driver } => driver.Stall,
         { EndedBecause: { } reason } => $"the replica on {node.Id} has stopped: {reason}",
+        _ when node.Ports.Replicas.IsVolatile => $"a causal space needs a journal that survives the process; journal.kind is memory on {node.Id}",
         _ => $"the replica on {node.Id} is being recovered",
     };
 
@@ -41,7 +42,7 @@ internal static class CausalReports
             Space = CausalCodec.ToMessage(item.Space),
             Problem = ProblemOf(node, item) ?? "",
             IsRecovering = node.Causal.Find(item.Group) is { Driver: null, EndedBecause: null },
-            WasRemoved = item.Member != 0 && !item.Space.IsServedBy(node.Id),
+            WasRemoved = item.HasCopy && !item.Space.IsServedBy(node.Id),
         };
         if (node.Causal.Find(item.Group) is not { Driver.Replica: var replica } hosted)
         {

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
@@ -59,15 +60,13 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
 
     private bool IsNews(CausalSpaceRecord space) => space.Version > (node.Registry.Causal.GetValueOrDefault(space.Group)?.Space.Version ?? 0);
 
-    private CausalItem ItemFor(CausalSpaceRecord space)
-    {
-        ulong member = node.Registry.Causal.GetValueOrDefault(space.Group)?.Member ?? 0;
-        return new CausalItem(space, member == 0 && space.Members.Contains(node.Id) ? NewIdentity() : member);
-    }
+    private CausalItem ItemFor(CausalSpaceRecord space) => node.Registry.Causal.GetValueOrDefault(space.Group) is { HasCopy: true } known
+        ? known with { Space = space }
+        : new CausalItem(space, space.Members.Contains(node.Id) ? new CausalCopy(NewIdentity()) : default);
 
     private void Reconcile()
     {
-        foreach (CausalItem item in node.Registry.Causal.Values.Where(item => item.Member != 0))
+        foreach (CausalItem item in node.Registry.Causal.Values.Where(item => item.HasCopy))
         {
             HostedCausalReplica? replica = Find(item.Group);
             bool isMember = item.Space.Members.Contains(node.Id);
@@ -84,7 +83,7 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
             {
                 _replicas.Remove(item.Group);
             }
-            else if (replica is null && isMember)
+            else if (replica is null && isMember && !node.Ports.Replicas.IsVolatile)
             {
                 node.Ports.Replicas.Open(node, _replicas[item.Group] = new HostedCausalReplica(node, item));
             }
@@ -103,7 +102,7 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
             () =>
             {
                 node.Replicas.DeleteData(item.StreamOn(node.Id));
-                node.Registry.Write(item with { Member = 0 });
+                node.Registry.Write(item with { Copy = default });
             },
             fault =>
             {

@@ -49,10 +49,10 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
 
     public void Attach(IEventLoop loop, IJournal journal, ISnapshotStore snapshots)
     {
-        var storage = new CausalStorage(Stream, journal, snapshots);
+        CausalStorage? storage = null;
         var history = new CausalHistory(new CrdtStore(node.Machines.Crdts));
         _isRecovering = true;
-        node.Ports.Worker.Start(new BlockingJob(() => Recover(storage, history), Start), loop);
+        node.Ports.Worker.Start(new BlockingJob(() => storage = Recover(journal, snapshots, history), Start), loop);
 
         void Start(Exception? fault)
         {
@@ -72,7 +72,7 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
                     PageBytes = Math.Min(options.PageBytes, options.MaxDeltaBytes / 2),
                     MaxStateBytes = Math.Min(options.MaxStateBytes, node.Capacity.MaxStateBytes),
                 };
-                var replica = new CausalReplica(node.Id, node.Registry.Causal[Space.Group].Member, CausalSpaces.NewIdentity(), Space, history, options);
+                var replica = new CausalReplica(node.Id, storage!.Member, CausalSpaces.NewIdentity(), Space, history, options);
                 (_driver = new CausalDriver(replica, storage, options, loop, node.Ports.Worker, this)).Start();
             }
         }
@@ -189,21 +189,45 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
 
     private CausalToken TokenOf(Dot[] heads) => CausalToken.OfVector(node.Local.Cluster, Space.Space, heads.Select(head => KeyValuePair.Create(head.Origin, head.Sequence)));
 
-    private void Recover(CausalStorage storage, CausalHistory history)
+    private CausalStorage Recover(IJournal journal, ISnapshotStore snapshots, CausalHistory history)
     {
+        // Read on the worker, after the last write of an earlier run.
+        CausalItem known = node.Registry.Causal[Stream.Group];
+        var storage = new CausalStorage(Stream, journal, snapshots, known.Copy, Register);
         storage.Recover(history);
-        if (storage.Damage is { } damage)
+        if (storage.LacksCheckpoint && known.SnapshotStore != node.Ports.Replicas.SnapshotStore)
         {
-            CausalLog.Damaged(node.Logger, Space.Name, Space.Members.Length > 1 ? damage : throw new InvalidDataException($"the only replica is damaged: {damage}"));
-
-            // The log may lack sales, so this disk must no longer vouch for the escrow accounts of its earlier runs.
-            node.Registry.Write(node.Registry.Causal[Space.Group] with { Member = CausalSpaces.NewIdentity() });
+            // One replica can be repaired by its peers, but a wrong store on all nodes would leave the space empty.
+            throw new InvalidDataException("the snapshot store lacks the checkpoint, and its settings may have changed. Put them back, or copy the old store's contents");
         }
 
-        if (storage.CheckpointBytes == 0 && node.Importer.ReadCausal(Space) is { } backup)
+        if (storage.Loss is { } loss)
+        {
+            CausalLog.Damaged(node.Logger, Space.Name, known.Space.Members.Length > 1 ? loss : throw new InvalidDataException($"the only replica is damaged: {loss}"));
+        }
+        else if (storage.WasForgotten)
+        {
+            CausalLog.Forgotten(node.Logger, Space.Name);
+        }
+
+        byte[]? backup = storage.CheckpointBytes == 0 ? node.Importer.ReadCausal(Space) : null;
+        if (backup is not null)
         {
             history.Merge(CausalCodec.DecodeCheckpoint(backup).Image);
-            storage.Write(history.Checkpoint());
+        }
+
+        storage.TakeOver(history, CausalSpaces.NewIdentity(), hasImported: backup is not null);
+        return storage;
+    }
+
+    /// <summary>On the worker.</summary>
+    private void Register(CausalCopy copy)
+    {
+        CausalItem known = node.Registry.Causal[Stream.Group];
+        CausalItem next = known with { Copy = copy, SnapshotStore = node.Ports.Replicas.SnapshotStore };
+        if (next != known)
+        {
+            node.Registry.Write(next);
         }
     }
 }

@@ -273,6 +273,11 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
                 DesignPoint.FailureModel.Refusal(VolatileJournal),
                 $"{Spaces}[{i}].failure-model",
                 $"{Root}.journal.kind");
+            Require(
+                findings.IsAkka || options.Journal.Kind != JournalKind.Memory || options.Spaces[i] is not { Mode: SpaceMode.Causal, FailureModel: not GroupFailureModel.CrashRecovery },
+                DesignPoint.FailureModel.Refusal("a causal space needs a journal that survives the process; journal.kind is memory"),
+                $"{Spaces}[{i}].mode",
+                $"{Root}.journal.kind");
             int voters = options.Spaces[i].Replicas + options.Spaces[i].Witnesses;
             if (voters > options.Cluster.Nodes.Length && options.Cluster.Discovery is null)
             {

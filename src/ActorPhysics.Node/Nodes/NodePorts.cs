@@ -57,6 +57,12 @@ internal interface IReplicaFactory
     /// <summary>Whether other nodes may store their replicas in the same place, so that two with one id would collide.</summary>
     bool MayShareStorage => false;
 
+    /// <summary>Whether the journal is in memory. Only crash-stop groups may use it, because all other replicas acknowledge writes as durable.</summary>
+    bool IsVolatile => false;
+
+    /// <summary>A hash of the snapshot store's settings; 0 where snapshots always lie beside the journal.</summary>
+    uint SnapshotStore => 0;
+
     /// <summary>Reads and starts nothing yet. Callable from any thread.</summary>
     HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings);
 

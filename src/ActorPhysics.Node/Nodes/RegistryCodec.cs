@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
@@ -11,7 +12,7 @@ using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>Encodes registry items. One record is one atomic change.</summary>
+/// <summary>Encodes registry items. One record is one atomic change: a count, that many items, and additions, which release 0.2.0 does not read.</summary>
 internal static class RegistryCodec
 {
     private const byte Version = 2;
@@ -27,17 +28,24 @@ internal static class RegistryCodec
         Causal = 50,
     }
 
+    private enum Addition : byte
+    {
+        Birth = 1,
+
+        /// <summary>Completes a causal item of the same record.</summary>
+        CausalCopy = 2,
+    }
+
     public static byte[] Encode(IReadOnlyCollection<RegistryItem> items)
     {
         using var bytes = new MemoryStream();
         using (var writer = new BinaryWriter(bytes, Encoding.UTF8))
         {
             writer.Write(Version);
-            writer.Write(items.Count);
-            foreach (RegistryItem item in items)
-            {
-                Write(writer, item);
-            }
+            RegistryItem[] counted = [.. items.Where(item => item is not BirthItem)];
+            writer.Write(counted.Length);
+            Array.ForEach(counted, item => Write(writer, item));
+            WriteAdditions(writer, counted, items.OfType<BirthItem>());
         }
 
         return bytes.ToArray();
@@ -66,6 +74,7 @@ internal static class RegistryCodec
                 found.Add(item);
             }
 
+            ReadAdditions(reader, found);
             items = found.ToImmutable();
             return true;
         }
@@ -80,7 +89,51 @@ internal static class RegistryCodec
         page.Entries.Sum(entry => ReplicaBytes + entry.Reason.Length)
         + (page.Charter is { } charter ? 64 + charter.Name.Length + charter.Machine.Length + (8 * charter.Founding.Members.Length) : 0)
         + (page.Recovery is null ? 0 : 96)
+        + (page.Birth is null ? 0 : ReplicaBytes)
         + (page.End is { } end ? ReplicaBytes + end.Reason.Length : 0);
+
+    private static void WriteAdditions(BinaryWriter writer, RegistryItem[] counted, IEnumerable<BirthItem> births)
+    {
+        foreach ((int index, RegistryItem item) in counted.Index())
+        {
+            if (item is CausalItem { HasCopy: true } causal)
+            {
+                writer.Write((byte)Addition.CausalCopy);
+                writer.Write(index);
+                writer.Write(causal.Copy.Journal.Value);
+                writer.Write(causal.Copy.Checkpoint);
+                writer.Write(causal.SnapshotStore);
+            }
+        }
+
+        foreach (BirthItem birth in births)
+        {
+            writer.Write((byte)Addition.Birth);
+            writer.Write(birth.Replica.Group.Value);
+            writer.Write(birth.Replica.Replica.Value);
+        }
+    }
+
+    /// <summary>Stops at the first addition of a later release.</summary>
+    private static void ReadAdditions(BinaryReader reader, ImmutableArray<RegistryItem>.Builder items)
+    {
+        while (true)
+        {
+            switch ((Addition)reader.BaseStream.ReadByte())
+            {
+                case Addition.Birth:
+                    items.Add(new BirthItem(new JournalStreamId(new GroupId(reader.ReadUInt64()), new ReplicaId(reader.ReadUInt64()))));
+                    break;
+                case Addition.CausalCopy:
+                    int index = reader.ReadInt32();
+                    CausalItem causal = items.ElementAtOrDefault(index) as CausalItem ?? throw new FormatException("no such causal item");
+                    items[index] = new CausalItem(causal.Space, new CausalCopy(causal.Copy.Member, new JournalSequence(reader.ReadUInt64()), reader.ReadUInt64()), reader.ReadUInt32());
+                    break;
+                default:
+                    return;
+            }
+        }
+    }
 
     private static void Write(BinaryWriter writer, RegistryItem item)
     {
@@ -116,7 +169,7 @@ internal static class RegistryCodec
                 writer.Write((byte)Kind.Causal);
                 writer.Write(space.Length);
                 writer.Write(space);
-                writer.Write(causal.Member);
+                writer.Write(causal.Copy.Member);
                 break;
             case NodeItem node:
                 writer.Write((byte)Kind.Node);
@@ -147,7 +200,7 @@ internal static class RegistryCodec
                 byte[] told = reader.ReadBytes(reader.ReadInt32());
                 return RecoveryCodec.TryDecode(told, out GroupRecovery? recovery) ? new RecoveryItem(recovery) : null;
             case Kind.Causal:
-                return CausalCodec.DecodeSpace(reader.ReadBytes(reader.ReadInt32())) is { } space ? new CausalItem(space, reader.ReadUInt64()) : null;
+                return CausalCodec.DecodeSpace(reader.ReadBytes(reader.ReadInt32())) is { } space ? new CausalItem(space, new CausalCopy(reader.ReadUInt64())) : null;
             case Kind.Node:
                 return new NodeItem(new ClusterNodeStatus(new NodeId(reader.ReadUInt64()), reader.ReadString(), reader.ReadString()));
             default:

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
@@ -27,6 +28,9 @@ internal abstract record RegistryItem(GroupId Group);
 /// <param name="Reason">Why it is retired; empty while it is hosted.</param>
 internal sealed record HostingEntry(JournalStreamId Replica, HostingState State, string Reason) : RegistryItem(Replica.Group);
 
+/// <summary>The replica has a record in its journal. It takes the place of the standalone host's folder <c>births</c> on Akka.NET.</summary>
+internal sealed record BirthItem(JournalStreamId Replica) : RegistryItem(Replica.Group);
+
 /// <summary>Describes a group that the settings do not name.</summary>
 internal sealed record CharterItem(GroupCharter Charter) : RegistryItem(Charter.Group);
 
@@ -40,9 +44,12 @@ internal sealed record RecoveryItem(GroupRecovery Recovery) : RegistryItem(Recov
 internal sealed record NodeItem(ClusterNodeStatus Node) : RegistryItem(default(GroupId));
 
 /// <summary>A causal space, as the config group last described it.</summary>
-/// <param name="Member">Identifies this node's copy of the data; 0 if it has none.</param>
-internal sealed record CausalItem(CausalSpaceRecord Space, ulong Member) : RegistryItem(Space.Group)
+/// <param name="Copy">This node's copy of the data; <c>default</c> if it has none.</param>
+/// <param name="SnapshotStore">The <see cref="IReplicaFactory.SnapshotStore"/> with which the copy was last used.</param>
+internal sealed record CausalItem(CausalSpaceRecord Space, CausalCopy Copy, uint SnapshotStore = 0) : RegistryItem(Space.Group)
 {
+    public bool HasCopy => Copy.Member != 0;
+
     public JournalStreamId StreamOn(NodeId node) => new(Group, new ReplicaId(node.Value));
 }
 
@@ -51,6 +58,9 @@ internal sealed record CausalItem(CausalSpaceRecord Space, ulong Member) : Regis
 internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupCharter? Charter, GroupRecovery? Recovery, GroupEnd? End)
 {
     public static GroupPage Empty { get; } = new([], null, null, null);
+
+    /// <summary>Of the group's last replica that began here.</summary>
+    public BirthItem? Birth { get; init; }
 
     /// <summary>The replica that was ordered here and lives; null when none does.</summary>
     public HostingEntry? Resident => Entries.FirstOrDefault(entry => entry.State == HostingState.Hosted);
@@ -63,6 +73,7 @@ internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupChar
         {
             Entries = [.. Entries.Where(known => known.Replica != entry.Replica).Append(entry).OrderBy(known => known.Replica.Replica)],
         }).WithoutLeftovers(),
+        BirthItem birth => (this with { Birth = birth }).WithoutLeftovers(),
         CharterItem charter => this with { Charter = charter.Charter },
         RecoveryItem recovery => this with { Recovery = recovery.Recovery },
         GroupEnd end => (this with { End = end }).WithoutLeftovers(),
@@ -85,6 +96,11 @@ internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupChar
         foreach (HostingEntry entry in Entries)
         {
             yield return entry;
+        }
+
+        if (Birth is not null)
+        {
+            yield return Birth;
         }
 
         if (End is not null)

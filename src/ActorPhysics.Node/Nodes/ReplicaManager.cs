@@ -212,6 +212,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
         bool isOrdered = Registry.Find(new JournalStreamId(group.Id, replica)) is { State: HostingState.Hosted };
         return _pending.ContainsKey(group.Id) ? Busy(group.Id)
             : group.Charter is not null && !node.Options.Node.TakesReplicas ? HostingAnswer.Refused($"node.takes-replicas is off on {node.Id}")
+            : node.Ports.Replicas.IsVolatile && !group.IsCrashStop ? RefuseMachine(group, $"crash-recovery needs a journal that survives the process; journal.kind is memory on {node.Id}")
             : node.Catalog.Find(group.Machine, group.Charter?.Keys, out string? complaint) is null ? RefuseMachine(group, complaint)
             : present is { Actor: null or { IsStopped: true }, StoppedBecause: null } ? HostingAnswer.Conflict($"{present.Stream} is being recovered on {node.Id}; a node holds one replica of a group")
             : HostingRules.ObjectionTo(replica, node.Id, known, HighestOf(group.Id), isOrdered, present?.Actor);

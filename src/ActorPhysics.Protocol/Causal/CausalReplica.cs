@@ -33,6 +33,7 @@ internal sealed class CausalReplica
     private long _gatedBytes;
     private long _waitingBytes;
     private Dot[]? _handover;
+    private Dot _lastEscrowUpdate;
 
     /// <param name="member">Identifies the disk.</param>
     /// <param name="origin">Random, and new at every start: a disk cannot tell that it was restored, so no run continues the ids of another.</param>
@@ -55,8 +56,11 @@ internal sealed class CausalReplica
 
     public VersionVector Durable { get; }
 
-    /// <summary>The latest certificate of this run.</summary>
+    /// <summary>Null while the present run of some member has not reported.</summary>
     public StabilityCertificate? Stability { get; private set; }
+
+    /// <summary>Whether an escrow update of this run waits for the disk. If such an update were lost unnoticed, its rights could be spent twice.</summary>
+    public bool IsWritingEscrow => !Durable.Covers(_lastEscrowUpdate);
 
     /// <summary>Whether this replica is leaving, and the staying members that it reaches, one at least, have all that it had.</summary>
     public bool HasHandedOver => _handover is { } owed
@@ -188,9 +192,10 @@ internal sealed class CausalReplica
             }
         }
 
-        if (StabilityCertificate.TryProve(Space, node => node == _self ? Durable : _peers[node].Sender.Settled) is { } certificate)
+        Stability = StabilityCertificate.TryProve(Space, node => node == _self ? Durable : _peers[node].Sender.Settled);
+        if (Stability is { } certificate)
         {
-            History.Trim(Stability = certificate, _options.MinLogBytes);
+            History.Trim(certificate, _options.MinLogBytes);
         }
     }
 
@@ -233,6 +238,7 @@ internal sealed class CausalReplica
         else
         {
             _ = Deliver(History.NewEvent(id, _self, context.TimeMicroseconds, delta));
+            _lastEscrowUpdate = CrdtStore.IsEscrow(delta) ? id : _lastEscrowUpdate;
             var reply = new CausalEffect.Reply(call.Request, result, [id]);
             WhenDurable(SizeOf(call) + delta.Length, () => Written(call, reply));
         }

@@ -35,6 +35,14 @@ internal sealed class CrdtStore
         return reader.Type() is { Length: > 0 } type ? $"{path} {type} {new CrdtRegistry().Create(type).Describe(ref reader)}" : $"{path} delete";
     }
 
+    /// <exception cref="FormatException">The bytes are not a delta.</exception>
+    public static bool IsEscrow(ReadOnlySpan<byte> delta)
+    {
+        var reader = new CrdtReader(delta);
+        _ = reader.Texts();
+        return reader.Type() == CrdtTypes.Escrow;
+    }
+
     /// <summary>Changes nothing. The caller applies the delta before it prepares the next.</summary>
     /// <param name="result">For the client, once the delta is durable. That of a delete is one byte: 1 if the value existed.</param>
     public bool TryPrepare(ReadOnlySpan<byte> update, in UpdateContext context, out byte[] delta, out byte[] result, [NotNullWhen(false)] out string? refusal)

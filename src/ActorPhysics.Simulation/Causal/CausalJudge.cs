@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Causal;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
@@ -86,13 +87,13 @@ internal sealed class CausalJudge(CausalRun run)
         }
     }
 
-    public void Recovered(CausalSite site, CausalHistory history)
+    public void Recovered(CausalSite site, CausalStorage storage, CausalHistory history)
     {
-        site.Recovered(history);
+        site.Recovered(storage.Member, history);
         Delivered(site, history.Seen);
         if (!history.Seen.Covers(site.Shown.Dots))
         {
-            Report(Symptom.RecoveredWrong, $"{site.Node} has lost events that it had shown");
+            Report(Symptom.RecoveredWrong, $"{site.Node} has lost events that it had shown, and has not noticed");
         }
     }
 

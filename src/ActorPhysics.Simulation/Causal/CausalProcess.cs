@@ -37,11 +37,9 @@ internal sealed class CausalProcess : ICausalHost, IBackgroundWorker, ILoopFault
         _loop = new SimulatedLoop(_clock, this);
         _journal = new SimulatedJournal(site.Condition, run.Events, run.Weather, run.Random, () => After(TimeSpan.Zero, static () => { }));
         _journal.Mount(site.Stream, site.Disk);
-        var storage = new CausalStorage(site.Stream, _journal, site.Disk.Snapshots);
-        var history = new CausalHistory(new CrdtStore());
-        storage.Recover(history);
-        run.Judge.Recovered(site, history);
-        var replica = new CausalReplica(site.Node, member: site.Node.Value, run.Random.NextBits() | 1, site.Space, history, run.Options);
+        (CausalStorage storage, CausalHistory history) = site.Medium.Recover(site.Stream, _journal, run.Random);
+        run.Judge.Recovered(site, storage, history);
+        var replica = new CausalReplica(site.Node, storage.Member, run.Random.NextBits() | 1, site.Space, history, run.Options);
         _written = history.Seen[replica.Origin];
         _driver = new CausalDriver(replica, storage, run.Options, _loop, this, this);
         After(TimeSpan.Zero, _driver.Start);
@@ -109,7 +107,7 @@ internal sealed class CausalProcess : ICausalHost, IBackgroundWorker, ILoopFault
 
     public void Failed(Exception fault)
     {
-        if (fault is JournalFaultException)
+        if (fault is JournalFaultException or SimulatedStorageException)
         {
             _run.Restart(_site);
         }

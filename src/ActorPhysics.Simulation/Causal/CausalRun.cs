@@ -155,9 +155,7 @@ public sealed class CausalRun
         ("partition", site => Cut([.. Sites.SelectMany(other => new[] { (site.Index, other.Index), (other.Index, site.Index) })])),
         ("one-way-cut", site => Cut([(site.Index, Random.Below(Sites.Length))])),
         ("restore", site => Restart(site, site.Restore)),
-        ("wipe", site => Restart(site, site.Wipe)),
-        ("damage", site => Restart(site, () => site.Spoil(() =>
-            _ = Random.OneIn(2) ? site.Disk.Snapshots.DamageNewest() : site.Disk.Damage(Random, misdirected: false, alsoGuarded: false)))),
+        .. CausalMedium.Losses.Select(loss => (loss.Name, new Action<CausalSite>(site => Restart(site, () => site.Medium.Suffer(loss.Harm, Random))))),
         ("failed-sync", site => site.Condition.FailsNextSync = true),
         ("disk-full", site => ForAWhile(isFull => site.Condition.IsFull = site.Disk.Snapshots.FailsWrites = isFull)),
         ("add", site => Decide(new ChangeCausalMember(Name, (Array.Find(Sites, other => !Space.IsServedBy(other.Node)) ?? site).Node, CausalMemberChange.Add))),
@@ -188,6 +186,10 @@ public sealed class CausalRun
         catch (InvalidDataException unreadable)
         {
             Judge.Report(Symptom.RecoveredWrong, $"{site.Node}: {unreadable.Message}");
+        }
+        catch (SimulatedStorageException)
+        {
+            Restart(site);
         }
     }
 

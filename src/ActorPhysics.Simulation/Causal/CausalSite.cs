@@ -10,17 +10,14 @@ namespace ActorPhysics.Simulation.Causal;
 /// <summary>A node across its processes: its disk, and what the judge knows of that disk without asking the replica.</summary>
 internal sealed class CausalSite
 {
-    private (SimulatedDisk Disk, CausalSpaceRecord Space) _backup;
+    private readonly CausalMedium _backup = new();
+    private CausalSpaceRecord _spaceOfBackup;
+    private ulong _member;
     private VersionVector _onDisk = new();
     private JournalSequence _scanned;
     private LogIndex _checkpoint;
 
-    public CausalSite(int index, CausalSpaceRecord space)
-    {
-        (Index, Space) = (index, space);
-        Disk = NewDisk();
-        _backup = (NewDisk(), space);
-    }
+    public CausalSite(int index, CausalSpaceRecord space) => (Index, Space, _spaceOfBackup) = (index, space, space);
 
     public int Index { get; }
 
@@ -28,16 +25,18 @@ internal sealed class CausalSite
 
     public JournalStreamId Stream => new(Space.Group, new ReplicaId(Node.Value));
 
-    public DiskCondition Condition { get; } = new();
+    public CausalMedium Medium { get; } = new();
 
-    public SimulatedDisk Disk { get; }
+    public DiskCondition Condition => Medium.Condition;
+
+    public SimulatedDisk Disk => Medium.Disk;
 
     /// <summary>The member list that the node has stored.</summary>
     public CausalSpaceRecord Space { get; set; }
 
     public CausalProcess? Process { get; set; }
 
-    /// <summary>What it has shown to clients and peers since its disk was last lost or damaged.</summary>
+    /// <summary>What it has shown to clients and peers as its present member, and since its disk was last restored.</summary>
     public VersionVector Shown { get; private set; } = new();
 
     /// <summary>Those of its events that it has shown at any time. They were durable then.</summary>
@@ -63,29 +62,24 @@ internal sealed class CausalSite
         return _onDisk;
     }
 
-    public void Recovered(CausalHistory history) => (_onDisk, _scanned, _checkpoint) = (new VersionVector(history.Seen.Dots), Disk.Durable, Disk.Snapshots.Newest);
+    /// <summary>Only a replica that has noticed a loss, and is a new member for that, is released from what it has shown.</summary>
+    public void Recovered(ulong member, CausalHistory history)
+    {
+        (_onDisk, _scanned, _checkpoint) = (new VersionVector(history.Seen.Dots), Disk.Durable, Disk.Snapshots.Newest);
+        (Shown, _member) = (member == _member ? Shown : new VersionVector(), member);
+    }
 
     /// <summary>No process may be running.</summary>
     public void BackUp()
     {
-        _backup.Disk.CopyFrom(Disk);
-        _backup.Space = Space;
+        _backup.CopyFrom(Medium);
+        _spaceOfBackup = Space;
     }
 
-    public void Restore() => Spoil(() =>
+    /// <summary>No replica can notice this, so it releases the node from what it has shown.</summary>
+    public void Restore()
     {
-        Disk.CopyFrom(_backup.Disk);
-        Space = _backup.Space;
-    });
-
-    public void Wipe() => Spoil(() => Disk.CopyFrom(NewDisk()));
-
-    /// <summary>Harms the disk, which releases the node from what it has shown.</summary>
-    public void Spoil(Action harm)
-    {
-        harm();
-        Shown = new VersionVector();
+        Medium.CopyFrom(_backup);
+        (Space, Shown) = (_spaceOfBackup, new VersionVector());
     }
-
-    private SimulatedDisk NewDisk() => new(Condition, watcher: null);
 }

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
+using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
@@ -14,8 +15,8 @@ using ActorPhysics.Simulation.Runs;
 namespace ActorPhysics.Simulation.Escrow;
 
 /// <summary>
-/// Runs the escrow ledger and its holders while messages are lost, repeated and reordered, and holders are cut off, crash, lose their disks or return
-/// from old copies. Consensus and causal delivery are modelled here; other simulations check them.
+/// Runs the escrow ledger and its holders while messages are lost, repeated and reordered, and holders are cut off, crash, lose their disks or parts
+/// of them, or return from old copies. Consensus and causal delivery are modelled here; other simulations check them.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EscrowRun
@@ -25,6 +26,9 @@ public sealed class EscrowRun
     private const string Pool = "seats";
 
     private static readonly GroupId LedgerGroup = new(1);
+
+    // A truncated journal is noticed only where escrow updates are lost, so causal runs lack this fault.
+    private static readonly (string, Action<CausalMedium, SeededRandom>)[] Losses = [.. CausalMedium.Losses, ("truncation", static (medium, random) => medium.Disk.Truncate(random))];
 
     private readonly SeededRandom _random;
     private readonly SimulatedHolder[] _holders;
@@ -75,8 +79,7 @@ public sealed class EscrowRun
 
     private void Step()
     {
-        int index = _random.Below(_holders.Length);
-        (SimulatedHolder holder, SimulatedHolder peer) = (_holders[index], _random.Pick(_holders));
+        (SimulatedHolder holder, SimulatedHolder peer) = (_random.Pick(_holders), _random.Pick(_holders));
         Action step = _random.Below(200) switch
         {
             < 80 => () => Deliver(isReliable: false),
@@ -86,9 +89,10 @@ public sealed class EscrowRun
             < 173 => () => Report(holder, EscrowState.Release(Pool, LedgerGroup, _random.Below(3)), 0),
             < 180 => () => Recover(holder),
             < 184 => () => Fault("crash", holder.Restart),
+            < 186 => holder.Checkpoint,
             < 187 => holder.BackUp,
             < 188 => () => Fault("restore", holder.Restore),
-            < 189 when index == 0 => () => Fault("wipe", () => _holders[index] = new SimulatedHolder(_random)),
+            < 189 => () => Harm(holder),
             < 190 => () => Fault("partition", () => holder.IsCutOff = true),
             < 193 => () => holder.IsCutOff = false,
             < 194 => () => Supply(_random.Below(10)),
@@ -96,6 +100,13 @@ public sealed class EscrowRun
             _ => () => Fault("ledger-restart", () => _ledger = EscrowLedger.Restore(_ledger.Capture())),
         };
         step();
+    }
+
+    /// <summary>The operator is not told, and goes on vouching for the holder's log.</summary>
+    private void Harm(SimulatedHolder holder)
+    {
+        (string name, Action<CausalMedium, SeededRandom> harm) = _random.Pick(Losses);
+        Fault(name, () => holder.Suffer(harm));
     }
 
     private void Supply(int units) => Ask(LedgerOperation.Supply, _supplied += units);
@@ -149,7 +160,7 @@ public sealed class EscrowRun
         Settle(Recover);
         Settle(holder => Report(holder, EscrowState.Open(Pool, LedgerGroup), 0));
         Settle(holder => Report(holder, EscrowState.Release(Pool, LedgerGroup, 0), 0));
-        Settle(holder => Array.ForEach(_holders, peer => holder.Pull(peer, asState: false)));
+        Settle(holder => Array.ForEach(_holders, peer => holder.Pull(peer, asState: true)));
         CheckSafety();
         IReadOnlyList<string> recorded = _holders[0].Store.Read(new CrdtQuery(Pool), out _).Elements;
         foreach (SimulatedHolder holder in _holders)

@@ -1,87 +1,142 @@
-using System.Buffers;
+using ActorPhysics.Actors.Causal;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
+using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Randomness;
 
 namespace ActorPhysics.Simulation.Escrow;
 
-/// <summary>The real store on a model of a causal replica: a log whose updates are acknowledged and replicated only once they are durable.</summary>
-internal sealed class SimulatedHolder(SeededRandom random)
+/// <summary>The real store and storage under a model of a causal replica: its updates are acknowledged and replicated only once they are durable.</summary>
+internal sealed class SimulatedHolder : IJournal, IJournalCallback
 {
-    private readonly Queue<Action> _waitingForDisk = [];
-    private List<(Dot Dot, byte[] Delta)> _disk = [];
-    private List<(Dot Dot, byte[] Delta)> _backup = [];
-    private Dot _last = new(random.NextBits(), 0);
+    private static readonly JournalStreamId Stream = new(new GroupId(1), new ReplicaId(1));
 
-    public CrdtStore Store { get; private set; } = new();
+    private readonly SeededRandom _random;
+    private readonly Queue<(CausalEvent Event, Action WhenDurable)> _waitingForDisk = [];
+    private readonly CausalMedium _medium = new();
+    private readonly CausalMedium _backup = new();
+    private CausalStorage _storage = null!;
+    private CausalHistory _history = null!;
+    private ulong _run;
+    private bool _hasAppended;
 
-    public ulong Member { get; } = random.NextBits();
+    public SimulatedHolder(SeededRandom random)
+    {
+        _random = random;
+        Restart();
+    }
+
+    public CrdtStore Store => _history.Store;
+
+    public ulong Member => _storage.Member;
 
     /// <summary>The operator knows this. The holder does not.</summary>
     public bool WasRestored { get; private set; }
 
     public bool IsCutOff { get; set; }
 
-    /// <summary>The ids of the spends that became durable here.</summary>
+    /// <summary>The ids of the spends that became durable here, since the disk last suffered.</summary>
     public SortedSet<string> Spends { get; } = new(StringComparer.Ordinal);
+
+    IReadOnlyList<JournalStreamId> IJournal.Streams => [Stream];
+
+    int IJournal.MaxAppendBytes => int.MaxValue;
 
     public void Update(CrdtUpdate update, Action<HolderReply> whenDurable)
     {
-        Dot dot = _last with { Sequence = _last.Sequence + 1 };
-        if (Store.TryPrepare(update.Encode(), new UpdateContext(dot, 0, Member, dot.Origin), out byte[] delta, out byte[] result, out _))
+        var dot = new Dot(_run, _history.Seen[_run] + 1);
+        if (Store.TryPrepare(update.Encode(), new UpdateContext(dot, 0, Member, _run), out byte[] delta, out byte[] result, out _))
         {
-            Store.Apply(_last = dot, delta);
-            _waitingForDisk.Enqueue(() =>
-            {
-                _disk.Add((dot, delta));
-                whenDurable(HolderReply.Decode(result));
-            });
+            CausalEvent written = _history.NewEvent(dot, default, 0, delta);
+            _ = _history.TryDeliver(written);
+            _waitingForDisk.Enqueue((written, () => whenDurable(HolderReply.Decode(result))));
         }
     }
 
     public void Sync(int updates = int.MaxValue)
     {
-        while (updates-- > 0 && _waitingForDisk.TryDequeue(out Action? write))
+        while (updates-- > 0 && _waitingForDisk.TryDequeue(out (CausalEvent Event, Action WhenDurable) next))
         {
-            write();
+            Append([next.Event], isGuarded: true);
+            next.WhenDurable();
         }
     }
 
     public void Pull(SimulatedHolder peer, bool asState)
     {
-        peer.Sync(asState ? int.MaxValue : 0);
-        List<(Dot Dot, byte[] Delta)> missing = [.. peer._disk.ExceptBy(_disk.Select(each => each.Dot), each => each.Dot)];
-        _disk.AddRange(missing);
         if (asState)
         {
-            Store.Merge(peer.Capture());
+            peer.Sync();
+            _history.Merge(peer._history.Capture());
+            Checkpoint();
+            _storage.Register(_storage.Last);
         }
         else
         {
-            missing.ForEach(each => Store.Apply(each.Dot, each.Delta));
+            Append([.. peer._history.Log.Events.Except(peer._waitingForDisk.Select(each => each.Event)).ToArray().Where(_history.TryDeliver)], isGuarded: false);
         }
     }
 
-    public byte[] Capture()
+    public void Checkpoint()
     {
-        var output = new ArrayBufferWriter<byte>();
-        Store.Capture(output);
-        return output.WrittenSpan.ToArray();
+        Sync();
+        _storage.Write(_history.Checkpoint(), _storage.Last);
+        _storage.TrimJournal(_storage.Last);
     }
+
+    public byte[] Capture() => _history.Capture().Store.ToArray();
 
     public void Restart()
     {
         _waitingForDisk.Clear();
-        (Store, _last) = (new CrdtStore(), new Dot(random.NextBits(), 0));
-        _disk.ForEach(each => Store.Apply(each.Dot, each.Delta));
+        (_storage, _history) = _medium.Recover(Stream, this, _random);
+        (_run, _hasAppended) = (_random.NextBits(), false);
     }
 
-    public void BackUp() => _backup = [.. _disk];
+    public void BackUp() => _backup.CopyFrom(_medium);
 
     public void Restore()
     {
-        (_disk, WasRestored) = ([.. _backup], true);
+        WasRestored = true;
+        Suffer((medium, _) => medium.CopyFrom(_backup));
+    }
+
+    public void Suffer(Action<CausalMedium, SeededRandom> harm)
+    {
+        _medium.Suffer(harm, _random);
         Spends.Clear();
         Restart();
+    }
+
+    JournalReplay IJournal.Replay(JournalStreamId stream) => _medium.Disk.Read(stream);
+
+    void IJournal.Append(JournalStreamId stream, JournalSequence first, IReadOnlyList<JournalRecord> records, PersistTicket ticket, IJournalCallback callback)
+    {
+        _medium.Disk.Write(first, records);
+        _medium.Disk.MakeDurable(_medium.Disk.Written);
+    }
+
+    void IJournal.DeleteThrough(JournalStreamId stream, JournalSequence through) => _medium.Disk.DeleteThrough(through);
+
+    void IJournalCallback.Durable(PersistTicket ticket)
+    {
+    }
+
+    void IJournalCallback.Failed(PersistTicket ticket, JournalFault fault) => throw new JournalFaultException(fault);
+
+    private void Append(CausalEvent[] events, bool isGuarded)
+    {
+        JournalRecord[] records = _storage.RecordsOf(events, isGuarded || !_hasAppended);
+        _storage.Append(records, this);
+        _storage.Appended(records);
+        if (!_hasAppended)
+        {
+            _hasAppended = true;
+            _storage.Register(_storage.Last);
+        }
     }
 }

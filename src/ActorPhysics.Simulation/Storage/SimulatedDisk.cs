@@ -125,6 +125,18 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         return true;
     }
 
+    /// <summary>The last records vanish without a trace. Only the second copy of a guarded one among them shows it.</summary>
+    public void Truncate(SeededRandom random)
+    {
+        int kept = random.Below(_records.Count + 1);
+        _records.RemoveRange(kept, _records.Count - kept);
+        Durable = JournalSequence.Min(Durable, Written);
+        if (_guarded?.Sequence > Written)
+        {
+            (_lostFrom, IsDamaged) = (Written.Next, true);
+        }
+    }
+
     /// <summary>Replaces the contents with those of another disk. No process may be using either.</summary>
     public void CopyFrom(SimulatedDisk other)
     {

@@ -46,10 +46,30 @@ internal static class CausalCodec
     public static CausalSpaceRecord? DecodeSpace(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(CausalSpace.Parser, bytes, out CausalSpace? space) ? FromMessage(space) : null;
 
-    public static byte[] Encode(IReadOnlyList<CausalEvent> events) => ToBatch(events).ToByteArray();
+    public static byte[] Encode(IReadOnlyList<CausalEvent> events, ulong member)
+    {
+        EventBatch record = ToBatch(events);
+        record.Member = member;
+        return record.ToByteArray();
+    }
 
     /// <exception cref="InvalidProtocolBufferException">The record is malformed.</exception>
-    public static List<CausalEvent> DecodeEvents(ReadOnlySpan<byte> record) => FromBatch(EventBatch.Parser.ParseFrom(record));
+    public static List<CausalEvent> DecodeEvents(ReadOnlySpan<byte> record) => DecodeEvents(record, out _);
+
+    /// <inheritdoc cref="DecodeEvents(ReadOnlySpan{byte})"/>
+    public static List<CausalEvent> DecodeEvents(ReadOnlySpan<byte> record, out ulong member)
+    {
+        EventBatch batch = EventBatch.Parser.ParseFrom(record);
+        member = batch.Member;
+        return FromBatch(batch);
+    }
+
+    public static byte[] EncodeHeader(ulong member, ulong journalThrough) => new CheckpointHeader { Member = member, JournalThrough = journalThrough }.ToByteArray();
+
+    /// <summary>Null for an empty header.</summary>
+    /// <exception cref="InvalidProtocolBufferException">The header is malformed.</exception>
+    public static (ulong Member, ulong JournalThrough)? DecodeHeader(ReadOnlySpan<byte> bytes) =>
+        CheckpointHeader.Parser.ParseFrom(bytes) is { Member: not 0 } header ? (header.Member, header.JournalThrough) : null;
 
     public static byte[] Encode(CausalCheckpoint checkpoint) =>
         new Checkpoint { Image = ToImage(checkpoint.Image), Log = ToBatch(checkpoint.Log), Orphans = ToBatch(checkpoint.Orphans) }.ToByteArray();

@@ -79,6 +79,9 @@ public sealed class AkkaHostingSpecs
     [InlineData("actorphysics.journal.provider-name = Sqllite", "did you mean `SQLite`?")]
     [InlineData("actorphysics.snapshot-store.connection-string = x.db", "is not of the form")]
     [InlineData("actorphysics.snapshot-store.connection-string = \"Data Source=no/such/x.db\"", "does not exist")]
+    [InlineData("actorphysics.snapshot-store.connection-string = \"Data Source=x;Mode=Memory;Cache=Shared\"", "a database in memory")]
+    [InlineData("actorphysics.snapshot-store.connection-string = \"Data Source=file:x?mode=memory&cache=shared\"", "a database in memory")]
+    [InlineData("actorphysics.persistence.snapshots = akka.persistence.snapshot-store.inmem", "keeps snapshots in memory")]
     [InlineData("actorphysics.dispatcher.dedicated-thread-pool.thread-count = 4", "thread-count = 1")]
     [InlineData("actorphysics.cluster.discovery = shop", "has no remoting")]
     public async Task Settings_that_cannot_work_in_the_system_fail_the_start(string settings, string cause)

@@ -220,6 +220,7 @@ public sealed class NodeOptionsTests
     [Theory]
     [InlineData("journal.kind = memory", "3, Failure Model")]
     [InlineData("journal.kind = memory, group-defaults.failure-model = crash-stop, spaces = [{ name = s }]", "3, Failure Model")]
+    [InlineData("journal.kind = memory, group-defaults.failure-model = crash-stop, spaces = [{ name = s, mode = causal, failure-model = crash-stop }]", "3, Failure Model")]
     [InlineData("group-defaults.quorum { kind = flexible, election = 2, commit = 1 }", "5, Commit Rules")]
     [InlineData("spaces = [{ name = s, quorum { kind = flexible, election = 1, commit = 1 } }]", "5, Commit Rules")]
     [InlineData("protocol.lease.duration = 5 s", "15, Synchrony Assumptions")]

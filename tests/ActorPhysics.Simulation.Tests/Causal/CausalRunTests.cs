@@ -12,7 +12,7 @@ public sealed class CausalRunTests
 
         Assert.All(results, result => Assert.True(result.IsClean, $"seed {result.Plan.Seed}: {result.Diagnosis}"));
         Assert.Superset(
-            new HashSet<string> { "partition", "restore", "wipe", "damage", "leave", "remove", "state-transfer", "write-refused" },
+            new HashSet<string> { "partition", "restore", "wipe", "lost-journal", "lost-snapshots", "lost-registry", "damage", "leave", "remove", "state-transfer", "write-refused" },
             results.SelectMany(result => result.Counts.FaultKinds.Keys).ToHashSet());
         Assert.True(results.Sum(result => result.Counts.Ok) > 2000);
     }

@@ -13,7 +13,7 @@ public sealed class EscrowRunTests
         Assert.All(runs, run => Assert.True(run.IsClean, $"seed {run.Plan.Seed}: {run.Diagnosis}"));
         Assert.True(runs.Average(run => run.Counts.Ok) > 10);
         Assert.Equal(
-            ["crash", "duplicate", "false-recovery", "ledger-restart", "loss", "partition", "restore", "wipe"],
+            ["crash", "damage", "duplicate", "false-recovery", "ledger-restart", "loss", "lost-journal", "lost-registry", "lost-snapshots", "partition", "restore", "truncation", "wipe"],
             runs.SelectMany(run => run.Counts.FaultKinds.Keys).Distinct().Order(StringComparer.Ordinal));
         Assert.Equal(runs[0].TraceHash, EscrowRun.Execute(1).TraceHash);
     }
