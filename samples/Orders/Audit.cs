@@ -1,3 +1,4 @@
+using System.Text.Json;
 using ActorPhysics.Akka.Plugins;
 using Akka.Actor;
 using Akka.Persistence.Query;
@@ -13,7 +14,7 @@ internal static class Audit
     {
         using var system = ActorSystem.Create("audit", $"""
             akka.loglevel = error
-            akka.persistence.journal.actorphysics.contact-points = ["{string.Join("\", \"", settings.ClientAddresses)}"]
+            akka.persistence.journal.actorphysics.contact-points = {JsonSerializer.Serialize(settings.ClientAddresses)}
             akka.persistence.journal.actorphysics.request-timeout = 1 m
             """);
         var journal = system.ReadJournalFor<ActorPhysicsReadJournal>(ActorPhysicsReadJournal.Identifier);

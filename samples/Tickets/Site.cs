@@ -10,6 +10,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport;
+using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Samples.Tickets;
 
@@ -45,11 +46,12 @@ internal sealed class Site(ActorSystem system, SiteSettings settings)
     {
         TextWriter replies = Console.Out;
         Console.SetOut(new StreamWriter(Path.Combine(settings.Folder, $"site-{settings.Node}.log"), append: true) { AutoFlush = true });
+        var database = new SqliteConnectionStringBuilder { DataSource = Path.Combine(settings.Folder, $"site-{settings.Node}.db") };
         Config own = $$"""
             actorphysics {
               node.id = {{settings.Node}}
               cluster.nodes = [ {{string.Join(", ", settings.Ports.Select((port, index) => $"{{ id = {index + 1}, address = \"127.0.0.1:{port}\" }}"))}} ]
-              journal.connection-string = {{JsonSerializer.Serialize($"Data Source={Path.Combine(settings.Folder, $"site-{settings.Node}.db")}")}}
+              journal.connection-string = {{JsonSerializer.Serialize(database.ToString())}}
             }
             akka.remote.dot-netty.tcp.port = {{settings.Ports[settings.Node - 1]}}
             """;

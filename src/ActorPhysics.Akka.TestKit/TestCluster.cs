@@ -221,10 +221,10 @@ public class TestCluster : IAsyncDisposable
         IEnumerable<string> nodes = _ports.SetItem(node - 1, port).Select((each, index) => $"{{ id = {index + 1}, address = \"127.0.0.1:{each}\" }}");
 
         // Only a node that starts alone forms a cluster.
-        IEnumerable<string> seeds = Running.Where(other => other != node).Select(PortOf).DefaultIfEmpty(port).Select(seed => $"\"{AddressAt(seed, own)}\"");
+        IEnumerable<string> seeds = Running.Where(other => other != node).Select(PortOf).DefaultIfEmpty(port).Select(seed => JsonSerializer.Serialize(AddressAt(seed, own).ToString()));
         Config defaults = $$"""
             actorphysics {
-              cluster { id = {{_options.Name}}, nodes = [ {{string.Join(", ", nodes)}} ] }
+              cluster { id = {{JsonSerializer.Serialize(_options.Name)}}, nodes = [ {{string.Join(", ", nodes)}} ] }
               node { id = {{node}}, restart-pause = 200 ms }
               groups = [ { id = 1, name = main, machine = kv, members = [ {{string.Join(", ", Enumerable.Range(1, _options.Nodes))}} ] } ]
               journal.connection-string = {{JsonSerializer.Serialize(new SqliteConnectionStringBuilder { DataSource = DatabaseOf(node) }.ToString())}}

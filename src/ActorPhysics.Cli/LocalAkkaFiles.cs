@@ -1,6 +1,7 @@
 using System.Data.Common;
 using System.Net;
 using System.Net.Sockets;
+using ActorPhysics.Hosting.Configuration.Hocon;
 
 namespace ActorPhysics.Cli;
 
@@ -43,7 +44,7 @@ internal static class LocalAkkaFiles
                 actorphysics {
                   cluster.nodes = ${remoting-nodes}
                   node { data-dir = null, client-address = "127.0.0.1:{{basePort + index}}" }
-                  journal.connection-string = {{LocalClusterFiles.Quoted(database.ConnectionString)}}
+                  journal.connection-string = {{HoconTree.Quote(database.ConnectionString)}}
                 }
 
                 """);

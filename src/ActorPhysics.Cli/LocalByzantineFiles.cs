@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli;
@@ -36,7 +37,7 @@ internal static class LocalByzantineFiles
     }
 
     public static string SettingsOf(string folder, int node) => KeysIn(folder) is not { } keys ? ""
-        : $"actorphysics.group-defaults {{ public-keys = {LocalClusterFiles.Quoted(keys.PublicKeys)}, signing-key = {LocalClusterFiles.Quoted(keys.KeyOf((ulong)node))} }}\n";
+        : $"actorphysics.group-defaults {{ public-keys = {HoconTree.Quote(keys.PublicKeys)}, signing-key = {HoconTree.Quote(keys.KeyOf((ulong)node))} }}\n";
 
     /// <summary>What a client adds to its command line, with a leading space.</summary>
     public static string FlagsOf(string folder) => KeysIn(folder) is { } keys ? $" --public-keys {ForShell(keys.PublicKeys)} --signing-key {ForShell(keys.ClientKey)}" : "";

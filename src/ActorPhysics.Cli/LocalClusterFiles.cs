@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli;
@@ -42,7 +43,7 @@ internal static class LocalClusterFiles
         text.Append("# A cluster of node processes on this machine. Written once; change it while the cluster is stopped.\n");
         if (restored is not null)
         {
-            text.Append(CultureInfo.InvariantCulture, $"include required(file({Quoted(restored)}))\nactorphysics.group-defaults.members = [{Numbers(nodes)}]\n");
+            text.Append(CultureInfo.InvariantCulture, $"include required(file({HoconTree.Quote(restored)}))\nactorphysics.group-defaults.members = [{Numbers(nodes)}]\n");
         }
         else if (withSpaces)
         {
@@ -55,11 +56,11 @@ internal static class LocalClusterFiles
 
         if (include is not null)
         {
-            text.Append(CultureInfo.InvariantCulture, $"include required(file({Quoted(Path.GetFullPath(include))}))\n");
+            text.Append(CultureInfo.InvariantCulture, $"include required(file({HoconTree.Quote(Path.GetFullPath(include))}))\n");
         }
 
         text.Append("actorphysics {\n  cluster {\n");
-        text.Append(restored is null ? $"    id = \"{(keys is null ? NewClusterId() : GroupKeys.Load(keys.PublicKeys).Cluster)}\"\n" : "").Append("    nodes = [\n");
+        text.Append(restored is null ? $"    id = {HoconTree.Quote(keys is null ? NewClusterId() : GroupKeys.Load(keys.PublicKeys).Cluster)}\n" : "").Append("    nodes = [\n");
         for (int node = 1; node <= nodes; node++)
         {
             text.Append(CultureInfo.InvariantCulture, $"      {{ id = {node}, name = \"n{node}\", address = \"127.0.0.1:{basePort + node - 1}\" }}\n");
@@ -90,7 +91,5 @@ internal static class LocalClusterFiles
 
     private static string OneNode(string folder, int node) => string.Create(
         CultureInfo.InvariantCulture,
-        $"include required(file(\"{CommonName}\"))\nactorphysics.node {{ id = {node}, data-dir = {Quoted(Path.Combine(folder, $"n{node}"))} }}\n");
-
-    public static string Quoted(string text) => "\"" + text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal) + "\"";
+        $"include required(file(\"{CommonName}\"))\nactorphysics.node {{ id = {node}, data-dir = {HoconTree.Quote(Path.Combine(folder, $"n{node}"))} }}\n");
 }

@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Testing;
 using Akka.TestKit.Xunit2;
 using Microsoft.Data.Sqlite;
 
@@ -32,7 +33,7 @@ public sealed class OperatorMistakeSpecs
             ("groups = [ { id = 2, name = counter, machine = counter, members = [1] } ]", "Set id = 1"),
             ("cluster.id = other", "node 1 of cluster 'specs'"),
             ($"node.id = 2, cluster.nodes = [ {{ id = 2, address = \"127.0.0.1:{cluster.AddressOf(1).Port}\" }} ], groups = [ {{ id = 1, members = [2] }} ]", "As node 2"),
-            ($"snapshot-store.connection-string = \"Data Source={cluster.DatabaseOf(9)}\"", "lacks the snapshot"),
+            ($"snapshot-store.connection-string = {Quoted.HoconDataSource(cluster.DatabaseOf(9))}", "lacks the snapshot"),
         ];
 
         foreach ((string edit, string advice) in edits)
@@ -45,7 +46,7 @@ public sealed class OperatorMistakeSpecs
 
         // The same database under another connection string is harmless.
         await cluster.KillAsync(1);
-        cluster.Edit = $"actorphysics.journal.connection-string = \"Data Source={cluster.DatabaseOf(1)};Default Timeout=40\"";
+        cluster.Edit = $"actorphysics.journal.connection-string = {Quoted.Hocon($"{Quoted.DataSource(cluster.DatabaseOf(1))};Default Timeout=40")}";
         await cluster.StartNodeAsync(1);
         Assert.Equal(new Total(added + 1, added + 1), (await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1), Patience)).Result);
     }
@@ -92,7 +93,7 @@ public sealed class OperatorMistakeSpecs
 
     private static bool HasTrimmed(string database)
     {
-        using var connection = new SqliteConnection($"Data Source={database};Pooling=false");
+        using var connection = new SqliteConnection($"{Quoted.DataSource(database)};Pooling=false");
         connection.Open();
         using var query = new SqliteCommand("select 1 from actorphysics_journal where manifest = 'discard.1'", connection);
         return query.ExecuteScalar() is not null;
@@ -100,8 +101,8 @@ public sealed class OperatorMistakeSpecs
 
     private static void Copy(string from, string to)
     {
-        using var source = new SqliteConnection($"Data Source={from};Pooling=false");
-        using var target = new SqliteConnection($"Data Source={to};Pooling=false");
+        using var source = new SqliteConnection($"{Quoted.DataSource(from)};Pooling=false");
+        using var target = new SqliteConnection($"{Quoted.DataSource(to)};Pooling=false");
         source.Open();
         source.BackupDatabase(target);
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -163,7 +164,7 @@ public sealed class CheckCommandTests : IDisposable
         Assert.Contains("G1a", result.Output, StringComparison.Ordinal);
     }
 
-    [Theory]
+    [UnixTheory]
     [InlineData("ap check --memory 16")]
     [InlineData("DOTNET_GCHeapHardLimit=3000000 ap check")] // Hexadecimal. Native AOT ignores a value that starts with 0x.
     public async Task An_endless_history_is_undecided_when_it_fills_the_memory(string command)

@@ -52,12 +52,13 @@ internal static class Cli
 
     public static Process Start(params string[] arguments) => Launch(Program, arguments);
 
-    /// <summary>Starts the program through <c>env</c>, with one option or variable.</summary>
-    public static Process StartWithEnv(string setting, string[] arguments) => Launch("env", [setting, Program, .. arguments]);
+    /// <summary>Starts the program with one variable, as <c>NAME=VALUE</c>, or through <c>env</c> with one of its options.</summary>
+    public static Process StartWithEnv(string setting, string[] arguments) =>
+        setting.StartsWith('-') ? Launch("env", [setting, Program, .. arguments]) : Launch(Program, arguments, setting);
 
     public static Process StartWithOpenFiles(int limit, string[] arguments) => Launch("/bin/sh", ["-ec", $"ulimit -n {limit}; exec \"$0\" \"$@\"", Program, .. arguments]);
 
-    private static Process Launch(string program, string[] arguments)
+    private static Process Launch(string program, string[] arguments, string? variable = null)
     {
         var start = new ProcessStartInfo(program)
         {
@@ -69,6 +70,11 @@ internal static class Cli
 
         // The tests' own runtime, wherever it is installed.
         start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
+        if (variable?.Split('=', 2) is [var name, var value])
+        {
+            start.Environment[name] = value;
+        }
+
         foreach (string argument in arguments)
         {
             start.ArgumentList.Add(argument);
@@ -151,6 +157,18 @@ internal sealed class CliProcess : IAsyncDisposable
 
     /// <summary>Asks it to end as a service manager does.</summary>
     public Task<int> TerminateAsync() => EndAsync(signal: 15);
+
+    /// <summary>Ends it and its children on any system, gracefully where there are signals.</summary>
+    public Task StopAsync()
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            return TerminateAsync();
+        }
+
+        _process.Kill(entireProcessTree: true);
+        return _process.WaitForExitAsync();
+    }
 
     /// <summary>Sends SIGHUP, as a terminal does when it closes.</summary>
     public Task<int> HangUpAsync() => EndAsync(signal: 1);

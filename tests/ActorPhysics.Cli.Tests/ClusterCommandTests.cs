@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>The cluster on one machine, which one command runs.</summary>
 public sealed class ClusterCommandTests
 {
-    [Fact]
+    [UnixFact]
     public async Task A_cluster_says_when_it_is_ready_restarts_a_killed_node_keeps_its_data_and_ends_with_its_nodes()
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("actorphysics-cluster-");
@@ -43,7 +44,7 @@ public sealed class ClusterCommandTests
         folder.Delete(recursive: true);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task An_Akka_cluster_serves_the_same_commands_and_its_folder_is_not_opened_by_the_other_host()
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("actorphysics; cluster-");

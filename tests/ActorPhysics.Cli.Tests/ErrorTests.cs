@@ -97,7 +97,7 @@ public sealed class ErrorTests
         Assert.Equal(0, await cluster.StopAsync(1));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_lock_file_that_cannot_be_opened_is_not_blamed_on_another_process()
     {
         // Opening a link to itself fails in the same call as a read-only disk does, and needs no mount.

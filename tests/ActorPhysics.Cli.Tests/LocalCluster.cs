@@ -80,7 +80,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _process.TerminateAsync();
+        await _process.StopAsync();
         await _process.DisposeAsync();
         _folder.Delete(recursive: true);
     }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -16,7 +17,7 @@ public sealed class MonitoringTests : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task Without_a_quorum_a_node_is_alive_but_not_ready_and_health_fails()
     {
         await using var nodes = new NodeProcesses();

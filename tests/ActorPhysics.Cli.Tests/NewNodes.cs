@@ -23,7 +23,7 @@ internal sealed class NewNodes(LocalCluster cluster) : IAsyncDisposable
               journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
               cluster { id = "{{clusterId}}", nodes = [
             {{seeds}}{{Line(node, new NodeAddress("127.0.0.1", LoopbackPorts.Find(1)[0]))}}  ] }
-              node { id = {{node}}, data-dir = "{{Path.Combine(cluster.Folder, string.Create(CultureInfo.InvariantCulture, $"new-n{node}"))}}" }
+              node { id = {{node}}, data-dir = {{Quoted.Hocon(Path.Combine(cluster.Folder, string.Create(CultureInfo.InvariantCulture, $"new-n{node}")))}} }
               config { group = 2 }
               groups = [ { id = 2, name = config, machine = config, members = [{{founders}}] } ]
             }

@@ -34,7 +34,7 @@ internal sealed class NodeProcesses : IAsyncDisposable
         {
             Write($"n{node}.conf", $$"""
                 include required(file("common.conf"))
-                actorphysics.node { id = {{node}}, data-dir = "{{DataOf(node)}}" }
+                actorphysics.node { id = {{node}}, data-dir = {{Quoted.Hocon(DataOf(node))}} }
                 """);
         }
     }

@@ -1,11 +1,12 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
 public sealed class OpenFileLimitTests
 {
-    [Fact]
+    [UnixFact]
     public async Task Clients_are_refused_before_they_take_the_files_of_the_journal()
     {
         await using var nodes = new NodeProcesses(count: 1);

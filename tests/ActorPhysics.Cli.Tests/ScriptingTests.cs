@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Tests;
@@ -10,7 +11,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
 {
     private readonly string _folder = Path.GetDirectoryName(running.Cluster.Write("at", $"--nodes {running.Cluster.Nodes} --timeout 50"))!;
 
-    [Theory]
+    [UnixTheory]
     [InlineData("ap put @crew @crew @at", "@crew", "@crew")]
     [InlineData("ap put @at lead @crew", "lead", "@crew")]
     [InlineData("ap put absent @absent @at", "absent", "@absent")]
@@ -20,7 +21,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
     public async Task Keys_and_values_are_literal_and_response_files_work_elsewhere(string put, string key, string value) =>
         Assert.Equal(value, await RunAsync($"echo content > crew; {put} > /dev/null; ap get {key} --raw @at"));
 
-    [Fact]
+    [UnixFact]
     public async Task Binary_values_go_in_and_out_unchanged()
     {
         byte[] value = [.. Enumerable.Range(0, 256).Select(number => (byte)number), (byte)'\n'];
@@ -32,7 +33,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
         Assert.Equal(Convert.ToBase64String(value), (string?)JsonNode.Parse(json)!["valueBase64"]);
     }
 
-    [Theory]
+    [LinuxTheory]
     [InlineData("DOTNET_GCHeapHardLimit=0x2000000 ap put k --stdin @at < /dev/zero", "1048576")]
     [InlineData("ap put \"$(printf 'k\\351')\" v @at", "UTF-8")]
     public async Task Endless_input_and_invalid_text_are_refused(string script, string cause)
@@ -43,7 +44,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
         Assert.Contains(cause, result.FirstError, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task List_pages_over_keys_of_the_maximum_length()
     {
         await using ActorPhysicsClient client = await running.Cluster.ConnectAsync();
@@ -57,7 +58,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
         Assert.Equal(keys[..3], JsonNode.Parse(await RunAsync("ap list page/ --limit 3 --json @at"))!.AsArray().Select(item => (string)item!["key"]!));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task Piped_tables_have_no_escape_codes_and_one_line_per_row()
     {
         string table = await RunAsync("TERM=xterm-256color GITHUB_ACTIONS=true ap status --state-hash @at");
@@ -66,7 +67,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
         Assert.Equal(1 + NodeProcesses.Count, table.Split('\n').Skip(1).Count(line => line.Any(char.IsLetterOrDigit)));
     }
 
-    [Theory]
+    [UnixTheory]
     [InlineData("ap put j v @at", "outcome", "Stored")]
     [InlineData("! ap delete never @at", "outcome", "NotFound")]
     [InlineData("! ap cas first other new @at", "value", "write")]
@@ -74,7 +75,7 @@ public sealed class ScriptingTests(RunningNodes running) : IClassFixture<Running
     public async Task With_json_the_output_is_one_document(string script, string field, string expected) =>
         Assert.Equal(expected, (string?)JsonNode.Parse(await RunAsync($"{script} --json"))![field]);
 
-    [Fact]
+    [LinuxFact]
     public async Task A_hang_up_stops_a_node_gracefully()
     {
         await using var single = new NodeProcesses(count: 1);

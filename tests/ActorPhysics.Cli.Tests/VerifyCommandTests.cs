@@ -12,6 +12,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Journal;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Journal;
 using Microsoft.Data.Sqlite;
 
@@ -91,7 +92,7 @@ public sealed class VerifyCommandTests : IDisposable
     public async Task A_lost_row_of_an_Akka_database_is_found(string sql, string expected)
     {
         Unpack("akka-3");
-        await using (var connection = new SqliteConnection($"Data Source={Path.Combine(_folder, "node-2.db")};Pooling=false"))
+        await using (var connection = new SqliteConnection($"{Quoted.DataSource(Path.Combine(_folder, "node-2.db"))};Pooling=false"))
         {
             await connection.OpenAsync();
             await using var command = new SqliteCommand(sql, connection);
@@ -111,7 +112,7 @@ public sealed class VerifyCommandTests : IDisposable
         Assert.Equal("node-2 node-4.db sunday.backup", string.Join(' ', (await VerifyAsync(1))["contradictions"]!.AsArray().Select(found => Path.GetFileName((string)found!["source"]!))));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_million_entries_are_read_within_a_heap_that_is_smaller_than_they_are()
     {
         await WriteAsync(1, 1_000_000, entriesPerCommit: 1000);

@@ -88,7 +88,7 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         int port = LoopbackPorts.Find(1)[0];
         var options = NodeOptions.FromText($$"""
             {{CommonSettings(port, machine)}}
-            actorphysics.node.data-dir = "{{folder}}"
+            actorphysics.node.data-dir = {{Quoted.Hocon(folder)}}
             actorphysics.journal { kind = {{journal}}, segment-bytes = 8 MiB, disk-reserve-bytes = 0 B }
             """);
         var machines = StateMachineRegistry.WithBuiltIns();
@@ -113,8 +113,8 @@ internal sealed record Store(Func<Item, TimeSpan, Task> WriteAsync, Func<Task<in
         Config config = ConfigurationFactory.ParseString($$"""
             {{CommonSettings(port, machine)}}
             actorphysics.node.restart-pause = 100 ms
-            actorphysics.journal { connection-string = "Data Source={{database}}", circuit-breaker.reset-timeout = 100 ms }
-            actorphysics.snapshot-store { connection-string = "Data Source={{snapshots}}", circuit-breaker.reset-timeout = 100 ms }
+            actorphysics.journal { connection-string = {{Quoted.HoconDataSource(database)}}, circuit-breaker.reset-timeout = 100 ms }
+            actorphysics.snapshot-store { connection-string = {{Quoted.HoconDataSource(snapshots)}}, circuit-breaker.reset-timeout = 100 ms }
             actorphysics.persistence.journal = "actorphysics.{{plugin}}"
             actorphysics.wal { segment-bytes = 8 MiB, disk-reserve-bytes = 0 }
             akka.loglevel = OFF

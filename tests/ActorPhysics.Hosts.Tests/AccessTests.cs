@@ -90,7 +90,7 @@ public sealed class AccessTests : IDisposable
         Assert.Contains("duplicate node id", (await Assert.ThrowsAsync<RequestRefusedException>(() => ReportAsync(node, cluster))).Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task The_command_line_takes_certificates_from_the_environment_and_from_options()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, Grants + TlsSettings()).StartAsync();
@@ -170,7 +170,7 @@ public sealed class AccessTests : IDisposable
     private string TlsSettings()
     {
         TlsOptions node = _certificates.Issue("node", ["node-1.test"]);
-        return $$"""transport.tls { enabled = true, certificate = "{{node.CertificatePath}}", key = "{{node.KeyPath}}", ca = "{{node.AuthorityPath}}", node-name-pattern = "{{Pattern}}" }""";
+        return $$"""transport.tls { enabled = true, certificate = {{Quoted.Hocon(node.CertificatePath)}}, key = {{Quoted.Hocon(node.KeyPath!)}}, ca = {{Quoted.Hocon(node.AuthorityPath)}}, node-name-pattern = "{{Pattern}}" }""";
     }
 
     private X509Certificate2 Issue(string name, bool expired = false)

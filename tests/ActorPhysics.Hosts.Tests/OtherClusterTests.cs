@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Event;
@@ -60,7 +61,7 @@ public sealed class OtherClusterTests
         await HostCluster.UntilAsync(IsOriginalListedAsync);
         Task refused = LogsAsync<Error>(cluster[1], "Duplicate node id");
 
-        database = $"journal.connection-string = {System.Text.Json.JsonSerializer.Serialize($"Data Source={cluster.DatabaseOf(3)}")}";
+        database = $"journal.connection-string = {Quoted.HoconDataSource(cluster.DatabaseOf(3))}";
         await cluster.StartDuplicateAsync(2);
 
         await refused;

@@ -23,6 +23,6 @@ public sealed class RestoreCommandTests
         await using CliProcess cluster = CliProcess.Start("cluster", "--data", data, "--nodes", "1", "--base-port", $"{port}");
         await cluster.SaysAsync("ready: ");
         Assert.Equal("value\n", (await CommandLine.RunAsync("get", "key", "--timeout", "50", "--nodes", $"127.0.0.1:{port}")).Output);
-        await cluster.TerminateAsync();
+        await cluster.StopAsync();
     }
 }

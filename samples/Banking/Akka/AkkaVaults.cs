@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json;
 using ActorPhysics.Akka;
 using Akka.Actor;
 using Akka.Configuration;
+using Microsoft.Data.Sqlite;
 
 namespace ActorPhysics.Samples.Banking;
 
@@ -21,7 +23,7 @@ internal static class AkkaVaults
         int port = ports.Length > 0 ? ports[node - 1] : 7210 + node;
         string own = string.Create(CultureInfo.InvariantCulture, $$"""
             actorphysics.node { id = {{node}}, takes-replicas = {{(node == Tellers ? "off" : "on")}} }
-            actorphysics.journal.connection-string = "Data Source={{database}}"
+            actorphysics.journal.connection-string = {{JsonSerializer.Serialize(new SqliteConnectionStringBuilder { DataSource = database }.ToString())}}
             akka.cluster.roles = [ {{(node == Tellers ? "tellers" : "vault")}} ]
             akka.remote.dot-netty.tcp.port = {{port}}
             akka.coordinated-shutdown.run-by-actor-system-terminate = off

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
@@ -161,7 +162,7 @@ internal sealed class IdleRun(IdlePlan plan, Action<string> tell)
         var text = new StringBuilder("actorphysics.groups = [\n");
         for (int group = 1; group <= plan.Groups; group++)
         {
-            text.Append(CultureInfo.InvariantCulture, $"  {{ id = {group}, name = \"g{group}\", machine = \"{plan.Machine}\" }}\n");
+            text.Append(CultureInfo.InvariantCulture, $"  {{ id = {group}, name = \"g{group}\", machine = {HoconTree.Quote(plan.Machine)} }}\n");
         }
 
         return text.Append("]\n").ToString();

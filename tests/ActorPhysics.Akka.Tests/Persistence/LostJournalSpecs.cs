@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Nodes;
+using ActorPhysics.Testing;
 using Akka.TestKit.Xunit2;
 using Microsoft.Data.Sqlite;
 
@@ -33,7 +34,7 @@ public sealed class LostJournalSpecs
 
     private static async Task RunAsync(PhysicsCluster cluster, string sql)
     {
-        await using var connection = new SqliteConnection($"Data Source={cluster.DatabaseOf(1)}");
+        await using var connection = new SqliteConnection(Quoted.DataSource(cluster.DatabaseOf(1)));
         await connection.OpenAsync();
         await using SqliteCommand command = connection.CreateCommand();
         command.CommandText = sql;

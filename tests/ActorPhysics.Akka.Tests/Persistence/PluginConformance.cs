@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Hosting.Tests.Journal;
 using ActorPhysics.Hosting.Tests.Snapshots;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
 
@@ -11,7 +12,7 @@ namespace ActorPhysics.Akka.Tests.Persistence;
 /// <summary>Actor systems whose journal is Akka.Persistence.Sql, on a SQLite file of their own unless the settings say otherwise.</summary>
 internal static class SqlSystems
 {
-    public static ActorSystem Create(string folder) => CreateWith($"actorphysics.journal.connection-string = \"Data Source={folder}/journal.db\"");
+    public static ActorSystem Create(string folder) => CreateWith($"actorphysics.journal.connection-string = {Quoted.HoconDataSource(Path.Combine(folder, "journal.db"))}");
 
     public static ActorSystem CreateWith(string settings)
     {

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Hosting.Tests.Journal;
 using ActorPhysics.Receivers.Tests;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Npgsql;
 
@@ -99,7 +100,7 @@ public sealed class PostgresSpecs
         }
     }
 
-    private static string SettingsOf(string connection) => $$"""actorphysics.journal { provider-name = "PostgreSQL.15", connection-string = "{{connection}}" }""";
+    private static string SettingsOf(string connection) => $$"""actorphysics.journal { provider-name = "PostgreSQL.15", connection-string = {{Quoted.Hocon(connection)}} }""";
 
     /// <summary>Not public: without a server its tests must not be found.</summary>
     private sealed class Conformance : LastingJournalConformance<PostgresHarness>;

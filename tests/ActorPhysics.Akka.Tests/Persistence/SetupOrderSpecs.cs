@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
@@ -44,7 +45,7 @@ public sealed class SetupOrderSpecs : IDisposable
         Assert.Equal(["a.db", "b.db"], Databases);
         Assert.All(Databases, file =>
         {
-            using var connection = new SqliteConnection($"Data Source={file}");
+            using var connection = new SqliteConnection(Quoted.DataSource(file));
             connection.Open();
             using var mode = new SqliteCommand("PRAGMA journal_mode", connection);
             Assert.Equal("wal", mode.ExecuteScalar());
@@ -121,7 +122,7 @@ public sealed class SetupOrderSpecs : IDisposable
         {{ClusterProvider.Settings}}
         actorphysics {
           groups = [ { id = 1, name = counter, machine = counter, members = [1] } ]
-          journal.connection-string = "Data Source={{database}}"
+          journal.connection-string = {{Quoted.HoconDataSource(database)}}
           {{more}}
         }
         """;

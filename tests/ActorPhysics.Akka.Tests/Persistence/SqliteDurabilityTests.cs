@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Testing;
 using LinqToDB.Data;
 
 namespace ActorPhysics.Akka.Tests.Persistence;
@@ -12,7 +13,7 @@ public sealed class SqliteDurabilityTests
         string folder = Directory.CreateTempSubdirectory("actorphysics-akka-").FullName;
         try
         {
-            await using var connection = new DataConnection(SqliteDurability.OptionsFor("SQLite.MS", $"Data Source={folder}/journal.db"));
+            await using var connection = new DataConnection(SqliteDurability.OptionsFor("SQLite.MS", Quoted.DataSource($"{folder}/journal.db")));
 
             Assert.Equal(2, await connection.ExecuteAsync<int>("PRAGMA synchronous"));
             Assert.Equal(1, await connection.ExecuteAsync<int>("PRAGMA fullfsync"));

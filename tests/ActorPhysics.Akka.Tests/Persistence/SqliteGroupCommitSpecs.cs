@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.TestKit;
@@ -15,7 +16,7 @@ public sealed class SqliteGroupCommitSpecs
     public async Task Replicas_use_it_by_default_and_a_conflict_fails_only_its_own_write()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1);
-        await using var connection = new SqliteConnection($"Data Source={cluster.DatabaseOf(1)}");
+        await using var connection = new SqliteConnection(Quoted.DataSource(cluster.DatabaseOf(1)));
         await connection.OpenAsync();
 
         // The plugin and the group commit each have a writer id, and nothing else tells their rows apart.

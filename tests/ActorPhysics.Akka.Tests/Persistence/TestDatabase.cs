@@ -1,5 +1,6 @@
 using System.Data.Common;
 using ActorPhysics.Receivers.Tests;
+using ActorPhysics.Testing;
 using Microsoft.Data.Sqlite;
 using Npgsql;
 
@@ -14,11 +15,11 @@ internal sealed class TestDatabase : IDisposable
     public TestDatabase(bool postgres)
     {
         _folder = postgres ? null : Directory.CreateTempSubdirectory("actorphysics-akka-").FullName;
-        _connection = postgres ? $"{PostgresServer.CreateSchema()};Application Name={Guid.NewGuid():n}" : $"Data Source={_folder}/shared.db";
+        _connection = postgres ? $"{PostgresServer.CreateSchema()};Application Name={Guid.NewGuid():n}" : Quoted.DataSource($"{_folder}/shared.db");
     }
 
     /// <summary>The HOCON object that points a plugin at this database.</summary>
-    public string Plugin => $$"""{ provider-name = "{{(_folder is null ? "PostgreSQL.15" : "SQLite.MS")}}", connection-string = "{{_connection}}" }""";
+    public string Plugin => $$"""{ provider-name = "{{(_folder is null ? "PostgreSQL.15" : "SQLite.MS")}}", connection-string = {{Quoted.Hocon(_connection)}} }""";
 
     public async Task<object?> RunAsync(string sql)
     {

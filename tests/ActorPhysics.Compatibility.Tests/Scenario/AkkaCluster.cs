@@ -1,6 +1,7 @@
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Configuration;
@@ -51,7 +52,7 @@ internal sealed class AkkaCluster(DataSet set, string folder, string settings = 
     {
         Config config = ConfigurationFactory.ParseString($$"""
             {{SettingsOf(node, $", members = [{string.Join(", ", Enumerable.Range(1, Set.Nodes))}]")}}
-            actorphysics.journal.connection-string = "Data Source={{folder.Replace('\\', '/')}}/node-{{node}}.db"
+            actorphysics.journal.connection-string = {{Quoted.HoconDataSource(Path.Combine(folder, $"node-{node}.db"))}}
             actorphysics.protocol.session-timeout = {{SessionDays}} d
             {{settings}}
             akka {

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
@@ -80,7 +81,7 @@ internal sealed class StandaloneCluster(DataSet set, string folder) : Cluster(se
         string settings = $$"""
             {{SettingsOf(node, Set.HasSpace ? ", members = [1]" : "")}}
             actorphysics {
-              node { data-dir = "{{folder.Replace('\\', '/')}}/node-{{node}}", shutdown-timeout = 2 s }
+              node { data-dir = {{Quoted.Hocon(Path.Combine(folder, $"node-{node}"))}}, shutdown-timeout = 2 s }
               journal { kind = {{Set.Store}}, segment-bytes = 4 MiB, disk-reserve-bytes = 4 MiB }
             }
             """;

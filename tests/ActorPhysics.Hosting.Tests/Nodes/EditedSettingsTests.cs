@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
@@ -119,7 +120,7 @@ public sealed class EditedSettingsTests
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
         foreach (int node in (int[])[2, 3])
         {
-            await cluster.StartEditedAsync(node, $"node.data-dir = \"\"\"{cluster.FolderOf(node + 10)}\"\"\"");
+            await cluster.StartEditedAsync(node, $"node.data-dir = {Quoted.Hocon(cluster.FolderOf(node + 10))}");
         }
 
         ActorPhysicsClient second = await cluster.ConnectAsync(2, 3);

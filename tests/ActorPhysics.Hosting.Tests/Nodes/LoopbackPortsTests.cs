@@ -26,9 +26,4 @@ public sealed class LoopbackPortsTests
         using var served = new TcpClient("127.0.0.1", reserved[0]);
         Assert.True(served.Connected);
     }
-
-    private sealed class LinuxFactAttribute : FactAttribute
-    {
-        public LinuxFactAttribute() => Skip = OperatingSystem.IsLinux() ? null : "only Linux reserves ports";
-    }
 }

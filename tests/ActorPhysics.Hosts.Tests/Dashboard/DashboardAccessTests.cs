@@ -31,7 +31,7 @@ public sealed class DashboardAccessTests : IDisposable
     {
         TlsOptions files = _certificates.Issue("node", ["node-1.test"]);
         string settings = $$"""
-            transport.tls { enabled = true, certificate = "{{files.CertificatePath}}", key = "{{files.KeyPath}}", ca = "{{files.AuthorityPath}}", node-name-pattern = "{{Pattern}}" }
+            transport.tls { enabled = true, certificate = {{Quoted.Hocon(files.CertificatePath)}}, key = {{Quoted.Hocon(files.KeyPath!)}}, ca = {{Quoted.Hocon(files.AuthorityPath)}}, node-name-pattern = "{{Pattern}}" }
             """;
         const string Grants = "access.grants = [ { client = admin, role = admin }, { client = reader, role = read, group = mail }, { client = other, role = admin, group = shop-2 } ]";
         await using var shop = new ShopApplication(host, groups: 2, $"{settings}\n{Grants}");

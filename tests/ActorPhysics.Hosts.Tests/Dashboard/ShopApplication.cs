@@ -25,7 +25,7 @@ internal sealed class ShopApplication : IAsyncDisposable
     {
         string others = string.Concat(Enumerable.Range(2, groups - 1).Select(id => $", {{ id = {id}, name = shop-{id}, members = [1] }}"));
         string own = host == Host.Akka
-            ? $"node.client-address = \"{_address}\", journal.connection-string = {JsonSerializer.Serialize($"Data Source={_folder.FullName}/node.db")}"
+            ? $"node.client-address = \"{_address}\", journal.connection-string = {Quoted.HoconDataSource(Path.Combine(_folder.FullName, "node.db"))}"
             : $$"""
                 cluster.nodes = [ { id = 1, name = node-1, address = "{{_address}}" } ]
                 node.data-dir = {{JsonSerializer.Serialize(Path.Combine(_folder.FullName, "data"))}}, journal { segment-bytes = 8 MiB, disk-reserve-bytes = 1 MiB }

@@ -1,5 +1,5 @@
-using System.Text.Json;
 using ActorPhysics.Akka;
+using ActorPhysics.Testing;
 using Akka;
 using Akka.Actor;
 using Akka.Configuration;
@@ -44,7 +44,7 @@ internal static class PluginSystem
 
     public static string Ours(HostCluster cluster, string settings = "") => Ours($"contact-points = [\"{cluster.AddressOf(1)}\"]\n{settings}");
 
-    public static string Database(string folder, string name) => JsonSerializer.Serialize($"Data Source={Path.Combine(folder, name)}.db;Pooling=false");
+    public static string Database(string folder, string name) => Quoted.Hocon($"{Quoted.DataSource(Path.Combine(folder, $"{name}.db"))};Pooling=false");
 
     public static string Sql(string folder, string name = "sql")
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 
 namespace ActorPhysics.Hosting.Configuration.Hocon;
@@ -37,5 +38,6 @@ internal static class HoconTree
         _ => "null",
     };
 
-    public static string Quote(string text) => $"\"{JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text))}\"";
+    /// <summary>Any text as a string for our parser and for Akka's.</summary>
+    public static string Quote(string text) => $"\"{JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 }
