@@ -11,6 +11,8 @@ public enum Fault
     WriteEio,
     WriteEnospc,
     ShortWrites,
+    LockEnolck,
+    LockIgnored,
 }
 
 /// <summary>Compiles faults.c, once for a test run.</summary>

@@ -25,7 +25,7 @@ internal sealed class FaultyProcess : IAsyncDisposable
 
             // LD_PRELOAD cannot name a path that contains a space.
             WorkingDirectory = Path.GetDirectoryName(FaultLibrary.Location),
-            Environment = { ["LD_PRELOAD"] = $"./{Path.GetFileName(FaultLibrary.Location)}" },
+            Environment = { ["LD_PRELOAD"] = $"./{Path.GetFileName(FaultLibrary.Location)}", ["DOTNET_SYSTEM_IO_DISABLEFILELOCKING"] = "1" },
         })!;
     }
 

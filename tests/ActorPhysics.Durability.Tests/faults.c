@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 // As in Fault.cs.
-enum fault { NONE, SYNC_EIO, SYNC_ENOSPC, WRITE_EIO, WRITE_ENOSPC, SHORT_WRITES };
+enum fault { NONE, SYNC_EIO, SYNC_ENOSPC, WRITE_EIO, WRITE_ENOSPC, SHORT_WRITES, LOCK_ENOLCK, LOCK_IGNORED };
 
 static _Atomic int fault, hits, limit, suspended_seconds;
 static char pattern[PATH_MAX];
@@ -46,7 +46,7 @@ int fdatasync(int fd) { return fsync(fd); }
 // A failing write leaves a part of its bytes behind.
 ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t offset) {
   int kind = fault;
-  if (kind < WRITE_EIO || !strikes(fd)) return syscall(SYS_pwrite64, fd, bytes, count, offset);
+  if (kind < WRITE_EIO || kind > SHORT_WRITES || !strikes(fd)) return syscall(SYS_pwrite64, fd, bytes, count, offset);
   if (kind == SHORT_WRITES) return syscall(SYS_pwrite64, fd, bytes, count > 16 ? count - count / 8 : count, offset);
   syscall(SYS_pwrite64, fd, bytes, count / 2, offset);
   errno = kind == WRITE_EIO ? EIO : ENOSPC;
@@ -55,11 +55,18 @@ ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t offset) {
 
 ssize_t write(int fd, const void *bytes, size_t count) {
   int kind = fault;
-  if (kind < WRITE_EIO || !strikes(fd)) return syscall(SYS_write, fd, bytes, count);
+  if (kind < WRITE_EIO || kind > SHORT_WRITES || !strikes(fd)) return syscall(SYS_write, fd, bytes, count);
   if (kind == SHORT_WRITES) return syscall(SYS_write, fd, bytes, count > 16 ? count - count / 8 : count);
   syscall(SYS_write, fd, bytes, count / 2);
   errno = kind == WRITE_EIO ? EIO : ENOSPC;
   return -1;
+}
+
+int flock(int fd, int operation) {
+  int kind = fault;
+  if (kind < LOCK_ENOLCK || !strikes(fd)) return syscall(SYS_flock, fd, operation);
+  errno = ENOLCK;
+  return kind == LOCK_IGNORED ? 0 : -1;
 }
 
 // After a suspend CLOCK_BOOTTIME has advanced and CLOCK_MONOTONIC has not.

@@ -34,18 +34,19 @@ internal static class FileSync
             return;
         }
 
-        int descriptor = -1;
-        int error = ErrorOf(folder, path => descriptor = Open(path, ReadOnlyCloseOnExec));
-        if (error != 0)
-        {
-            throw new IOException($"Cannot open the folder '{folder}': {Marshal.GetPInvokeErrorMessage(error)}", error);
-        }
-
-        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
-        error = Sync(handle);
+        using SafeFileHandle handle = OpenFolder(folder);
+        int error = Sync(handle);
 
         // Some network and FUSE file systems have no fsync for folders, and answer EINVAL.
         ThrowOnError(error == InvalidArgument ? 0 : error, folder);
+    }
+
+    /// <summary>Not for Windows.</summary>
+    public static SafeFileHandle OpenFolder(string folder)
+    {
+        int descriptor = -1;
+        int error = ErrorOf(folder, path => descriptor = Open(path, ReadOnlyCloseOnExec));
+        return error == 0 ? new SafeFileHandle(descriptor, ownsHandle: true) : throw new IOException($"Cannot open the folder '{folder}': {Marshal.GetPInvokeErrorMessage(error)}", error);
     }
 
     /// <summary>
@@ -85,7 +86,7 @@ internal static class FileSync
     }
 
     /// <summary>Returns errno, or 0. A call that a signal interrupted has no result yet, and is restarted.</summary>
-    private static int ErrorOf<T>(T argument, Func<T, int> call)
+    internal static int ErrorOf<T>(T argument, Func<T, int> call)
     {
         int error;
         do

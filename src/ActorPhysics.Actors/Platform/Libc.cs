@@ -10,15 +10,21 @@ namespace ActorPhysics.Actors.Platform;
 internal static class Libc
 {
     private static FsyncFunction? _fsync;
+    private static FlockFunction? _flock;
     private static ClockFunction? _clock;
 
     [UnmanagedFunctionPointer(CallingConvention.Cdecl, SetLastError = true)]
     private delegate int FsyncFunction(SafeFileHandle file);
 
+    [UnmanagedFunctionPointer(CallingConvention.Cdecl, SetLastError = true)]
+    private delegate int FlockFunction(SafeFileHandle file, int operation);
+
     [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
     private delegate int ClockFunction(int clock, out TimeSpec time);
 
     public static int Fsync(SafeFileHandle file) => (_fsync ??= Marshal.GetDelegateForFunctionPointer<FsyncFunction>(Find("fsync")))(file);
+
+    public static int Flock(SafeFileHandle file, int operation) => (_flock ??= Marshal.GetDelegateForFunctionPointer<FlockFunction>(Find("flock")))(file, operation);
 
     public static int ClockGetTime(int clock, out TimeSpec time) =>
         (_clock ??= Marshal.GetDelegateForFunctionPointer<ClockFunction>(Find("clock_gettime")))(clock, out time);

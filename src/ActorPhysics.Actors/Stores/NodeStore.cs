@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
@@ -19,7 +20,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     private readonly HashSet<StateDatabase> _open = [];
     private readonly ConditionalWeakTable<IReplicatedStateMachine, StateDatabase> _byMachine = [];
     private volatile int _openCount;
-    private FileStream? _lock;
+    private FileLock? _lock;
     private bool _isDisposed;
 
     /// <summary>Why this process cannot keep state on disk; null if it can.</summary>
@@ -46,7 +47,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
             if (_lock is null)
             {
                 Directory.CreateDirectory(Folder);
-                _lock = new FileStream(Path.Combine(Folder, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+                _lock = FileLock.Take(Path.Combine(Folder, "lock"));
                 StoreFiles.TryDelete(WorkFolder);
             }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Requests;
 
@@ -76,13 +77,11 @@ internal sealed class SessionOptions
 
     private static FileStream? TryOpenLocked(string file)
     {
-        // ERROR_SHARING_VIOLATION, or the platform's EWOULDBLOCK.
-        int heldByAnother = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
         try
         {
-            return File.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            return FileLock.Hold(File.Open(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
         }
-        catch (IOException failure) when (failure.HResult == heldByAnother)
+        catch (IOException failure) when (FileLock.IsHeldElsewhere(failure))
         {
             return null;
         }

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
@@ -69,20 +70,14 @@ internal static class FolderCopies
     {
         try
         {
-            // A shared lock, which needs no write access.
-            string lockFile = Path.Combine(folder, WriteAheadJournal.LockName);
-            if (File.Exists(lockFile))
-            {
-                data.OnDispose(File.OpenRead(lockFile).Dispose);
-            }
-
+            data.OnDispose(FileLock.TakeShared(Path.Combine(folder, WriteAheadJournal.LockName)).Dispose);
             data.Journals.AddRange(File.Exists(Path.Combine(folder, SqliteJournal.FileName)) ? ReadSqlite(data, source, folder, hasSnapshots) : ReadWriteAhead(data, source, folder, hasSnapshots));
         }
         catch (Exception fault) when (fault is SqliteException or StorageException { Kind: StorageFaultKind.Missing or StorageFaultKind.Damaged })
         {
             data.Damage.Add(new Contradiction(null, source, fault.Message));
         }
-        catch (IOException fault) when (DiskErrors.IsLocked(fault))
+        catch (IOException fault) when (FileLock.IsHeldElsewhere(fault))
         {
             throw new StorageException(StorageFaultKind.InUse, $"A running node uses '{source}'. Stop it, or verify a backup.", fault);
         }

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Text;
+using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Loops;
@@ -102,33 +103,46 @@ public sealed class DataFolder : IDisposable
         }
     }
 
-    private static IDisposable TakeLock(string path)
+    private static FileLock TakeLock(string path)
     {
         try
         {
-            return PhysicalDisk.Instance.Lock(System.IO.Path.Combine(path, LockName));
+            var held = FileLock.Take(System.IO.Path.Combine(path, LockName));
+
+            // Under DOTNET_SYSTEM_IO_DISABLEFILELOCKING, releases up to 0.2.0 keep the file open without locking it.
+            if (Holder(path) is not { } process || !held.IsOpenIn(process))
+            {
+                return held;
+            }
+
+            held.Dispose();
         }
-        catch (StorageException fault)
+        catch (IOException fault) when (FileLock.IsHeldElsewhere(fault))
         {
-            throw new StorageException(fault.Kind, $"The data folder '{path}' is in use by another live process{Holder(path)}.", fault);
+            throw InUse(path, fault);
         }
         catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
         {
             throw new StorageException(StorageFaultKind.Medium, $"The data folder '{path}' cannot be locked: {fault.Message}", fault);
         }
+
+        throw InUse(path, cause: null);
     }
 
-    private static string Holder(string path)
+    private static StorageException InUse(string path, Exception? cause) =>
+        new(StorageFaultKind.InUse, $"The data folder '{path}' is in use by another live process{(Holder(path) is { } process ? $" (process {process})" : "")}.", cause);
+
+    private static int? Holder(string path)
     {
         try
         {
             string text = File.ReadAllText(System.IO.Path.Combine(path, ProcessName));
-            return int.TryParse(text, CultureInfo.InvariantCulture, out int process) ? $" (process {process})" : "";
+            return int.TryParse(text, CultureInfo.InvariantCulture, out int process) ? process : null;
         }
         catch (Exception fault) when (DiskErrors.IsEnvironmental(fault))
         {
             // Naming the holder is a courtesy; the folder is in use either way.
-            return "";
+            return null;
         }
     }
 

@@ -8,13 +8,6 @@ internal static class DiskErrors
     private const int MacQuotaExceeded = 69;
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
     private const int WindowsDiskFull = unchecked((int)0x80070070);
-    private const int LinuxWouldBlock = 11;
-    private const int MacWouldBlock = 35;
-    private const int WindowsSharingViolation = unchecked((int)0x80070020);
-
-    /// <summary>Whether a file could not be opened because someone else has locked it.</summary>
-    public static bool IsLocked(IOException fault) =>
-        fault.HResult == (OperatingSystem.IsWindows() ? WindowsSharingViolation : OperatingSystem.IsLinux() ? LinuxWouldBlock : MacWouldBlock);
 
     /// <summary>Whether the medium, or the owner's share of it, has no room.</summary>
     public static bool IsFull(Exception fault) => fault is IOException && (OperatingSystem.IsWindows()

@@ -76,10 +76,9 @@ internal sealed class PhysicalDisk(IDiskListener? listener = null) : IDisk
     {
         try
         {
-            // FileShare.None is an operating system lock (flock on Unix): it ends with the process, however the process ends.
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            return FileLock.Take(path);
         }
-        catch (IOException fault) when (DiskErrors.IsLocked(fault))
+        catch (IOException fault) when (FileLock.IsHeldElsewhere(fault))
         {
             throw new StorageException(StorageFaultKind.InUse, $"The file '{path}' is locked by another live process.", fault);
         }

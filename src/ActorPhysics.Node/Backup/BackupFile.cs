@@ -83,13 +83,16 @@ public static class BackupFile
     /// <summary>A backup holds all data, so only its owner may read it.</summary>
     internal static FileStream Create(string path)
     {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, Share = FileShare.None };
+        var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = FileShare.None };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        return new FileStream(path, options);
+        // It is emptied only under the lock, because another command may be writing it.
+        FileStream file = FileLock.Hold(new FileStream(path, options));
+        file.SetLength(0);
+        return file;
     }
 
     internal static void Sync(FileStream file)

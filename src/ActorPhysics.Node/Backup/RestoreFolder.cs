@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Wire.Backup;
 
 namespace ActorPhysics.Hosting.Backup;
@@ -39,6 +38,12 @@ internal sealed class RestoreFolder(string path)
     public void Unpack(string backup)
     {
         Directory.CreateDirectory(path);
+        using FileStream held = BackupFile.Create(Path.Combine(path, "lock"));
+        if (File.Exists(SettingsPath))
+        {
+            throw new ArgumentException($"Another restore into '{path}' has just finished. A restore overwrites nothing.");
+        }
+
         BackupManifest manifest = BackupFile.Read(backup, (group, reader) => Write(StatePath(group.Id), file => reader.CopySection(file)));
         ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
             .Append(manifest.TakenAt.UnixMilliseconds)
@@ -87,8 +92,6 @@ internal sealed class RestoreFolder(string path)
         BackupFile.Sync(file);
     }
 
-    private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
-
     private string StatePath(GroupId group) => Path.Combine(path, $"{group.Value}.state");
 
     private string MarkerPath(ConfigEpoch generation, NodeId node, GroupId group) => Path.Combine(path, $"{group.Value}.n{node.Value}.{generation.Value}.imported");
@@ -98,12 +101,12 @@ internal sealed class RestoreFolder(string path)
         IEnumerable<string> groups = manifest.Groups
             .Where(group => group.Name.Length > 0)
             .Select(group => (group.Id, group.Name, Machine: MachineName.Parse(group.Machine)))
-            .Select(group => $"    {{ id = {group.Id.Value}, name = {Quote(group.Name)}, {(group.Machine with { Name = Quote(group.Machine.Name) }).ToSettings()} }}");
+            .Select(group => $"    {{ id = {group.Id.Value}, name = {HoconTree.Quote(group.Name)}, {(group.Machine with { Name = HoconTree.Quote(group.Machine.Name) }).ToSettings()} }}");
         return $$"""
             # Every node of the restored cluster includes this file, and names the founders: group-defaults.members = [1, 2, 3].
             actorphysics {
-              cluster.id = {{Quote(manifest.Cluster)}}
-              cluster.restore-from = {{Quote(path)}}
+              cluster.id = {{HoconTree.Quote(manifest.Cluster)}}
+              cluster.restore-from = {{HoconTree.Quote(path)}}
               config.group = {{manifest.ConfigGroup.Value}}
               groups = [
             {{string.Join('\n', groups)}}
