@@ -72,6 +72,9 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     public PhysicsSettings Settings { get; }
 
+    /// <summary>Why the node's storage has stopped until a restart; null while it has not.</summary>
+    internal string? StorageFailure => Settings.Wal?.Failure is { IsCompleted: true } failure ? failure.Result : Persistence.RollbackCheck.LossOf(_system);
+
     /// <summary>
     /// The full client of the cluster, over Akka messages: status, admin calls, snapshot reads, scans and the typed clients. Its node addresses are those
     /// of Akka.Remote. It lives as long as the actor system; disposing it does nothing.

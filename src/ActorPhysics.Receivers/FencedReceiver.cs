@@ -61,14 +61,14 @@ public sealed class FencedReceiver(IReceiptStore store, ReceiverOptions options)
 
             if (await transaction.FindAsync(cancellation).ConfigureAwait(false) is { } kept)
             {
-                if (!kept.BodyHash.AsSpan().SequenceEqual(hash))
+                bool isSame = kept.BodyHash.AsSpan().SequenceEqual(hash);
+                if (!isSame || !isStale(kept.Answer) || !await transaction.TryRemoveAsync(cancellation).ConfigureAwait(false))
                 {
-                    return new Receipt(ReceiptVerdict.KeyReused, Answer: null, $"key '{effect.Key}' came with another body before");
-                }
-
-                if (!isStale(kept.Answer) || !await transaction.TryRemoveAsync(cancellation).ConfigureAwait(false))
-                {
-                    return new Receipt(ReceiptVerdict.Repeated, kept.Answer, "");
+                    // The answer may be visible although its own commit never became durable. This one makes it so.
+                    await transaction.CommitAsync(cancellation).ConfigureAwait(false);
+                    return isSame
+                        ? new Receipt(ReceiptVerdict.Repeated, kept.Answer, "")
+                        : new Receipt(ReceiptVerdict.KeyReused, Answer: null, $"key '{effect.Key}' came with another body before");
                 }
             }
 

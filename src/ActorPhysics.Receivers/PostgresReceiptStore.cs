@@ -9,13 +9,16 @@ namespace ActorPhysics.Receivers;
 
 /// <summary>
 /// Keeps receipts in PostgreSQL, in the database that the receiver's own work changes. Effects of different keys are carried out at the same time; who brings a key
-/// that is under way waits for it, by an advisory lock that ends with the transaction.
+/// that is under way waits for it, by an advisory lock that ends with the transaction. A commit that did not wait for the synchronous standby throws an
+/// <see cref="IOException"/>. So does every call once the database has lost a commit of this object.
 /// </summary>
 /// <param name="database">Where connections come from.</param>
 public sealed class PostgresReceiptStore(NpgsqlDataSource database) : IReceiptStore
 {
     /// <summary>Of all who create the tables at the same moment one does it.</summary>
     private const long TablesLock = 0x4150_5245_4345_4956;
+
+    private readonly CommittedReceipts _committed = new();
 
     public async Task PrepareAsync(CancellationToken cancellation)
     {
@@ -32,13 +35,14 @@ public sealed class PostgresReceiptStore(NpgsqlDataSource database) : IReceiptSt
 
     private async Task<SqlReceiptTransaction> OpenAsync(string source, string key, long advisoryLock, CancellationToken cancellation)
     {
+        _committed.ThrowIfLost();
         NpgsqlConnection connection = await database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         try
         {
             // Read committed: what the first of a key wrote is seen by whoever waited for it.
             NpgsqlTransaction transaction = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
-            var receipts = new PostgresReceiptTransaction(connection, transaction, source, key);
-            await receipts.RunAsync($"{PostgresSync.ForTransaction}; SELECT pg_advisory_xact_lock(@lock)", cancellation, ("lock", advisoryLock)).ConfigureAwait(false);
+            var receipts = new PostgresReceiptTransaction(connection, transaction, source, key, _committed);
+            await receipts.RunAsync($"SELECT {PostgresSync.Settings}, pg_advisory_xact_lock(@lock)", cancellation, ("lock", advisoryLock)).ConfigureAwait(false);
             return receipts;
         }
         catch

@@ -6,7 +6,7 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Receivers;
 
 /// <summary>The tables that every store has, in SQL that SQLite and PostgreSQL both understand. Unsigned numbers are kept as signed ones of the same bits.</summary>
-internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransaction transaction, string source, string key, string holdFence) : IReceiptTransaction
+internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransaction transaction, string source, string key, string holdRow) : IReceiptTransaction
 {
     private const string Tables = """
         CREATE TABLE IF NOT EXISTS effect_fences (source TEXT NOT NULL, group_id BIGINT NOT NULL, generation BIGINT NOT NULL, epoch BIGINT NOT NULL, PRIMARY KEY (source, group_id));
@@ -20,6 +20,10 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
     private const string WhereKey = "WHERE source = @source AND effect_key IN (@key, @quoted) AND (effect_key = @key OR headers IS NULL)";
 
     private (string, object)[] KeyParameters => [("source", source), ("key", key), ("quoted", QuotedKey.Quote(key))];
+
+    protected string Source => source;
+
+    protected string Key => key;
 
     public DbConnection Connection => connection;
 
@@ -40,10 +44,10 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
 
     public abstract Task<EffectAnswer> RunWorkAsync(Func<Task<EffectAnswer>> work, CancellationToken cancellation);
 
-    public async Task<FencingToken?> ReadFenceAsync(GroupId group, bool isHeld, CancellationToken cancellation)
+    public virtual async Task<FencingToken?> ReadFenceAsync(GroupId group, bool isHeld, CancellationToken cancellation)
     {
         DbCommand command = Command(
-            $"SELECT generation, epoch FROM effect_fences WHERE source = @source AND group_id = @group{(isHeld ? holdFence : "")}",
+            $"SELECT generation, epoch FROM effect_fences WHERE source = @source AND group_id = @group{(isHeld ? holdRow : "")}",
             ("source", source), ("group", (long)group.Value));
         await using (command.ConfigureAwait(false))
         {
@@ -57,7 +61,7 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
         }
     }
 
-    public Task RaiseFenceAsync(FencingToken token, CancellationToken cancellation) => RunAsync(
+    public virtual Task RaiseFenceAsync(FencingToken token, CancellationToken cancellation) => RunAsync(
         """
         INSERT INTO effect_fences (source, group_id, generation, epoch) VALUES (@source, @group, @generation, @epoch)
         ON CONFLICT (source, group_id) DO UPDATE SET generation = excluded.generation, epoch = excluded.epoch
@@ -66,10 +70,10 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
         cancellation,
         ("source", source), ("group", (long)token.Group.Value), ("generation", (long)token.Generation.Value), ("epoch", (long)token.Epoch.Value));
 
-    public async Task<KeptAnswer?> FindAsync(CancellationToken cancellation)
+    public virtual async Task<KeptAnswer?> FindAsync(CancellationToken cancellation)
     {
         DbCommand command = Command(
-            $"SELECT body_hash, emitted_ms, status, content_type, body, COALESCE(headers, '') FROM effect_answers {WhereKey} ORDER BY status", KeyParameters);
+            $"SELECT body_hash, emitted_ms, status, content_type, body, COALESCE(headers, '') FROM effect_answers {WhereKey} ORDER BY status{holdRow}", KeyParameters);
         await using (command.ConfigureAwait(false))
         {
             DbDataReader rows = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
@@ -100,7 +104,7 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
         return true;
     }
 
-    public Task KeepAsync(KeptAnswer answer, CancellationToken cancellation) => RunAsync(
+    public virtual Task KeepAsync(KeptAnswer answer, CancellationToken cancellation) => RunAsync(
         """
         INSERT INTO effect_answers (source, effect_key, body_hash, emitted_ms, status, content_type, body, headers)
         VALUES (@source, @key, @hash, @emitted, @status, @type, @body, @headers)
@@ -127,7 +131,7 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
         await RunAsync("DELETE FROM effect_answers WHERE source = @source AND emitted_ms <= @through", cancellation, ("source", source), time).ConfigureAwait(false);
     }
 
-    public Task CommitAsync(CancellationToken cancellation) => transaction.CommitAsync(cancellation);
+    public virtual Task CommitAsync(CancellationToken cancellation) => transaction.CommitAsync(cancellation);
 
     public virtual async ValueTask DisposeAsync()
     {
@@ -146,7 +150,7 @@ internal abstract class SqlReceiptTransaction(DbConnection connection, DbTransac
         }
     }
 
-    private async Task<object?> QueryAsync(string sql, CancellationToken cancellation, params (string Name, object Value)[] values)
+    protected async Task<object?> QueryAsync(string sql, CancellationToken cancellation, params (string Name, object Value)[] values)
     {
         DbCommand command = Command(sql, values);
         await using (command.ConfigureAwait(false))

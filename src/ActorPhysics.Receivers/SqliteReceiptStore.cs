@@ -61,7 +61,7 @@ public sealed class SqliteReceiptStore(string path) : IReceiptStore, IDisposable
 
     /// <summary>A transaction that lets the next one begin when it is over.</summary>
     private sealed class Turn(SqliteConnection connection, SqliteTransaction transaction, string source, string key, SemaphoreSlim turn)
-        : SqlReceiptTransaction(connection, transaction, source, key, holdFence: "")
+        : SqlReceiptTransaction(connection, transaction, source, key, holdRow: "")
     {
         protected override string FindHeadersColumn => "SELECT 1 FROM pragma_table_info('effect_answers') WHERE name = 'headers'";
 

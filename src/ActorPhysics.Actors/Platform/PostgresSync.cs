@@ -1,13 +1,17 @@
 namespace ActorPhysics.Actors.Platform;
 
-/// <summary>
-/// Statements that raise <c>synchronous_commit = off</c>, under which PostgreSQL reports a commit before it is durable. Every other
-/// value waits for the local disk, and is left as it is.
-/// </summary>
+/// <summary>What it takes for PostgreSQL's answer to a COMMIT to mean that the commit is durable (docs/design/postgresql.md).</summary>
 internal static class PostgresSync
 {
-    public const string ForTransaction = "SELECT set_config('synchronous_commit', 'on', true)" + IfOff;
-    public const string ForSession = "SELECT set_config('synchronous_commit', 'on', false)" + IfOff;
+    /// <summary>
+    /// A select list to run inside the transaction, so that it also holds behind a transaction pooler. It raises <c>synchronous_commit = off</c> and keeps every other
+    /// value, and it lets the warning of <see cref="IsCancelledWait"/> through.
+    /// </summary>
+    public const string Settings =
+        "set_config('synchronous_commit', COALESCE(NULLIF(current_setting('synchronous_commit'), 'off'), 'on'), true), set_config('client_min_messages', 'warning', true)";
 
-    private const string IfOff = " WHERE current_setting('synchronous_commit') = 'off'";
+    public const string CancelledWait = "The COMMIT was cancelled while it waited for PostgreSQL's synchronous standby, so a fail-over may lose it.";
+
+    /// <summary>A COMMIT whose wait for the standby is cancelled succeeds, with only a warning. Its text is translated, but the name of the server's routine is not.</summary>
+    public static bool IsCancelledWait(string? routine) => routine == "SyncRepWaitForLSN";
 }

@@ -15,7 +15,7 @@ internal static class NodeHealthChecks
             await node.GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return node.Settings.Wal?.Failure is { IsCompleted: true } failure ? HealthCheckResult.Unhealthy(await failure.ConfigureAwait(false)) : HealthCheckResult.Healthy();
+        return node.StorageFailure is { } failure ? HealthCheckResult.Unhealthy(failure) : HealthCheckResult.Healthy();
     }
 
     public static async Task<HealthCheckResult> ReadyAsync(PhysicsNode node, CancellationToken cancellation)

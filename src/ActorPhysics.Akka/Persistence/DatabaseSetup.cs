@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Hosting.Configuration.Hocon;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
@@ -16,7 +17,7 @@ namespace ActorPhysics.Akka.Persistence;
 /// <param name="early">The setup's configuration when <c>WithActorPhysics</c> was called; see <see cref="MisplacedData"/>.</param>
 internal sealed class DatabaseSetup(Config early) : Setup
 {
-    /// <summary>The options that were made here. Any others are the application's, and are left alone.</summary>
+    /// <summary>The options that were made here. Any others are the application's, and choose the database.</summary>
     private static readonly ConditionalWeakTable<DataOptions, PluginDatabase> Derived = [];
 
     public static ActorSystemSetup AddTo(ActorSystemSetup setup)
@@ -63,6 +64,18 @@ internal sealed class DatabaseSetup(Config early) : Setup
                 Register(system, options, database, sharesJournal ? ofJournal : DurableOptionsFor(database));
             }
 
+            if (!hasSharedOptions)
+            {
+                GuardPostgres(system, options);
+            }
+            else if (IsPostgres(journal.Provider) || IsPostgres(snapshots.Provider))
+            {
+                // Akka.Persistence.Sql then ignores a plugin's own options, and changing the shared ones would change the application's plugins.
+                system.Log.Warning(
+                    "With a DataOptionsSetup, ActorPhysics cannot raise synchronous_commit, or notice a cancelled COMMIT or a database that went back. "
+                    + "Give the options in a MultiDataOptionsSetup, under the ids {0} and {1}", IdOf(system, journal.Plugin), IdOf(system, snapshots.Plugin));
+            }
+
             Array.ForEach(Array.FindAll([located, snapshots], IsUsed), PluginTables.Of(system).RequireDataInConfiguredTable);
             return usesJournal && located.FilePath is not null ? WithChosenTable(system, synced) : null;
         }
@@ -85,17 +98,46 @@ internal sealed class DatabaseSetup(Config early) : Setup
 
     private static DataOptions? DurableOptionsFor(PluginDatabase database) =>
         database.IsSqlite ? SqliteDurability.OptionsFor(database.Provider, database.ConnectionString, database.Sync)
-        : database.Provider.StartsWith(ProviderName.PostgreSQL, StringComparison.OrdinalIgnoreCase) ? PostgresDurability.OptionsFor(database.Provider, database.ConnectionString)
+        : IsPostgres(database.Provider) ? new DataOptions().UseConnectionString(database.Provider, database.ConnectionString)
         : null;
+
+    private static bool IsPostgres(string? provider) => provider?.StartsWith(ProviderName.PostgreSQL, StringComparison.OrdinalIgnoreCase) == true;
+
+    /// <summary>Adds <see cref="PostgresDurability"/> to the options that the plugins would use, whoever made them.</summary>
+    private static void GuardPostgres(ActorSystem system, MultiDataOptionsSetup options)
+    {
+        var loss = new TaskCompletionSource<string>();
+        RollbackCheck? check = null;
+        foreach (string id in new[] { PluginDatabase.Journal, PluginDatabase.SnapshotStore }.Select(plugin => IdOf(system, plugin)))
+        {
+            if (!options.TryGetDataOptionsFor(id, out DataOptions? plain) || !IsPostgres(plain!.ConnectionOptions.ProviderName) || RollbackCheck.Of(plain) is not null)
+            {
+                continue;
+            }
+
+            check = check?.IsOn(plain) == true ? check : new RollbackCheck(plain, loss, system.Log);
+            DataOptions guarded = check.NewOptions(plain);
+            options.AddDataOptions(id, guarded);
+            if (Derived.TryGetValue(plain, out PluginDatabase? database))
+            {
+                Derived.Add(guarded, database);
+            }
+        }
+    }
 
     private static void Register(ActorSystem system, MultiDataOptionsSetup options, PluginDatabase database, DataOptions? durable)
     {
-        // Systems that are created from one setup share its options. Each database then needs a plugin id of its own.
+        // Systems that are created from one setup share its options. Each database then needs a plugin id of its own, and so does each system's rollback check.
         string id = IdOf(system, database.Plugin);
-        if (options.TryGetDataOptionsFor(id, out DataOptions? present) && Derived.TryGetValue(present!, out PluginDatabase? taken) && taken != database)
+        if (options.TryGetDataOptionsFor(id, out DataOptions? present) && Derived.TryGetValue(present!, out PluginDatabase? taken) && (taken != database || IsPostgres(taken.Provider)))
         {
             id = $"{id}-{Guid.NewGuid():n}";
-            system.Settings.InjectTopLevelFallback($"{database.Plugin}.plugin-id = \"{id}\"");
+            system.Settings.InjectTopLevelFallback($"{database.Plugin}.plugin-id = {HoconTree.Quote(id)}");
+            if (IdOf(system, database.Plugin) != id && taken == database)
+            {
+                return;
+            }
+
             if (IdOf(system, database.Plugin) != id)
             {
                 throw new PhysicsConfigurationException(

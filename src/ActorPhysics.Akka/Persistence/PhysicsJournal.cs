@@ -33,6 +33,7 @@ internal sealed class PhysicsJournal : SqlWriteJournal
     private readonly Dictionary<string, Write> _lastWrites = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim _reads = new(MaxReads);
     private readonly bool _recognizesConflicts;
+    private readonly PostgresWrites? _postgres;
     private SqliteGroupCommit? _sqlite;
     private ActorPath? _node;
     private int _freeWriters;
@@ -47,6 +48,7 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         : base(start.Config)
     {
         _start = start;
+        _postgres = start.Failure is null ? PostgresWrites.TryCreate(Context.System, Self.Path.Name, start.Config) : null;
         string provider = start.Config.GetString("provider-name");
         _recognizesConflicts = provider == ProviderName.SQLiteMS || provider.StartsWith(ProviderName.PostgreSQL, StringComparison.Ordinal);
         _freeWriters = provider == ProviderName.SQLiteMS ? 1 : start.Config.GetInt("parallelism");
@@ -73,6 +75,7 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         await _reads.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
+            _postgres?.BeforeRead(persistenceId);
             var read = new TaskCompletionSource<Task<long>>();
             Post(() => read.SetResult(CallAsync(timeout => base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, timeout))));
             return await read.Task.Unwrap().WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -227,13 +230,34 @@ internal sealed class PhysicsJournal : SqlWriteJournal
     {
         try
         {
-            IImmutableList<Exception> rejections = await CallAsync(timeout => base.WriteMessagesAsync(batch.SelectMany(write => write.Messages), timeout)).ConfigureAwait(false);
+            IImmutableList<Exception> rejections = await CallAsync(timeout => StoreAsync([.. batch.SelectMany(write => write.Messages)], timeout)).ConfigureAwait(false);
             Post(() => Finish(batch, rejections, failure: null));
         }
         catch (Exception failure)
         {
             Post(() => Finish(batch, [], failure));
         }
+    }
+
+    private async Task<IImmutableList<Exception>> StoreAsync(AtomicWrite[] messages, CancellationToken timeout)
+    {
+        if (_postgres is null)
+        {
+            return await base.WriteMessagesAsync(messages, timeout).ConfigureAwait(false);
+        }
+
+        Task snapshots = _postgres.CheckSnapshotsAsync(messages, timeout);
+        if (snapshots.IsCompletedSuccessfully)
+        {
+            return await WriteAsync().ConfigureAwait(false);
+        }
+
+        await snapshots.ConfigureAwait(false);
+        var write = new TaskCompletionSource<Task<IImmutableList<Exception>>>();
+        Post(() => write.SetResult(WriteAsync()));
+        return await write.Task.Unwrap().ConfigureAwait(false);
+
+        Task<IImmutableList<Exception>> WriteAsync() => _postgres.WriteAsync(messages, () => base.WriteMessagesAsync(messages, timeout));
     }
 
     /// <param name="rejections">One entry for each message of the batch, null where it was stored.</param>

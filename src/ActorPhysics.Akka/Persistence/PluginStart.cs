@@ -14,6 +14,9 @@ internal sealed record PluginStart(Config Config, Exception? Failure) : INoSeria
     {
         // Akka names a plugin's actor after its path in the configuration.
         string plugin = context.Self.Path.Name;
+
+        // Serializable writes would fail each other, since the check in each reads rows of the others. The unique key is all that fencing needs.
+        config = RollbackCheck.Of(context.System, plugin) is null ? config : ConfigurationFactory.ParseString("write-isolation-level = read-committed").WithFallback(config);
         try
         {
             string? table = PluginTables.Of(context.System).OwnTableOf(plugin);

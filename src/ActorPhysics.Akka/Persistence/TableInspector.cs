@@ -40,7 +40,7 @@ internal sealed class TableInspector(DataConnection connection, string? schema, 
 
     public void Dispose() => connection.Dispose();
 
-    private static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
     private string NameOf(string table) => IsSqlite || string.IsNullOrEmpty(schema) ? Quote(table) : $"{Quote(schema)}.{Quote(table)}";
 
