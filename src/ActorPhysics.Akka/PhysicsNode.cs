@@ -39,6 +39,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<string, Lazy<IActorRef>> _actors = new(StringComparer.Ordinal);
     private readonly SystemClient _client;
+    private readonly FoundingRules _rules;
     private readonly IActorRef _actor;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -62,8 +63,9 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
             Settings = Settings with { SqliteJournal = databases.Value.Apply(system, Settings) };
         }
 
-        (PhysicsSettings settings, TaskCompletionSource started, TaskCompletionSource ended) = (Settings, _started, _ended);
-        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
+        _rules = new FoundingRules(Settings.Options);
+        (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
+        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, rules, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
         _client = new SystemClient(system, Settings, _actor);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
         _ = CloseClientAsync();
@@ -202,7 +204,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         (await _actor.Ask<ReplicaPictures>(new AskNode(node == default ? Settings.Node : node, new AskReplicas()), Nearby).ConfigureAwait(false)).Replicas;
 
     /// <summary>Returns a configured group's initial configuration. It verifies the certificates in replies until the members change.</summary>
-    public GroupConfiguration FoundingOf(string group) => GroupPlan.FoundingOf(Settings.Options, Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
+    public GroupConfiguration FoundingOf(string group) => _rules.FoundingOf(Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
 
     private async Task<IActorRef> StartRegionAsync(string space, TimeSpan patience, Func<string, IMessageExtractor, Task<IActorRef>> start)
     {

@@ -43,7 +43,7 @@ internal sealed class AkkaOptionsReader
         MisplacedSettings.Check(root, section, defaults, _findings);
         CheckHostKeys(OptionsReader.Section(root));
         section = Normalize(WithoutForeignKeys(section, defaults));
-        return WithMajorityGroups(OptionsReader.Bind(section.MergedOver(OptionsReader.Defaults), _findings));
+        return OptionsReader.Bind(section.MergedOver(OptionsReader.Defaults), _findings);
     }
 
     private void CheckHostKeys(HoconObject section)
@@ -111,25 +111,6 @@ internal sealed class AkkaOptionsReader
 
     private static HoconValue Named(HoconValue item, string prefix) =>
         item is HoconObject fields && item.Find("name") is null ? fields.With("name", ValueOf(prefix + item.TextAt("id")?.TrimStart('0'))) : item;
-
-    // Release 0.1.0 founded every group this way and did not store how. Other quorums over its data, or beside its nodes, need not intersect with those.
-    private static NodeOptions WithMajorityGroups(NodeOptions options)
-    {
-        foreach ((int index, GroupSettings group) in options.Groups.Index())
-        {
-            if (group is not { Quorum.Kind: QuorumKind.Majority, FailureModel: GroupFailureModel.CrashRecovery or GroupFailureModel.Byzantine })
-            {
-                const string Problem = "quorum and failure-model are ignored: in Akka.NET a configured group is founded with majorities and crash-recovery; a space may have others";
-                options = options with
-                {
-                    Groups = options.Groups.SetItem(index, group with { Quorum = NodeOptions.Default().Groups[0].Quorum, FailureModel = GroupFailureModel.CrashRecovery }),
-                    Warnings = options.Warnings.Add(new ConfigurationError(default, $"{Root}.groups[{index}]", Problem)),
-                };
-            }
-        }
-
-        return options;
-    }
 
     private HoconObject TreeOf(Config config) => (HoconObject)TreeOf(config.Root, enclosing: []);
 

@@ -289,6 +289,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         Digest = picture.Digest.Value,
         EndedBecause = picture.EndedBecause ?? "",
         RetiredBecause = picture.RetiredBecause ?? "",
+        RuleInForce = (uint)picture.Rule,
         Configuration = picture.Configuration is { } configuration ? Wrap(SnapshotHeaderCodec.EncodeConfiguration(configuration)) : ByteString.Empty,
     };
 
@@ -306,6 +307,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
     {
         Configuration = SnapshotHeaderCodec.TryDecodeConfiguration(picture.Configuration.Memory, out GroupConfiguration? configuration) ? configuration : null,
         RetiredBecause = picture.RetiredBecause.Length > 0 ? picture.RetiredBecause : null,
+        Rule = (RuleInForce)picture.RuleInForce,
     };
 
     private static Protos.HostingPage Encode(PageWritten written) => new()

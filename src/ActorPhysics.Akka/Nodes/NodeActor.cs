@@ -40,6 +40,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly ActorLoop _loop;
     private readonly NodeRoster _roster;
     private readonly PhysicsSetup _setup;
+    private readonly FoundingRules _rules;
     private readonly ClientAddresses _clientAddresses;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ManifestStore _manifest;
@@ -60,9 +61,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     /// <param name="started">Completed when the groups of the settings are recovered, or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
-    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, TaskCompletionSource started, TaskCompletionSource ended)
+    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, FoundingRules rules, TaskCompletionSource started, TaskCompletionSource ended)
     {
-        (_settings, _setup, _started, _ended) = (settings, setup, started, ended);
+        (_settings, _setup, _rules, _started, _ended) = (settings, setup, rules, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
         _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
@@ -204,7 +205,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 (_roster.ActorOf(ask.Node) ?? Self).Tell(ask.Question, Sender);
                 break;
             case AskReplica ask:
-                Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, Find(ask.Group)));
+                Sender.Tell(ReplicaPicture.Of(_settings.Node, ask.Group, Find(ask.Group)) with { Rule = Find(ask.Group) is null ? RuleInForce.Unknown : _rules.Of(ask.Group) });
                 break;
             case AskCore ask when _core is not null:
                 ask.Run(_core);
@@ -422,6 +423,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             _gateway.Listen(address);
         }
 
+        Dictionary<GroupId, Task<bool>> rules = _rules.Start(_core, _roster);
         foreach ((GroupOrigin group, ReplicaId replica) in _core.Replicas.Residents.Where(resident => resident.Group.Charter is null || _core.Control is not null))
         {
             try
@@ -437,17 +439,24 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
         _requesters = new ActorRequesters(_loop, _core.Router, _roster);
         _core.Start(since: null);
-        _ = CompleteStartAsync([.. Groups.Where(group => group.Origin.Charter is null || _manifest.HasSnapshotStoreChanged)]).PipeTo(Self);
+        _ = CompleteStartAsync([.. Groups.Where(group => group.Origin.Charter is null || _manifest.HasSnapshotStoreChanged)], rules).PipeTo(Self);
     }
 
-    private async Task CompleteStartAsync(IReadOnlyList<PersistentGroup> replicas)
+    /// <param name="rules">Whether each group's quorum rule is known yet. If not, it depends on other nodes, which may start only after this one.</param>
+    private async Task CompleteStartAsync(IReadOnlyList<PersistentGroup> replicas, Dictionary<GroupId, Task<bool>> rules)
     {
+        await Task.WhenAll(rules.Values).ConfigureAwait(false);
         bool isChecked = true;
         foreach (PersistentGroup replica in replicas)
         {
             try
             {
-                if (await replica.SettingsConflict.Task.ConfigureAwait(false) is { } conflict)
+                if (rules.TryGetValue(replica.Id, out Task<bool>? isKnown) && !await isKnown.ConfigureAwait(false))
+                {
+                    // The replica checks the settings when it opens. Until then they are not stored as good.
+                    isChecked = false;
+                }
+                else if (await replica.SettingsConflict.Task.ConfigureAwait(false) is { } conflict)
                 {
                     throw new PhysicsConfigurationException(conflict);
                 }

@@ -33,6 +33,8 @@ public sealed record ReplicaPicture(
     /// <summary>Why it no longer takes part in its group, for example because its database went back; null while it does.</summary>
     public string? RetiredBecause { get; init; }
 
+    internal RuleInForce Rule { get; init; }
+
     internal static ReplicaPicture Of(NodeId node, GroupId group, PersistentGroup? hosted) => hosted switch
     {
         { Actor: { IsStopped: false } replica } => new ReplicaPicture(

@@ -20,7 +20,10 @@ internal sealed class GroupOrigin
     public string Machine { get; }
 
     /// <summary>What replicas without a log begin from.</summary>
-    public GroupConfiguration Founding { get; }
+    public GroupConfiguration Founding { get; set; }
+
+    /// <summary>While set, the quorums and the failure model of <see cref="Founding"/> may change, and no replica is opened. Whoever clears it opens the replica.</summary>
+    public bool IsPending { get; set; }
 
     /// <summary>Null for a group of the settings.</summary>
     public GroupCharter? Charter { get; }

@@ -67,7 +67,10 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     {
         _groups.Add(group.Id, group);
         _byId.Add(group.Id, group);
-        group.Open();
+        if (!group.Origin.IsPending)
+        {
+            group.Open();
+        }
     }
 
     /// <summary>Starts a loaded replica in place of the group's present one.</summary>

@@ -87,12 +87,12 @@ public sealed class PhysicsSettingsTests
             (options.Limits.MaxCommandBytes, options.Limits.MaxWaitingRequests, options.Protocol.Session.Timeout, options.Protocol.Lease.MaxClockDrift, options.Snapshots.ChunkBytes)));
 
     [Fact]
-    public void A_quorum_that_the_first_release_ignored_does_not_change_how_the_group_was_founded()
+    public void The_quorum_of_a_group_is_read()
     {
         NodeOptions options = Read("groups = [ { id = 1, members = [1], quorum { kind = flexible, election = 1, commit = 1 } } ]").Options;
 
-        Assert.Equal(QuorumKind.Majority, options.Groups[0].Quorum.Kind);
-        Assert.Equal("actorphysics.groups[0]", Assert.Single(options.Warnings).Key);
+        Assert.Equal(QuorumKind.Flexible, options.Groups[0].Quorum.Kind);
+        Assert.Empty(options.Warnings);
     }
 
     [Fact]
