@@ -13,11 +13,12 @@ namespace ActorPhysics.Cli;
 internal sealed class ClusterAccess
 {
     private readonly TlsCommandLine _tls = new();
-    private readonly Option<string> _publicKeys = EnvironmentOption.Create("--public-keys", "For a Byzantine group: its public keys file, which also names the default group.");
     private readonly Option<string> _signingKey = EnvironmentOption.Create("--signing-key", "For a Byzantine group: the client's private key.");
 
     public Option<string> Nodes { get; } = EnvironmentOption.Create(
         "--nodes", "Some nodes of the cluster as host:port, separated by commas; one that answers is enough.", "127.0.0.1:7101", "-n");
+
+    public Option<string> PublicKeys { get; } = EnvironmentOption.Create("--public-keys", "For a Byzantine group: its public keys file, which also names the default group.");
 
     public Option<ulong> Group { get; } = new("--group", "-g")
     {
@@ -40,8 +41,8 @@ internal sealed class ClusterAccess
     {
         command.Options.Add(Nodes);
         _tls.AddTo(command, Nodes.Recursive);
-        _publicKeys.Recursive = _signingKey.Recursive = Nodes.Recursive;
-        command.Options.Add(_publicKeys);
+        PublicKeys.Recursive = _signingKey.Recursive = Nodes.Recursive;
+        command.Options.Add(PublicKeys);
         command.Options.Add(_signingKey);
         command.Options.Add(TimeoutSeconds);
         if (withGroup)
@@ -52,7 +53,7 @@ internal sealed class ClusterAccess
     }
 
     public GroupId GroupOf(ParseResult parsed) =>
-        parsed.GetResult(Group) is { Implicit: true } && parsed.GetValue(_publicKeys) is { Length: > 0 } keys ? GroupKeys.Load(keys).Group : new(parsed.GetValue(Group));
+        parsed.GetResult(Group) is { Implicit: true } && parsed.GetValue(PublicKeys) is { Length: > 0 } keys ? GroupKeys.Load(keys).Group : new(parsed.GetValue(Group));
 
     /// <summary>Applies a kv command about a key in the space, where one is named, or the group.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> WriteAsync(ActorPhysicsClient client, ParseResult parsed, string key, ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
@@ -78,7 +79,7 @@ internal sealed class ClusterAccess
         const int PartsOfTimeout = 4;
         var timeout = TimeSpan.FromSeconds(parsed.GetValue(TimeoutSeconds));
         var options = new ClientOptions { Nodes = ParseNodes(parsed.GetValue(Nodes)!), Name = "actorphysics-cli", RequestTimeout = timeout, Tls = _tls.OptionsOf(parsed) };
-        options = (parsed.GetValue(_publicKeys) ?? "", parsed.GetValue(_signingKey) ?? "") switch
+        options = (parsed.GetValue(PublicKeys) ?? "", parsed.GetValue(_signingKey) ?? "") switch
         {
             ("", "") => options,
             ("", _) or (_, "") => throw new ArgumentException("a Byzantine group needs both --public-keys and --signing-key"),

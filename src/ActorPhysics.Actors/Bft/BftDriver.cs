@@ -15,6 +15,12 @@ internal interface IBftHost
 {
     LogTime WallTime { get; }
 
+    /// <summary>Whether <see cref="Began"/> is remembered, outside the member's journal. Callable from any thread.</summary>
+    bool HasRun { get; }
+
+    /// <summary>The first record of this run is durable.</summary>
+    void Began();
+
     /// <summary>May drop the message.</summary>
     void Send(NodeId peer, byte[] message);
 
@@ -46,8 +52,10 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     private readonly Queue<BlockExecutor> _downloaded = new();
     private JournalSequence _lastUrgent;
     private JournalFault? _outcome;
+    private string? _reportedBar;
     private int _snapshotsInProgress;
     private ulong _trimmed;
+    private bool _hasBegun;
     private bool _hasTicked;
     private bool _isScheduled;
     private bool _isStopped;
@@ -70,6 +78,11 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
 
     /// <summary>Why the journal takes nothing at present; null if it does.</summary>
     public string? Stall { get; private set; }
+
+    /// <summary>Why the member takes no part, and what to do; null if it is not barred.</summary>
+    public string? Bar => !_state.IsBarred ? null
+        : !_state.HasCurrentKey ? "signs nothing, because the group has replaced its key. Restart it with the new signing-key and the public-keys file that 'actorphysics keys replace' wrote"
+        : $"signs nothing, because it has lost storage: {_state.Standing.Loss}. Give it a new key with 'actorphysics keys replace --member {_state.Self.Value}' (docs/byzantine.md)";
 
     /// <summary>The stable snapshot and the blocks after it.</summary>
     public long SizeBytes => (_state.Stable?.State.LengthBytes ?? 0) + _state.After(_state.StableIndex).Sum(entry => entry.Block.SizeBytes);
@@ -140,6 +153,11 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     {
         _ports.Loop.SetTimer(_ports.Loop.Now + _state.Options.Tick, this, tag);
         _hasTicked = true;
+        if (Bar != _reportedBar && (_reportedBar = Bar) is { } bar)
+        {
+            _ports.Host.Warn($"{_state.Self} {bar}");
+        }
+
         _replies.Tick();
         if (!IsBusy)
         {
@@ -199,11 +217,16 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         {
             _ports.Host.Warn(Stall);
         }
+        else if (!_hasBegun)
+        {
+            _hasBegun = true;
+            _ports.Host.Began();
+        }
     });
 
     private BlockExecutor? Recover()
     {
-        List<BftRecord> records = _journal.Recover(_state.Identity, _ports.Host.Warn);
+        List<BftRecord> records = _journal.Recover(_state.Identity);
         BftRecord.Checkpointed? stable = records.OfType<BftRecord.Checkpointed>().LastOrDefault();
         BlockExecutor? restored = stable is null ? null : _snapshots.TryRestore(stable.Checkpoint.State);
         if (restored is not null)
@@ -216,9 +239,21 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         }
 
         records.FindAll(record => record is not BftRecord.Checkpointed).ForEach(_state.Replay);
-        if (!records.Contains(_state.Identity))
+
+        // The standing is the first record: the first append ends the journal's report of damage, and an identity alone marks a journal of release 0.2.0.
+        bool isNew = !records.Contains(_state.Identity);
+        _state.Open(_journal.Damage is { } damage ? $"its journal is damaged ({damage.TrimEnd('.')})"
+            : isNew && (_ports.Host.HasRun || _journal.Durable.Value > (ulong)records.Count || !_snapshots.IsEmpty) ? "it has run here, and its journal is gone"
+            : null);
+        if (isNew)
         {
             _state.Store(_state.Identity);
+        }
+
+        // The public keys file may know more than the journal, and may be exchanged for an older one.
+        if (_state.Group.Changes.LastOrDefault() is { } last && !records.OfType<BftRecord.KeyChanged>().Any(stored => stored.Proof.Block.Index == last.Block.Index))
+        {
+            Array.ForEach([.. _state.Group.Changes], change => _state.Store(new BftRecord.KeyChanged(change)));
         }
 
         foreach (CommittedBlock entry in _state.After(_trimmed = _state.StableIndex))

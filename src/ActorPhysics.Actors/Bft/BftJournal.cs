@@ -27,16 +27,15 @@ internal sealed class BftJournal(JournalStreamId stream, IJournal journal)
 
     public ulong DurableIndex { get; private set; }
 
+    /// <summary>What the journal found wrong with the stream; null if nothing.</summary>
+    public string? Damage { get; private set; }
+
     /// <summary>Blocks.</summary>
     /// <exception cref="InvalidDataException">The records are those of another group or failure model.</exception>
-    public List<BftRecord> Recover(BftRecord.Identity identity, Action<string> warn)
+    public List<BftRecord> Recover(BftRecord.Identity identity)
     {
         JournalReplay replay = journal.Replay(stream);
-        if (replay.Verdict is JournalVerdict.Corrupt corrupt)
-        {
-            warn($"the journal is damaged, so this member counts as faulty until it has caught up: {corrupt.Detail}");
-        }
-
+        Damage = (replay.Verdict as JournalVerdict.Corrupt)?.Detail;
         List<BftRecord> records = [];
         foreach (ReplayedRecord stored in replay.Records)
         {

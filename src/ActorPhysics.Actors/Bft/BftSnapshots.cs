@@ -13,6 +13,8 @@ internal sealed class BftSnapshots(JournalStreamId stream, ISnapshotStore store,
     private readonly Dictionary<NodeId, ISnapshotReader> _uploads = [];
     private ISnapshotWriter? _download;
 
+    public bool IsEmpty => store.List(stream.Group, stream.Replica).Count == 0;
+
     public StateSummary Save(ReplicatedStateCapture capture)
     {
         (ulong view, ulong index) = (capture.Applied.LeaderEpoch.Value, capture.Applied.Index.Value);

@@ -65,10 +65,15 @@ internal sealed class PendingReplies(MemberState state)
         }
     }
 
-    private byte[] Sign(Digest request, Outcome outcome)
+    private byte[]? Sign(Digest request, Outcome outcome)
     {
+        if (state.IsBarred)
+        {
+            return null;
+        }
+
         Statement statement = SignedReply.StatementOf(request, outcome.Results, outcome.Commit);
-        return BftCodec.Encode(new SignedReply(state.Sign(statement), outcome.Results, outcome.Commit));
+        return BftCodec.Encode(new SignedReply(state.Sign(statement), outcome.Results, outcome.Commit) { KeyChanges = [.. state.Group.Changes] });
     }
 
     private sealed record Outcome(QuorumCertificate Commit, byte[] Results);

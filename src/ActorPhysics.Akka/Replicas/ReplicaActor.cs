@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
 using Akka.Actor;
 using LoopReplica = ActorPhysics.Actors.Replicas.ReplicaActor;
 

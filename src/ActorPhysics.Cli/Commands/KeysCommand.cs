@@ -8,7 +8,7 @@ namespace ActorPhysics.Cli.Commands;
 internal static class KeysCommand
 {
     public static Command Create() =>
-        new("keys", "Make keys for a Byzantine group. Example: actorphysics keys init ./keys --cluster prod --members 1,2,3,4")
+        new("keys", "Make or replace the keys of a Byzantine group. Example: actorphysics keys init ./keys --cluster prod --members 1,2,3,4")
         {
             Init(),
             OfOneKey("new", "Write a new signing key and print its public key. Example: actorphysics keys new n1.key", path =>
@@ -18,6 +18,9 @@ internal static class KeysCommand
                 return key;
             }),
             OfOneKey("show", "Print the public key of a signing key. Example: actorphysics keys show n1.key", SigningKey.Load),
+            KeyChangeCommands.Approve(),
+            KeyChangeCommands.Replace(),
+            KeyChangeCommands.Update(),
         };
 
     private static Command OfOneKey(string name, string description, Func<string, SigningKey> open)

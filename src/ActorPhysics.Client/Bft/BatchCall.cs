@@ -9,7 +9,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Client.Bft;
 
 /// <summary>Sends one batch to all members until f + 1 agree. Each attempt is signed anew, so none depends on a member's cache of replies.</summary>
-internal sealed class BatchCall(ClientCore core, GroupCredentials credentials, MemberLinks members, byte[][] operations)
+internal sealed class BatchCall(ClientCore core, GroupKeys keys, MemberLinks members, Func<LogTime, SignedRequest> sign)
 {
     private const int MaxPauseFactor = 4;
     private static readonly TimeSpan AttemptLifetime = TimeSpan.FromSeconds(20);
@@ -25,7 +25,10 @@ internal sealed class BatchCall(ClientCore core, GroupCredentials credentials, M
     /// <summary>Set when f + 1 members have refused the batch. Refusals are unsigned, so they end the wait and prove nothing.</summary>
     public RequestRefusedException? Refusal { get; private set; }
 
-    private BftGroup Group => credentials.PublicKeys.Rules;
+    private BftGroup Group => keys.Rules;
+
+    public static SignedRequest Sign(ClientCore core, GroupCredentials credentials, LogTime now, byte[][] operations) => credentials.PublicKeys.Rules.SignRequest(
+        GroupKeys.FingerprintOf(credentials.SigningKey.PublicKey), now, BftCodec.EncodeBatch(core.Runtime.NextId(), operations), credentials.SigningKey);
 
     /// <param name="isAwaited">Is told why there is no result yet, and says whether to go on.</param>
     public async Task RunAsync(Func<string, bool> isAwaited)
@@ -34,8 +37,7 @@ internal sealed class BatchCall(ClientCore core, GroupCredentials credentials, M
         do
         {
             var now = new LogTime((ulong)Math.Max(0, core.Options.Clock.GetUtcNow().ToUnixTimeMilliseconds()));
-            byte[] body = BftCodec.EncodeBatch(core.Runtime.NextId(), operations);
-            SignedRequest request = Group.SignRequest(GroupKeys.FingerprintOf(credentials.SigningKey.PublicKey), now, body, credentials.SigningKey);
+            SignedRequest request = sign(now);
             (byte[] packet, var tally) = (BftCodec.Encode(new BftMessage.Request(request)), new ReplyTally(Group, request));
             members.ForEach(connection => _ = AskAsync(connection, packet, tally), isRetry: attempt++ > 0);
             TimeSpan pause = TimeLimit.ForTimer(core.Options.AttemptTimeout * Math.Min(attempt, MaxPauseFactor));
@@ -69,7 +71,10 @@ internal sealed class BatchCall(ClientCore core, GroupCredentials credentials, M
             ReadOnlyMemory<byte> reply = (await answer.ConfigureAwait(false)).Result;
             lock (_gate)
             {
-                Reply ??= tally.Add(reply.Span);
+                tally.Adopt(Group);
+                SignedReply? agreed = Reply ?? tally.Add(reply.Span);
+                keys.Learn(tally.Group);
+                Reply = agreed;
             }
         }
         catch (Exception trouble) when (trouble is RequestException or ObjectDisposedException)

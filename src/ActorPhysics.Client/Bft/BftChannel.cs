@@ -53,7 +53,8 @@ internal sealed class BftChannel(ClientCore core, GroupCredentials credentials)
         await Core.Runtime.Yield();
         while (TakeBatch() is [_, ..] batch)
         {
-            var call = new BatchCall(Core, credentials, _members, [.. batch.Select(operation => operation.Encoded)]);
+            byte[][] operations = [.. batch.Select(operation => operation.Encoded)];
+            var call = new BatchCall(Core, credentials.PublicKeys, _members, now => BatchCall.Sign(Core, credentials, now, operations));
             await call.RunAsync(trouble => IsAwaited(batch, trouble)).ConfigureAwait(false);
             if (call.Reply is { } reply)
             {
@@ -108,7 +109,7 @@ internal sealed class BftChannel(ClientCore core, GroupCredentials credentials)
 
     private void Deliver(List<Operation> batch, SignedReply reply)
     {
-        byte[] proof = BftCodec.Encode(reply.Commit);
+        byte[] proof = BftCodec.Encode(new CommitProof(reply.Commit, [.. credentials.PublicKeys.Rules.Changes.Where(change => change.Block.Index < reply.Commit.Statement.Index)]));
         List<PendingRequest> completed = [];
         lock (Core.Gate)
         {

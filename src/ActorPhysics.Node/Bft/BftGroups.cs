@@ -72,7 +72,7 @@ internal sealed class BftGroups(NodeCore node)
     /// <returns>Null if the member took the request.</returns>
     private (ResponseOutcome Outcome, string Reason)? Submit(Requester requester, HostedBftMember member, SignedRequest request, RequestToken token)
     {
-        if (requester.Access?.Require(HasCommand(request, _ => true) ? AccessRole.Write : AccessRole.Read, group: member.Name) is { } denial)
+        if (requester.Access?.Require(request.IsKeyChange ? AccessRole.Admin : HasCommand(request, _ => true) ? AccessRole.Write : AccessRole.Read, group: member.Name) is { } denial)
         {
             return (ResponseOutcome.NotAuthorized, denial);
         }
@@ -80,6 +80,11 @@ internal sealed class BftGroups(NodeCore node)
         if (member.Driver is not { } driver)
         {
             return (ResponseOutcome.Unavailable, member.EndedBecause ?? "the member is being recovered");
+        }
+
+        if (driver.Bar is { } bar)
+        {
+            return (ResponseOutcome.Unavailable, $"{node.Id} {bar}");
         }
 
         if (member.QuotaReached is { } quota && member.Keys.Rules.IsValid(request) && MayGrow(driver, request))
@@ -93,6 +98,7 @@ internal sealed class BftGroups(NodeCore node)
             RequestAdmission.TooLarge => (ResponseOutcome.TooLarge, "the request is larger than limits.max-command-bytes"),
             RequestAdmission.Stale => (ResponseOutcome.NotAuthorized, "the signed request has expired: the client's clock must be within four minutes of the members'"),
             RequestAdmission.Full => (ResponseOutcome.Overloaded, driver.Stall ?? "too many requests wait for a block"),
+            _ when request.IsKeyChange => (ResponseOutcome.NotAuthorized, "the key change lacks a quorum of approvals, or another change came first"),
             _ => (ResponseOutcome.NotAuthorized, member.Keys.HasClient(request.Client)
                 ? "the signature does not verify: the client has other public keys than the members"
                 : "the client's signing key is not listed as a client in the group's public keys"),

@@ -7,6 +7,7 @@ using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Protos.Bft;
 using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
 
 namespace ActorPhysics.Hosting.Bft;
 
@@ -17,14 +18,16 @@ internal static class BftReports
     {
         BftDriver? driver = member.Driver;
         MemberState? state = driver?.Replica.State;
-        NodeId leader = state is { IsViewStarted: true } && driver!.Replica.CatchUp.HasHeardQuorum ? state.Leader : default;
+        NodeId leader = state is { IsViewStarted: true, MayVote: true } && driver!.Replica.CatchUp.HasHeardQuorum ? state.Leader : default;
         ReplicaRole role = driver is null ? (member.EndedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped)
+            : driver.Bar is not null ? ReplicaRole.Stopped
             : leader == default ? ReplicaRole.Candidate
             : leader == node.Id ? ReplicaRole.Leader
             : ReplicaRole.Follower;
         BoundariesView at = driver?.Boundaries ?? default;
         var own = new ReplicaStatus(
-            member.Stream.Replica, node.Id, role, IsLocal: true, at.Appended, at.Durable, at.Applied, at.Committed, at.TrimmedThrough.Index, at.StableRead, 0, null, member.EndedBecause ?? "");
+            member.Stream.Replica, node.Id, role, IsLocal: true, at.Appended, at.Durable, at.Applied, at.Committed, at.TrimmedThrough.Index, at.StableRead, 0, null,
+            member.EndedBecause ?? (driver?.Bar is { } bar ? $"it {bar}" : ""));
         IEnumerable<ReplicaStatus> peers = role == ReplicaRole.Leader ? driver!.Replica.CatchUp.Peers.Select(peer => PeerOf(peer.Key, peer.Value.Committed, at.Committed)) : [];
         return new GroupStatus(
             member.Stream.Group, member.Founding.Incarnation, member.Name, member.Founding.Epoch, new LeaderEpoch(state?.View ?? 0),
@@ -32,6 +35,7 @@ internal static class BftReports
         {
             Configuration = member.Founding,
             IsConfigurationCommitted = true,
+            Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key" : "",
             HighestReplicaHere = member.Stream.Replica,
             SizeBytes = (ulong)(driver?.SizeBytes ?? 0),
             StateBytes = (ulong)member.StateBytes,
@@ -48,12 +52,14 @@ internal static class BftReports
         Equivocations = { member.Driver?.Replica.State.Equivocations.Values.Select(BftCodec.ToMessage) ?? [] },
         UncertifiedCheckpoints = (uint)(member.Driver?.Replica.Checkpoints.Pending.Count ?? 0),
         WaitingRequests = (uint)(member.Driver?.Replica.Pool.Count ?? 0),
+        Barred = member.Driver?.Bar is not null,
+        KeyChanges = { GroupOf(member).Changes.Select(change => ByteString.CopyFrom(BftCodec.Encode(change))) },
     };
 
     /// <summary>The answers to the sixteen design points, in order.</summary>
     public static string[] DesignOf(HostedBftMember member)
     {
-        (BftGroup group, BftOptions options) = (member.Keys.Rules, member.Options);
+        (BftGroup group, BftOptions options) = (GroupOf(member), member.Options);
         return
         [
             $"The state machine '{member.Machine.Name}', version {member.Machine.Version}, in memory. Commands and reads are linearizable.",
@@ -64,7 +70,7 @@ internal static class BftReports
             "T ≤ A ≤ C ≤ E and D ≤ E. C moves only by a commit certificate, and T only by a checkpoint certificate.",
             $"A checkpoint every {options.CheckpointBytes} bytes of log, less often for a large state. The log is trimmed once {group.QuorumSize} members have signed the snapshot's hash.",
             "One group outside any space. It is never split or moved.",
-            $"{string.Join(", ", group.Members)}, with the key fingerprint {group.Domain}. Changes are refused: {BftRefusals.Membership}.",
+            $"{string.Join(", ", group.Members)}, with the key fingerprint {group.Domain} and {group.ChangeCount} key change(s) since. A key change needs {group.QuorumSize} approvals and a commit. The node ids never change.",
             $"Serializable within the group. Others are refused: {BftRefusals.Transactions}.",
             $"None: {BftRefusals.Effects}.",
             $"Strong reads only, ordered in the log. A client believes {group.WeakQuorumSize} matching signed replies. Lease and follower reads are refused: they would trust a single node.",
@@ -74,6 +80,8 @@ internal static class BftReports
             $"Needs {group.QuorumSize} honest members that reach each other. A leader that leaves the oldest request waiting for {(long)(options.Tick * options.TimeoutTicks).TotalMilliseconds} ms is replaced.",
         ];
     }
+
+    private static BftGroup GroupOf(HostedBftMember member) => member.Driver?.Replica.State.Group ?? member.Keys.Rules;
 
     private static ReplicaStatus PeerOf(NodeId peer, ulong claimed, LogIndex committed)
     {

@@ -22,6 +22,7 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
 
     private readonly NodeCore _node;
     private readonly SigningKey _key;
+    private readonly BirthRecorder _births = new();
     private string _lastWarning = "";
 
     /// <exception cref="NodeStartException">The keys or the machine cannot be used.</exception>
@@ -67,6 +68,8 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
 
     public LogTime WallTime => _node.Clock.WallTime;
 
+    public bool HasRun => BirthRecorder.HasRun(_node, Stream);
+
     public long StateBytes => Driver?.Executor.State.SizeBytes ?? Driver?.Replica.State.Stable?.State.LengthBytes ?? 0;
 
     public string? QuotaReached => _node.Capacity.Reading.DiskShortage ?? _node.Capacity.Reading.MemoryShortage
@@ -82,7 +85,7 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
 
     public void Attach(IEventLoop loop, IJournal journal, ISnapshotStore snapshots)
     {
-        var state = new MemberState(Keys.Rules, _node.Id, _key, Options, new BftRecord.Identity(Keys.Rules.Domain, Machine.Name, Keys.MembersText));
+        var state = new MemberState(Keys.Rules, _node.Id, _key, Options, new BftRecord.Identity(Keys.Rules.Domain, Machine.Name, Keys.MembersText)) { Entropy = _node.Random.NextBits() };
         BftDriver? recovered = null;
         _node.Ports.Worker.Start(new BlockingJob(() => recovered = new BftDriver(state, Machine, new BftPorts(loop, _node.Ports.Worker, journal, snapshots, this)), Run), loop);
 
@@ -100,6 +103,8 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
     }
 
     public void Detach(string reason, bool mayRestart) => End(reason, mayRestart, fault: null);
+
+    public void Began() => _births.Record(_node, Stream);
 
     public void Failed(Exception fault) => End(fault.Message, mayRestart: false, fault);
 
@@ -149,7 +154,8 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
     private string? ObjectionTo(GroupSettings group) =>
         (Keys.Cluster, Keys.Group) != (_node.Options.Cluster.Id, group.Id) ? $"its public-keys are those of group {Keys.Group.Value} in cluster '{Keys.Cluster}'"
         : !Keys.Members.SequenceEqual(_node.Options.MembersOf(group)) ? $"its public-keys name other members than its settings: {string.Join(", ", Keys.Members)}"
-        : !Keys.IsKeyOf(_node.Id, _key) ? $"its signing-key is not the one that public-keys lists for member {_node.Id.Value}"
+        : !Keys.KeysOf(_node.Id).Contains(_key.PublicKey, StringComparer.Ordinal)
+            ? $"its signing-key is not the one that public-keys lists for member {_node.Id.Value}. After a key change, 'actorphysics keys update' renews that file"
         : Machine.Version > 1 && MachineTraits.Of(Machine.Create()).Versions is not null ? "its machine is IVersioned, and raising the version would trust a single node, the leader"
         : null;
 

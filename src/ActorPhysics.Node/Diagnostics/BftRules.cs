@@ -42,17 +42,24 @@ internal static class BftRules
             yield break;
         }
 
+        rules = rules.With(reports.SelectMany(report => report.KeyChanges).Select(change => BftCodec.DecodeEntry(change.Span)).OfType<CommittedBlock>());
         IEnumerable<Equivocation> proofs = reports.SelectMany(report => report.Equivocations.Take(rules.Members.Length)).Select(BftCodec.FromMessage).OfType<Equivocation>();
-        foreach (Equivocation proof in proofs.Where(rules.IsValid).DistinctBy(proof => proof.First.Author))
+        foreach (Equivocation proof in proofs.Where(rules.Accuses).DistinctBy(proof => proof.First.Author))
         {
             yield return new Finding("Equivocation", group.Id, Describe(proof),
-                $"That member is compromised, runs twice, or lost its disk while it voted. The group tolerates {rules.Faults} faulty member(s). Stop it and find out which.").AtOnce();
+                $"That member is compromised, runs twice, or ran from an old copy of its data. The group tolerates {rules.Faults} faulty member(s). Stop it, and use 'actorphysics keys replace'.").AtOnce();
         }
     }
 
     private static IEnumerable<Suspicion> Check(LocalReplica replica, MemberEvidence evidence)
     {
         var (group, node) = (replica.Group.Group, replica.Node.Node);
+        if (evidence.Barred)
+        {
+            yield return new Finding("Member needs a new key", group, $"{node} does not vote, so the group tolerates one fault less",
+                $"Make a key with 'actorphysics keys new', run 'actorphysics keys replace --member {node.Value}', and restart {node} with that key. See docs/byzantine.md.").AtOnce();
+        }
+
         if (replica.Group.Divergence.Length > 0)
         {
             yield return Finding.Of(Symptom.StatesDiverged, group, replica.Group.Divergence).AtOnce();

@@ -28,7 +28,7 @@ internal abstract record RegistryItem(GroupId Group);
 /// <param name="Reason">Why it is retired; empty while it is hosted.</param>
 internal sealed record HostingEntry(JournalStreamId Replica, HostingState State, string Reason) : RegistryItem(Replica.Group);
 
-/// <summary>The replica has a record in its journal. It takes the place of the standalone host's folder <c>births</c> on Akka.NET.</summary>
+/// <summary>The replica has a record in its journal. It takes the place of the standalone host's folder <c>births</c> on Akka.NET, and for Byzantine members.</summary>
 internal sealed record BirthItem(JournalStreamId Replica) : RegistryItem(Replica.Group);
 
 /// <summary>Describes a group that the settings do not name.</summary>

@@ -26,7 +26,7 @@ internal sealed class BftCheck(BftGroup group, GroupVerdict verdict)
             Snapshots = states.Length,
             Remark = $"signatures checked with {(given is null ? "the keys in the data; pass --public-keys to use keys that you trust" : "the given public keys")}",
         };
-        var check = new BftCheck(keys.Rules, verdict);
+        var check = new BftCheck(keys.Rules.With(journals.SelectMany(KeyChangesIn)), verdict);
         Array.ForEach(journals, check.Read);
         foreach (StoredState state in states)
         {
@@ -51,6 +51,13 @@ internal sealed class BftCheck(BftGroup group, GroupVerdict verdict)
             keys ??= record is BftRecord.Identity identity ? GroupKeys.TryParse(identity.PublicKeys) : null;
         });
         return keys;
+    }
+
+    private static List<CommittedBlock> KeyChangesIn(StoredJournal journal)
+    {
+        List<CommittedBlock> changes = [];
+        journal.Read(bytes => changes.AddRange(BftCodec.DecodeRecord(bytes.Span) is BftRecord.KeyChanged changed ? [changed.Proof] : []));
+        return changes;
     }
 
     private void Read(StoredJournal journal)
@@ -81,10 +88,13 @@ internal sealed class BftCheck(BftGroup group, GroupVerdict verdict)
                     Count(journal, checkpoint.State.Statement, group.IsValid(checkpoint));
                     break;
                 case BftRecord.ViewStarted { Start: var start }:
-                    Count(journal, start.Vote.Statement, group.IsValid(start));
+                    Count(journal, start.Vote.Statement, WasValid(then => then.IsValid(start)));
                     break;
                 case BftRecord.Equivocated { Proof: var proof }:
-                    Note(journal, proof.First.Statement, group.IsValid(proof) ? BftRules.Describe(proof) : "a stored proof of conflicting votes is invalid");
+                    Note(journal, proof.First.Statement, WasValid(then => then.IsValid(proof)) ? BftRules.Describe(proof) : "a stored proof of conflicting votes is invalid");
+                    break;
+                case BftRecord.KeyChanged { Proof: var change }:
+                    Count(journal, change.Certificate.Statement, WasValid(then => then.With(change) != then));
                     break;
                 default:
                     break;
@@ -95,6 +105,9 @@ internal sealed class BftCheck(BftGroup group, GroupVerdict verdict)
             Note(journal, last, damage);
         }
     }
+
+    /// <summary>A member checks such a record with the keys that it knows at the time.</summary>
+    private bool WasValid(Func<BftGroup, bool> isValid) => Enumerable.Range(0, group.ChangeCount + 1).Select(group.After).Any(isValid);
 
     private void Count(StoredJournal journal, Statement statement, bool isValid, bool hasContent = true)
     {

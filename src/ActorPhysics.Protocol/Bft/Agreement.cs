@@ -16,6 +16,9 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
 
     private Statement Floor => state.Start?.Floor ?? default;
 
+    /// <summary>The indexes through a known key change are committed, and may be under other keys.</summary>
+    private bool MayVote => state.MayVote && state.Next > Group.LastChange;
+
     public void OnProposal(BftMessage.Proposal proposal)
     {
         (Vote vote, Block block) = proposal;
@@ -41,7 +44,7 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
             return;
         }
 
-        if (!state.Equivocations.ContainsKey(vote.Author))
+        if (!state.Equivocations.ContainsKey(vote.Author) && Group.Accuses(proof))
         {
             state.Store(new BftRecord.Equivocated(proof));
             state.Send(new BftMessage.Votes([proof.First, proof.Second]));
@@ -58,8 +61,13 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
         Slot slot;
         do
         {
+            while (state.Next <= Group.LastChange && Group.Changes.FirstOrDefault(change => change.Block.Index == state.Next) is { } known)
+            {
+                Commit(known);
+            }
+
             slot = SlotAt(state.Next)!;
-            if (state.IsViewStarted && state.Next >= Floor.Index)
+            if (MayVote && state.IsViewStarted && !state.IsViewVoid && state.Next >= Floor.Index)
             {
                 TryPrepare(slot, now, mayPropose);
                 TryLock(slot);
@@ -71,6 +79,7 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
     /// <summary>Takes the next block, whose certificate has been checked.</summary>
     public void Commit(CommittedBlock entry)
     {
+        state.Learn(entry);
         state.Hold(entry.Block);
         state.Store(new BftRecord.Committed(entry.Certificate));
         state.Effects.Enqueue(new BftEffect.Apply(entry));
@@ -86,9 +95,17 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
         }
     }
 
+    /// <summary>The votes for later indexes were checked with the key that has gone. Their authors repeat them.</summary>
+    public void OnKeyChanged() => Array.ForEach([.. _slots.Keys.Where(index => index > Group.LastChange)], index => _slots.Remove(index));
+
     /// <summary>Repeats this member's votes for the next index. After a restart that also counts them here again.</summary>
     public void Retransmit()
     {
+        if (!MayVote)
+        {
+            return;
+        }
+
         if (state.Prepared is { Statement: var prepared } vote && prepared.Index == state.Next && prepared.View == state.View)
         {
             OnVote(vote, isVerified: true);
@@ -137,6 +154,7 @@ internal sealed class Agreement(MemberState state, RequestPool pool, ViewChanger
     private bool IsAcceptable(Block block, LogTime now) =>
         block.View == state.View
         && BftOptions.AreWithin(BftOptions.MaxClockSkewMs, block.Time, now)
+        && (block.Requests.Length == 1 || !block.Requests.Any(request => request.IsKeyChange))
         && block.Requests.DistinctBy(request => request.Digest).Count() == block.Requests.Length
         && block.Requests.All(request => RequestPool.IsFresh(request, block.Time) && (pool.Contains(request) || Group.IsValid(request)));
 

@@ -35,10 +35,28 @@ internal abstract record BftMessage
     }
 
     /// <summary>The heartbeat. Its numbers are unsigned hints.</summary>
-    public sealed record Status(ulong StartedView, ulong Committed, ulong Trimmed, StableCheckpoint? Stable) : BftMessage;
+    public sealed record Status(ulong StartedView, ulong Committed, ulong Trimmed, StableCheckpoint? Stable) : BftMessage
+    {
+        /// <summary>False in release 0.2.0, which knows no key changes either.</summary>
+        public bool AnswersIntroductions { get; init; }
+
+        /// <summary>The sender neither votes nor leads.</summary>
+        public bool Abstains { get; init; }
+
+        public int KeyChanges { get; init; }
+    }
+
+    /// <summary>Asks a peer to store the binding, unless it has one for that key.</summary>
+    /// <param name="Nonce">New at each start.</param>
+    public sealed record Introduction(Vote Binding, Digest Nonce) : BftMessage;
+
+    /// <summary>Answers an <see cref="Introduction"/>.</summary>
+    /// <param name="Shown">The bindings that the sender has stored, and the asker's latest promises.</param>
+    public sealed record Testimony(Vote Vote, Vote[] Shown) : BftMessage;
 
     public sealed record Fetch(ulong After) : BftMessage;
 
+    /// <summary>The blocks after a <see cref="Fetch"/>, or those with the key changes that the receiver lacks.</summary>
     public sealed record Blocks(CommittedBlock[] Items) : BftMessage;
 
     public sealed record FetchChunk(ulong Index, long Offset, int Length) : BftMessage;

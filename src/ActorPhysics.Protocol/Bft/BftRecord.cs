@@ -7,7 +7,7 @@ internal abstract record BftRecord
     {
     }
 
-    /// <summary>The first record. It is repeated before a trim, followed by all that must outlive the trim.</summary>
+    /// <summary>Written at the first start. It is repeated before a trim, followed by all that must outlive the trim.</summary>
     /// <param name="PublicKeys">The text of the public keys file.</param>
     public sealed record Identity(Digest Domain, string Machine, string PublicKeys) : BftRecord;
 
@@ -27,4 +27,15 @@ internal abstract record BftRecord
     public sealed record Checkpointed(StableCheckpoint Checkpoint) : BftRecord;
 
     public sealed record Equivocated(Equivocation Proof) : BftRecord;
+
+    /// <summary>Whether this journal may vote with the member's key. The last one holds.</summary>
+    /// <param name="Binding">Signs a random id of this journal.</param>
+    /// <param name="IsConfirmed">A quorum has stored the binding.</param>
+    /// <param name="Loss">How the member knows that it has forgotten promises; empty if it has not.</param>
+    public sealed record Standing(Vote Binding, bool IsConfirmed, string Loss) : BftRecord;
+
+    /// <summary>The first binding that this member saw of a peer's key.</summary>
+    public sealed record Witnessed(Vote Binding) : BftRecord;
+
+    public sealed record KeyChanged(CommittedBlock Proof) : BftRecord;
 }

@@ -12,18 +12,21 @@ internal sealed class BftReplica
     private const int RetransmitTicks = 3;
 
     private readonly ViewChanger _views;
+    private readonly Admission _admission;
     private ulong _ticks;
     private Vote? _preparedAtLastTick;
 
     public BftReplica(MemberState state)
     {
         State = state;
+        state.Open();
+        state.OnKeyChanged = OnKeyChanged;
+        _admission = new Admission(state);
         Pool = new RequestPool(state.Group, state.Options);
         _views = new ViewChanger(state, Pool);
         Agreement = new Agreement(state, Pool, _views);
         Checkpoints = new CheckpointVotes(state);
         CatchUp = new CatchUp(state, Agreement);
-        Agreement.Retransmit();
     }
 
     public MemberState State { get; }
@@ -41,7 +44,12 @@ internal sealed class BftReplica
     /// <param name="from">The link's other end. Only fairness depends on it.</param>
     public void Receive(NodeId from, BftMessage message, LogTime now)
     {
-        _views.Heard(from);
+        if (CatchUp.Peers.GetValueOrDefault(from) is not { Abstains: true })
+        {
+            _views.Heard(from);
+        }
+
+        _admission.Inspect(from, message);
         switch (message)
         {
             case BftMessage.Request request:
@@ -61,6 +69,7 @@ internal sealed class BftReplica
                 break;
             case BftMessage.Status status:
                 CatchUp.OnStatus(from, status);
+                _admission.OnStatus(from, status);
                 if (status.Stable is { } stable)
                 {
                     Checkpoints.OnStable(stable);
@@ -73,6 +82,12 @@ internal sealed class BftReplica
             case BftMessage.Blocks blocks:
                 CatchUp.OnBlocks(blocks.Items);
                 break;
+            case BftMessage.Introduction introduction when CatchUp.MayAnswer(from):
+                _admission.OnIntroduction(from, introduction);
+                break;
+            case BftMessage.Testimony testimony:
+                _admission.OnTestimony(testimony);
+                break;
             default:
                 break;
         }
@@ -82,6 +97,12 @@ internal sealed class BftReplica
     {
         Pool.Tick(now);
         CatchUp.Tick();
+        _admission.Tick();
+        if (!State.MayVote)
+        {
+            return;
+        }
+
         if (CatchUp.HasHeardQuorum)
         {
             _views.Tick();
@@ -122,8 +143,22 @@ internal sealed class BftReplica
     /// <summary>Acts on the inputs so far. Requests that arrived together share a block.</summary>
     public void Flush(LogTime now)
     {
+        if (_admission.TryAdmit())
+        {
+            Agreement.Retransmit();
+        }
+
         _views.TryStartView();
         Agreement.Advance(now, mayPropose: State.Leader == State.Self && CatchUp is { HasHeardQuorum: true, IsBehind: false });
+    }
+
+    private void OnKeyChanged(NodeId member)
+    {
+        Pool.OnKeyChanged(State.Group);
+        Agreement.OnKeyChanged();
+        Checkpoints.OnKeyChanged(member);
+        _views.OnKeyChanged(member);
+        _admission.OnKeyChanged(member);
     }
 
     private void OnVote(Vote vote)

@@ -6,6 +6,7 @@ namespace ActorPhysics.Protocol.Bft;
 internal sealed class CatchUp(MemberState state, Agreement agreement)
 {
     private const int AnswersPerTick = 16;
+    private const int KeyChangesPerMessage = 2;
     private const int VoteBytes = 80;
 
     private readonly SortedDictionary<NodeId, BftMessage.Status> _peers = [];
@@ -26,7 +27,12 @@ internal sealed class CatchUp(MemberState state, Agreement agreement)
     public void Tick()
     {
         _answers.Clear();
-        state.Send(new BftMessage.Status(state.StartedView, state.Committed, state.Trimmed, state.Stable));
+        state.Send(new BftMessage.Status(state.StartedView, state.Committed, state.Trimmed, state.Stable)
+        {
+            AnswersIntroductions = true,
+            Abstains = !state.MayVote,
+            KeyChanges = state.Group.ChangeCount,
+        });
         if (!_isFetching)
         {
             FetchBlocks();
@@ -46,6 +52,11 @@ internal sealed class CatchUp(MemberState state, Agreement agreement)
     public void OnStatus(NodeId from, BftMessage.Status status)
     {
         _peers[from] = status;
+        if (status.AnswersIntroductions && status.KeyChanges < state.Group.ChangeCount && MayAnswer(from))
+        {
+            state.Send(new BftMessage.Blocks([.. state.Group.Changes.Skip(status.KeyChanges).Take(KeyChangesPerMessage)]), from);
+        }
+
         if (status.StartedView < state.StartedView && state.Start is { } start && MayAnswer(from))
         {
             state.Send(start, from);
@@ -63,7 +74,8 @@ internal sealed class CatchUp(MemberState state, Agreement agreement)
     public void OnBlocks(CommittedBlock[] entries)
     {
         ulong before = state.Committed;
-        foreach (CommittedBlock entry in entries.Where(entry => entry.Block.Index == state.Next).TakeWhile(state.Group.IsValid))
+        Array.ForEach(entries, state.Learn);
+        foreach (CommittedBlock entry in entries.Where(entry => entry.Block.Index == state.Next).TakeWhile(entry => state.Group.IsValid(entry)))
         {
             Array.ForEach(entry.Certificate.Votes, vote => agreement.OnVote(vote, isVerified: true));
             agreement.Commit(entry);
@@ -74,6 +86,8 @@ internal sealed class CatchUp(MemberState state, Agreement agreement)
             FetchBlocks();
         }
     }
+
+    public bool MayAnswer(NodeId peer) => (_answers[peer] = _answers.GetValueOrDefault(peer) + 1) <= AnswersPerTick;
 
     private void FetchBlocks()
     {
@@ -91,6 +105,4 @@ internal sealed class CatchUp(MemberState state, Agreement agreement)
         source = next == default ? source : next;
         return next != default;
     }
-
-    private bool MayAnswer(NodeId peer) => (_answers[peer] = _answers.GetValueOrDefault(peer) + 1) <= AnswersPerTick;
 }

@@ -20,21 +20,36 @@ internal sealed class CheckpointVotes(MemberState state)
     {
         if (snapshot.Index > state.StableIndex)
         {
+            snapshot = snapshot with { KeyChanges = state.Group.ChangesThrough(snapshot.Index) };
             _pending.Add(snapshot);
             _pending.RemoveRange(0, Math.Max(0, _pending.Count - MaxPending));
-            OnVote(state.Sign(snapshot.Statement));
-            TryCertify(snapshot.Statement);
             Retransmit();
+            TryCertify(snapshot.Statement);
         }
     }
 
     public void Retransmit()
     {
-        if (_pending.Count > 0 && _votes.TryGetValue(state.Self, out List<Vote>? own))
+        if (!state.MayVote)
         {
-            state.Send(new BftMessage.Votes([.. own]));
+            return;
+        }
+
+        // The others may need a vote that completes this member's own certificate, so it is sent before it is counted.
+        List<Vote> known = _votes.GetValueOrDefault(state.Self) ?? [];
+        Vote[] own =
+        [
+            .. _pending.Where(snapshot => snapshot.Index > state.Group.LastChangeOf(state.Self))
+                .Select(snapshot => known.Find(vote => vote.Statement == snapshot.Statement) ?? state.Sign(snapshot.Statement)),
+        ];
+        if (own.Length > 0)
+        {
+            state.Send(new BftMessage.Votes(own));
+            Array.ForEach(own, OnVote);
         }
     }
+
+    public void OnKeyChanged(NodeId member) => _votes.Remove(member);
 
     public void OnVote(Vote vote)
     {

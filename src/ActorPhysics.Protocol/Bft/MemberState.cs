@@ -9,8 +9,35 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
 
     // Stored and not committed: the newest block, the prepared one and the locked one.
     private readonly List<Block> _held = [];
+    private BftRecord.Standing? _standing;
+    private bool _hasRun;
+    private ulong _voidView;
 
-    public BftGroup Group => group;
+    /// <summary>With the key changes that this member knows. They may be ahead of its log.</summary>
+    public BftGroup Group { get; private set; } = group;
+
+    /// <summary>Random bits, new at each start.</summary>
+    public ulong Entropy { get; init; }
+
+    /// <summary>Is told whose key has changed.</summary>
+    public Action<NodeId>? OnKeyChanged { get; set; }
+
+    /// <summary>Valid after <see cref="Open"/>, like the properties that depend on it.</summary>
+    public BftRecord.Standing Standing => _standing!;
+
+    /// <summary>The peers' bindings.</summary>
+    public SortedDictionary<NodeId, Vote> Bindings { get; } = [];
+
+    /// <summary>Whether the group has this member's signing key as its latest.</summary>
+    public bool HasCurrentKey { get; private set; }
+
+    /// <summary>A barred member signs nothing. It still follows the log.</summary>
+    public bool IsBarred => !HasCurrentKey || Standing.Loss.Length > 0;
+
+    /// <summary>Enough peers have answered since this start, and shown nothing that it has forgotten.</summary>
+    public bool IsAdmitted { get; set; }
+
+    public bool MayVote => IsAdmitted && !IsBarred;
 
     public NodeId Self => self;
 
@@ -29,7 +56,10 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
 
     public bool IsViewStarted => StartedView == View;
 
-    public NodeId Leader => group.LeaderOf(View);
+    /// <summary>The start of this view rests on a key that has been replaced since, so it allows no vote.</summary>
+    public bool IsViewVoid => _voidView == View;
+
+    public NodeId Leader => Group.LeaderOf(View);
 
     /// <summary>The last prepare vote. Invariant: each outranks the one before.</summary>
     public Vote? Prepared { get; private set; }
@@ -53,7 +83,53 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
 
     public Block? Find(Statement statement) => _held.Find(block => block.IsNamedBy(statement));
 
-    public Vote Sign(Statement statement) => group.Sign(statement, self, key);
+    public Vote Sign(Statement statement) => Group.Sign(statement, self, key);
+
+    /// <summary>An ECDSA signature is random too, so either source is enough.</summary>
+    public Digest NewNonce() => Digest.Of([Entropy], [Digest.Of(Sign(default).Signature.Span)]);
+
+    /// <summary>Ends the replay, and checks what is stored against the latest keys. A new journal or key gets a binding.</summary>
+    /// <param name="loss">How the host knows that records are lost.</param>
+    public void Open(string? loss = null)
+    {
+        HasCurrentKey = Group.IsValid(Sign(default));
+        _voidView = Start is null || Group.IsValid(Start) ? 0 : Start.View;
+        foreach (NodeId member in Group.Members.Where(member => Group.LastChangeOf(member) > 0))
+        {
+            if (Bindings.TryGetValue(member, out Vote? binding) && !Group.IsValid(binding))
+            {
+                Bindings.Remove(member);
+            }
+
+            if (Equivocations.TryGetValue(member, out Equivocation? proof) && !Group.Accuses(proof))
+            {
+                Equivocations.Remove(member);
+            }
+        }
+
+        bool isUnbound = _standing is null || (HasCurrentKey && !Group.IsValid(_standing.Binding));
+        if (isUnbound || loss is not null)
+        {
+            // A journal of release 0.2.0 has no binding, and its peers may not be able to confirm one yet.
+            bool isFounder = Group.LastChangeOf(self) == 0, isUpgraded = isFounder && _standing is null && _hasRun;
+
+            // A new key may find the losses of the key before it. Its peers know whether it has been used.
+            bool isLost = loss is not null && (isFounder || !isUnbound);
+            IsAdmitted = false;
+            Store(new BftRecord.Standing(Sign(new Statement(StatementKind.Binding, 0, 0, NewNonce())), isUpgraded, isLost ? loss! : ""));
+        }
+    }
+
+    /// <summary>Adopts the entry's key change, if it proves the next one.</summary>
+    public void Learn(CommittedBlock entry)
+    {
+        if (Group.With(entry) != Group)
+        {
+            Store(new BftRecord.KeyChanged(entry));
+            Open();
+            OnKeyChanged?.Invoke(KeyChange.In(entry.Block)!.Member);
+        }
+    }
 
     public void Send(BftMessage message, NodeId to = default) => Effects.Enqueue(new BftEffect.Send(message, to));
 
@@ -85,6 +161,9 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
             Prepared is null ? null : new BftRecord.Prepared(Prepared),
             Lock is null ? null : new BftRecord.Locked(Lock),
             .. Equivocations.Values.Select(proof => new BftRecord.Equivocated(proof)),
+            Standing,
+            .. Bindings.Values.Select(binding => new BftRecord.Witnessed(binding)),
+            .. Group.Changes.Select(proof => new BftRecord.KeyChanged(proof)),
         ];
         foreach (BftRecord record in kept.OfType<BftRecord>())
         {
@@ -98,6 +177,18 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
     {
         switch (record)
         {
+            case BftRecord.Identity:
+                _hasRun = true;
+                break;
+            case BftRecord.Standing standing:
+                _standing = standing;
+                break;
+            case BftRecord.Witnessed witnessed:
+                Bindings[witnessed.Binding.Author] = witnessed.Binding;
+                break;
+            case BftRecord.KeyChanged changed:
+                Group = Group.With(changed.Proof);
+                break;
             case BftRecord.ViewEntered entered:
                 View = entered.View;
                 break;

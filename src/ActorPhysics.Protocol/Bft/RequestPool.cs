@@ -26,6 +26,7 @@ internal sealed class RequestPool(BftGroup group, BftOptions options)
     private readonly Queue<Digest> _committedOrder = new();
     private long _bytes;
     private long _ticks;
+    private BftGroup _group = group;
 
     public int Count => _waiting.Count;
 
@@ -48,7 +49,7 @@ internal sealed class RequestPool(BftGroup group, BftOptions options)
         RequestAdmission admission = request.SizeBytes > options.MaxRequestBytes ? RequestAdmission.TooLarge
             : !BftOptions.AreWithin(isOwed ? BftOptions.RequestLifetimeMs : MaxClientSkewMs, request.Time, now) ? RequestAdmission.Stale
             : IsFullFor(forwarder) ? RequestAdmission.Full
-            : !group.IsValid(request) ? RequestAdmission.BadSignature
+            : !_group.IsValid(request) ? RequestAdmission.BadSignature
             : RequestAdmission.Accepted;
         if (admission == RequestAdmission.Accepted)
         {
@@ -59,8 +60,19 @@ internal sealed class RequestPool(BftGroup group, BftOptions options)
         return admission;
     }
 
-    public SignedRequest[] NextBatch(LogTime now) =>
-        options.TakeBatch(_waiting.Values.Select(waiting => waiting.Request).Where(request => IsFresh(request, now)), request => request.SizeBytes);
+    /// <summary>A key change gets a block of its own, which keeps its proof small.</summary>
+    public SignedRequest[] NextBatch(LogTime now)
+    {
+        IEnumerable<SignedRequest> fresh = _waiting.Values.Select(waiting => waiting.Request).Where(request => IsFresh(request, now));
+        return fresh.FirstOrDefault() is { IsKeyChange: true } change ? [change] : options.TakeBatch(fresh.TakeWhile(request => !request.IsKeyChange), request => request.SizeBytes);
+    }
+
+    /// <summary>The changes that wait have lost their number to the one that was made.</summary>
+    public void OnKeyChanged(BftGroup changed)
+    {
+        _group = changed;
+        Array.ForEach([.. _waiting.Values.Select(waiting => waiting.Request).Where(request => request.IsKeyChange)], Remove);
+    }
 
     public static bool IsFresh(SignedRequest request, LogTime now) => BftOptions.AreWithin(BftOptions.RequestLifetimeMs, request.Time, now);
 

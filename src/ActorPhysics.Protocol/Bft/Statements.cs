@@ -15,6 +15,9 @@ internal enum StatementKind : byte
     ViewChange = 6,
     NewView = 7,
     Checkpoint = 8,
+    Binding = 9,
+    Testimony = 10,
+    Approval = 11,
 }
 
 /// <summary>What a signature covers, besides the group's domain.</summary>
@@ -47,6 +50,8 @@ internal sealed class SignedRequest(ulong client, LogTime time, ReadOnlyMemory<b
     public ReadOnlyMemory<byte> Body => body;
 
     public ReadOnlyMemory<byte> Signature => signature;
+
+    public bool IsKeyChange => client == KeyChange.NoClient;
 
     public int SizeBytes => body.Length + OverheadBytes;
 
@@ -82,9 +87,10 @@ internal sealed class Block(ulong view, ulong index, LogTime time, SignedRequest
 internal sealed record CommittedBlock(Block Block, QuorumCertificate Certificate);
 
 /// <summary>Identifies the snapshot taken after a block.</summary>
-internal sealed record StateSummary(ulong View, ulong Index, long LengthBytes, Digest Content)
+/// <param name="KeyChanges">How many the blocks so far hold. A member that skips those blocks must know the changes.</param>
+internal sealed record StateSummary(ulong View, ulong Index, long LengthBytes, Digest Content, int KeyChanges = 0)
 {
-    public Statement Statement => new(StatementKind.Checkpoint, View, Index, Digest.Of([(ulong)LengthBytes], [Content]));
+    public Statement Statement => new(StatementKind.Checkpoint, View, Index, Digest.Of(KeyChanges == 0 ? [(ulong)LengthBytes] : [(ulong)LengthBytes, (ulong)KeyChanges], [Content]));
 }
 
 internal sealed record StableCheckpoint(StateSummary State, QuorumCertificate Certificate);

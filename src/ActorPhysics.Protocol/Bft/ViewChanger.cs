@@ -66,7 +66,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
     /// <summary>Asks for a view. This promises nothing, so it is not stored.</summary>
     public void Complain(ulong view)
     {
-        if (view > WantedBy(state.Self))
+        if (state.MayVote && view > WantedBy(state.Self))
         {
             state.Send(new BftMessage.Votes([_complaints[state.Self] = state.Sign(new Statement(StatementKind.Complaint, view, 0, default))]));
             CountComplaints();
@@ -75,7 +75,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
 
     public void OnComplaint(Vote vote)
     {
-        if (vote.Statement.View > Math.Max(state.View, WantedBy(vote.Author)) && Group.IsValid(vote))
+        if (state.MayVote && vote.Statement.View > Math.Max(state.View, WantedBy(vote.Author)) && Group.IsValid(vote))
         {
             _complaints[vote.Author] = vote;
             CountComplaints();
@@ -94,9 +94,16 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
         }
     }
 
+    public void OnKeyChanged(NodeId member)
+    {
+        _complaints.Remove(member);
+        _changes.Clear();
+    }
+
     public void OnNewView(BftMessage.NewView start)
     {
-        if (start.View >= state.View && start.View > state.StartedView && Group.IsValid(start))
+        // Until its peers have answered, the stored view must stay comparable with the view changes that they show.
+        if ((state.IsAdmitted || state.IsBarred) && start.View >= state.View && start.View > state.StartedView && Group.IsValid(start))
         {
             state.Store(new BftRecord.ViewStarted(start));
             ResetTimers();
@@ -105,7 +112,12 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
 
     public void TryStartView()
     {
-        if (state.IsViewStarted || state.Leader != state.Self)
+        if (state.IsViewVoid)
+        {
+            Complain(state.View + 1);
+        }
+
+        if (!state.MayVote || state.IsViewStarted || state.Leader != state.Self)
         {
             return;
         }
@@ -151,6 +163,9 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
         QuorumCertificate? held = state.Lock;
         Statement locked = held?.Statement ?? default;
         var change = new BftMessage.ViewChange(new LockReport(state.Sign(locked.QuotedIn(StatementKind.ViewChange, state.View)), locked), held, state.Find(locked));
+
+        // All can then show it to this member, should it forget.
+        state.Send(new BftMessage.Votes([change.Report.Vote]));
         if (state.Leader == state.Self)
         {
             _changes[state.Self] = change;

@@ -32,6 +32,7 @@ internal sealed class BftClient(BftRun run, int number)
     private SessionId _session;
     private CommandSequence _sequence;
     private BftCall? _call;
+    private BftGroup _group = run.Group;
 
     public int Completed { get; private set; }
 
@@ -57,7 +58,7 @@ internal sealed class BftClient(BftRun run, int number)
         }
 
         SignedRequest request = run.Group.SignRequest(SimulatedKeys.Client, run.WallTime, BftCodec.EncodeBatch(run.Random.NextBits(), [operation]), SimulatedKeys.SignerOf(SimulatedKeys.Client));
-        var tally = new ReplyTally(run.Group, request);
+        var tally = new ReplyTally(_group, request);
         run.Judge.Calls[request.Digest] = call;
         run.After(RetryAfter, () => Attempt(call, operation));
         foreach (BftSite site in run.Sites.Where(_ => run.Network.IsHealed || !run.Random.OneIn(10)))
@@ -66,6 +67,7 @@ internal sealed class BftClient(BftRun run, int number)
             {
                 if (_call == call && tally.Add(reply) is { } agreed)
                 {
+                    _group = tally.Group;
                     Complete(call, agreed);
                 }
             })));

@@ -26,6 +26,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
     private readonly Dictionary<(NodeId Member, Statement Place), Digest> _votes = [];
     private readonly Dictionary<ulong, Statement> _committable = [];
     private TraceHash _hash;
+    private string? _voteAfterLoss;
 
     public static byte[] Query { get; } = KvQueries.Get(Key);
 
@@ -33,6 +34,9 @@ internal sealed class BftJudge(BftRun run, int faulty)
 
     /// <summary>Every request that a client has signed.</summary>
     public Dictionary<Digest, BftCall> Calls { get; } = [];
+
+    /// <summary>With the committed key changes.</summary>
+    public BftGroup Group { get; private set; } = run.Group;
 
     public long Counter { get; private set; }
 
@@ -54,6 +58,15 @@ internal sealed class BftJudge(BftRun run, int faulty)
 
     public void Report(Symptom symptom, string detail) => Evidence.Add(new Evidence(symptom, "ByzantineGroup", detail, run.Events.Now.SinceBeginning));
 
+    /// <summary>A vote after a loss is reported last, so that the run shows the fork that it leads to.</summary>
+    public void Conclude()
+    {
+        if (Evidence.Count == 0 && _voteAfterLoss is not null)
+        {
+            Report(Symptom.PromiseForgotten, _voteAfterLoss);
+        }
+    }
+
     public void ReadDisk(BftSite site)
     {
         if (site.IsFaulty || site.Scanned == site.Disk.Durable)
@@ -74,7 +87,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
                 case BftRecord.ViewEntered entered:
                     site.DurableView = Math.Max(site.DurableView, entered.View);
                     break;
-                case BftRecord.Equivocated { Proof.First.Author: var accused } when !run.Sites[accused.Value - 1].IsFaulty:
+                case BftRecord.Equivocated { Proof.First.Author: var accused } when run.Sites[accused.Value - 1] is { IsFaulty: false, HasForgotten: false, FormerKey: null }:
                     Report(Symptom.TwoVotesInOneEpoch, $"{site.Node} accuses the honest {accused}");
                     break;
                 default:
@@ -119,6 +132,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
         if (block.Index == (ulong)_trunk.Count + 1)
         {
             Extend(block);
+            Group = Group.With(entry);
         }
 
         (Digest decided, long counter) = _trunk.ElementAtOrDefault((int)block.Index - 1);
@@ -150,6 +164,11 @@ internal sealed class BftJudge(BftRun run, int faulty)
         {
             Report(Symptom.LatticeBroken, $"{site.Node}: {violation}");
         }
+
+        if (site is { IsFaulty: false, HasForgotten: false } && driver.Replica.State.Standing.Loss is [_, ..] loss)
+        {
+            Report(Symptom.PromiseForgotten, $"{site.Node} has all its storage, and {loss}");
+        }
     }
 
     private bool HasQuorum(Statement statement) =>
@@ -163,7 +182,11 @@ internal sealed class BftJudge(BftRun run, int faulty)
         }
 
         _durable[vote] = _durable.GetValueOrDefault(vote).With(site.Index);
-        if (!_votes.TryAdd((site.Node, vote with { Digest = default }), vote.Digest))
+        if (site.HasForgotten)
+        {
+            _voteAfterLoss ??= $"{site.Node} voted with the key whose promises it had lost: {vote}";
+        }
+        else if (!_votes.TryAdd((site.Node, vote with { Digest = default }), vote.Digest))
         {
             Report(Symptom.TwoVotesInOneEpoch, $"{site.Node} voted for a second block: {vote}");
         }

@@ -31,7 +31,11 @@ internal sealed class BftProcess : IBftHost, IBackgroundWorker, ILoopFaultListen
         _loop = new SimulatedLoop(_clock, this);
         _journal = new SimulatedJournal(site.Condition, run.Events, run.Weather, run.Random, () => run.After(TimeSpan.Zero, Wake));
         _journal.Mount(new JournalStreamId(run.Group.Id, GroupFounding.ReplicaOn(site.Node)), site.Disk);
-        var state = new MemberState(run.Group, site.Node, SimulatedKeys.SignerOf(site.Node.Value), run.Options, new BftRecord.Identity(run.Group.Domain, "kv", ""));
+        var state = new MemberState(site.PublicKeys ?? run.Group, site.Node, SimulatedKeys.SignerOf(site.Key), run.Options, new BftRecord.Identity(run.Group.Domain, "kv", ""))
+        {
+            // Twins share a binding.
+            Entropy = site.Liar is null ? run.Random.NextBits() : 0,
+        };
         Driver = new BftDriver(state, KvMachine.Definition, new BftPorts(_loop, this, _journal, site.Disk.Snapshots, this));
         run.After(TimeSpan.Zero, () => Turn(Driver.Start));
     }
@@ -40,9 +44,14 @@ internal sealed class BftProcess : IBftHost, IBackgroundWorker, ILoopFaultListen
 
     public LogTime WallTime => _clock.WallTime;
 
+    /// <summary>The simulated node has no registry, so the peers must notice an empty disk.</summary>
+    public bool HasRun => false;
+
+    private Liar? Liar => _run.IsTruce ? null : _site.Liar;
+
     public void Receive(NodeId from, byte[] message)
     {
-        if (_site.Liar?.Ignores(message) != true)
+        if (Liar?.Ignores(message) != true)
         {
             Turn(() => Driver.Receive(from, message));
         }
@@ -50,9 +59,9 @@ internal sealed class BftProcess : IBftHost, IBackgroundWorker, ILoopFaultListen
 
     public void Submit(SignedRequest request, Action<byte[]> reply)
     {
-        if (_site.Liar?.Ignores(request) != true)
+        if (Liar?.Ignores(request) != true)
         {
-            Turn(() => Driver.Submit(request, signed => Array.ForEach(signed is null ? [] : _site.Liar?.Replies(request, signed) ?? [signed], reply)));
+            Turn(() => Driver.Submit(request, signed => Array.ForEach(signed is null ? [] : Liar?.Replies(request, signed) ?? [signed], reply)));
         }
     }
 
@@ -74,7 +83,7 @@ internal sealed class BftProcess : IBftHost, IBackgroundWorker, ILoopFaultListen
 
         if (!_run.Suppresses(_lastSent.Message, peer))
         {
-            foreach (byte[] sent in _site.Liar?.Rewrite(peer, _lastSent.Message, message) ?? [message])
+            foreach (byte[] sent in Liar?.Rewrite(peer, _lastSent.Message, message) ?? [message])
             {
                 _run.Carry(_site, peer, sent);
             }
@@ -117,6 +126,10 @@ internal sealed class BftProcess : IBftHost, IBackgroundWorker, ILoopFaultListen
         }));
     }
 
+    public void Began()
+    {
+    }
+
     public void Rest()
     {
     }
@@ -133,6 +146,7 @@ internal sealed class BftProcess : IBftHost, IBackgroundWorker, ILoopFaultListen
         _run.Judge.ReadDisk(_site);
         _loop.BeginTurn();
         work();
+        _site.Liar?.KeepVoting();
         _loop.Turn();
         _run.Judge.CheckBounds(_site, Driver);
         if (!_loop.NextDue.IsNever && _alarm <= _run.Events.Now)

@@ -26,6 +26,7 @@ internal sealed class BftRun
     private readonly SortedDictionary<string, int> _faults = new(StringComparer.Ordinal);
     private readonly SimulatedClock _clock;
     private readonly BftClient[] _clients;
+    private readonly BftOperator? _operator;
 
     // While set, commit votes reach this member alone, and no certified block travels. That leaves locks for a view change to carry.
     private NodeId? _soleCommitter;
@@ -38,11 +39,14 @@ internal sealed class BftRun
         Group = new BftGroup(new GroupId(1), default, [.. Enumerable.Range(1, members).Select(node => new NodeId((ulong)node))], new SimulatedKeys(members));
         Options = new BftOptions { TimeoutTicks = 6, BatchBytes = Random.Pick([200, 4000]), CheckpointBytes = Random.Pick([1000, 2500, 100_000]), ChunkBytes = Random.Pick([200, 4000]) };
         Weather = new DiskWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), TimeSpan.FromMilliseconds(Random.Pick([2, 30])));
-        Sites = DrawSites(faulty ?? Group.Faults, mayLoseDisks: faulty is null);
+        bool forgets = faulty is null && Random.OneIn(4);
+        Sites = DrawSites(faulty ?? Group.Faults, mayLoseDisks: faulty is null && !forgets, needsTwins: forgets && Random.OneIn(2));
         var links = new NetworkWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), Random.Pick([0, 30_000]), 0, Reorders: Random.OneIn(2), Encodes: true);
         Network = new SimulatedNetwork(Events, links, Random, Sites.Length, carry: null, deliver: static (_, _, _) => { });
         Judge = new BftJudge(this, faulty ?? Group.Faults);
         _clients = [.. Enumerable.Range(0, Random.Between(2, 3)).Select(number => new BftClient(this, number))];
+        BftSite? tended = forgets ? Random.Pick(Array.FindAll(Sites, site => !site.IsFaulty)) : Array.Find(Sites, site => site is { IsFaulty: true, Liar: null });
+        _operator = tended is null ? null : new BftOperator(this, tended);
     }
 
     public EventQueue Events { get; } = new();
@@ -62,6 +66,9 @@ internal sealed class BftRun
 
     public BftJudge Judge { get; }
 
+    /// <summary>The liars follow the protocol, and the second twins are cut off. A key change needs a quorum without the member that lost its storage.</summary>
+    public bool IsTruce { get; private set; }
+
     public LogTime WallTime => _clock.WallTime;
 
     /// <summary>A client signed it long before the run.</summary>
@@ -75,6 +82,7 @@ internal sealed class BftRun
         var run = new BftRun(seed, faulty);
         run.Disturb();
         run.Heal(mustProgress: !(faulty > run.Group.Faults));
+        run.Judge.Conclude();
         return new SimulationResult
         {
             Plan = Swarm.Draw(seed),
@@ -100,7 +108,7 @@ internal sealed class BftRun
     {
         foreach (BftSite to in Sites)
         {
-            if (to.Node == peer && (from.Side == to.Side || !(from.IsTwin || to.IsTwin)))
+            if (to.Node == peer && (IsTruce ? Math.Max(from.Index, to.Index) < Group.Members.Length : from.Side == to.Side || !(from.IsTwin || to.IsTwin)))
             {
                 Network.Post(from.Index, to.Index, TimeSpan.Zero, () => to.Process?.Receive(from.Node, message));
             }
@@ -114,11 +122,11 @@ internal sealed class BftRun
         After(Random.Exponential(2 * Poll), () => Start(site));
     }
 
-    private BftSite[] DrawSites(int faulty, bool mayLoseDisks)
+    private BftSite[] DrawSites(int faulty, bool mayLoseDisks, bool needsTwins)
     {
         // The leaders of the first views get to do the most harm.
         NodeId[] bad = [.. Group.Members.OrderBy(member => Random.Below(4 * (int)member.Value)).Take(faulty)];
-        Lies[] drawn = faulty == 0 || (mayLoseDisks && Random.OneIn(12)) ? [] : [.. Enum.GetValues<Lies>().Skip(1).Where(_ => Random.Below(5) < 2).DefaultIfEmpty(Lies.Twins)];
+        Lies[] drawn = faulty == 0 || (mayLoseDisks && Random.OneIn(12)) ? [] : [.. Enum.GetValues<Lies>().Skip(1).Where(lie => Random.Below(5) < 2 || (needsTwins && lie == Lies.Twins)).DefaultIfEmpty(Lies.Twins)];
         Array.ForEach(drawn, lie => Count(JsonNamingPolicy.KebabCaseLower.ConvertName(lie.ToString())));
         Lies lies = drawn.Aggregate(Lies.None, (all, lie) => all | lie);
         BftSite[] sites = [.. Group.Members.Concat(lies.HasFlag(Lies.Twins) ? bad : []).Select((node, index) => new BftSite(index, node, bad.Contains(node)))];
@@ -144,6 +152,12 @@ internal sealed class BftRun
             After(Random.Between(TimeSpan.Zero, FaultTime), () => inject(Random.Pick(Sites)));
         }
 
+        if (_operator is { Site.IsFaulty: false } && Random.OneIn(2))
+        {
+            Count("wipe-in-split");
+            After(Random.Between(FaultTime / 8, FaultTime), () => WipeInSplit(_operator));
+        }
+
         if (Random.OneIn(4))
         {
             // Cut off until the healing, it falls behind the checkpoints.
@@ -151,12 +165,24 @@ internal sealed class BftRun
             Array.ForEach(LinksOf(Random.Pick(Sites)), link => Network.Cut(link.From, link.To));
         }
 
-        RunUntil(() => Events.Now.SinceBeginning > FaultTime);
+        // A loss may follow its fault by a while, and needs time to do harm.
+        TimeSpan end = _operator is null ? FaultTime : 2.5 * FaultTime;
+        RunUntil(() => Events.Now.SinceBeginning > end);
     }
 
     private void Heal(bool mustProgress)
     {
         Network.Heal();
+        if (_operator is { Site: { IsFaulty: false, HasForgotten: true } lost })
+        {
+            // The restarts clear the false votes that hide a liar's true ones.
+            IsTruce = true;
+            Array.ForEach(Sites, site => Restart(site));
+            _operator.ReplaceKey();
+            Await(Symptom.Unanswered, "a key is not replaced", () => !lost.HasForgotten);
+            IsTruce = false;
+        }
+
         int[] before = [.. _clients.Select(client => client.Completed)];
         if (mustProgress && Await(Symptom.Unanswered, "a client is not served", () => _clients.Zip(before).All(each => each.First.Completed >= each.Second + 2)))
         {
@@ -187,22 +213,45 @@ internal sealed class BftRun
             ("crash", site => Restart(site)),
             ("crash-all", _ => Array.ForEach(Sites, site => Restart(site))),
             ("partition", site => Cut(LinksOf(site))),
-            ("split", _ => Cut([.. from one in Sites from other in Sites where one.Side != other.Side select (one.Index, other.Index)])),
+            ("split", _ => Cut(LinksBetweenSides())),
             ("one-way-cut", site => Cut([(site.Index, Random.Below(Sites.Length))])),
             ("change-of-side", site => site.Side ^= !site.IsTwin),
             ("lost-commits", site => ForAWhile(isOn => _soleCommitter = !isOn ? null : Random.OneIn(2) ? site.Node : default(NodeId))),
             ("failed-sync", site => site.Condition.FailsNextSync = true),
             ("disk-full", site => ForAWhile(isFull => site.Condition.IsFull = site.Disk.Snapshots.FailsWrites = isFull)),
         ];
-        if (Array.Find(Sites, site => site is { IsFaulty: true, Liar: null }) is { } frail)
+        if (_operator is { Site: var tended })
         {
-            kinds.Insert(0, ("wipe", _ => Restart(frail, () => frail.Disk.CopyFrom(new SimulatedDisk(frail.Condition, watcher: null)))));
-            kinds.Add(("damaged-snapshot", _ => Restart(frail, () => frail.Disk.Snapshots.DamageNewest())));
-            kinds.Add(("damaged-journal", _ => Restart(frail, () => frail.Disk.Damage(Random, misdirected: false, alsoGuarded: false))));
+            kinds.InsertRange(0, [("wipe", _ => _operator.Wipe()), ("replace-key", _ => _operator.ReplaceKey())]);
+            kinds.Add(("lost-journal", _ => _operator.LoseJournal()));
+            kinds.Add(("damaged-journal", _ => _operator.DamageJournal()));
+            kinds.Add(("damaged-snapshot", _ => Restart(tended, () => tended.Disk.Snapshots.DamageNewest())));
+            kinds.AddRange(tended.IsFaulty ? [("old-copy", _ => _operator.RestoreOldCopy())] : []);
         }
 
         return kinds;
     }
+
+    /// <summary>The member votes on one side of a split, and comes back empty on the other.</summary>
+    private void WipeInSplit(BftOperator @operator)
+    {
+        foreach ((int index, BftSite other) in Sites.Where(site => !site.IsFaulty && site != @operator.Site).Index())
+        {
+            other.Side = index % 2 == 0;
+        }
+
+        (int From, int To)[] before = LinksBetweenSides();
+        Array.ForEach(before, link => Network.Cut(link.From, link.To));
+        After(Random.Between(TimeSpan.Zero, FaultTime / 2), () =>
+        {
+            @operator.Wipe();
+            @operator.Site.Side ^= true;
+            Array.ForEach(before, link => Network.Mend(link.From, link.To));
+            Array.ForEach(LinksBetweenSides(), link => Network.Cut(link.From, link.To));
+        });
+    }
+
+    private (int From, int To)[] LinksBetweenSides() => [.. from one in Sites from other in Sites where one.Side != other.Side select (one.Index, other.Index)];
 
     private (int From, int To)[] LinksOf(BftSite site) => [.. Sites.SelectMany(other => new[] { (site.Index, other.Index), (other.Index, site.Index) })];
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Simulation.Storage;
 
 namespace ActorPhysics.Simulation.Bft;
@@ -11,11 +12,23 @@ internal sealed class BftSite(int index, NodeId node, bool isFaulty)
 
     public NodeId Node => node;
 
-    /// <summary>It counts among the f: it lies, or may lose its disk.</summary>
+    /// <summary>It counts among the f: it lies, or may lose its disk unnoticed.</summary>
     public bool IsFaulty => isFaulty;
 
     /// <summary>Null unless it lies.</summary>
     public Liar? Liar { get; set; }
+
+    /// <summary>The owner of its signing key, for <see cref="SimulatedKeys"/>.</summary>
+    public ulong Key { get; set; } = node.Value;
+
+    /// <summary>The key that was replaced last. The liars get it.</summary>
+    public ulong? FormerKey { get; set; }
+
+    /// <summary>Its public keys file; null for the founding one.</summary>
+    public BftGroup? PublicKeys { get; set; }
+
+    /// <summary>It has lost records that it wrote under its present key.</summary>
+    public bool HasForgotten { get; set; }
 
     public bool IsTwin { get; set; }
 

@@ -45,6 +45,16 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
 
     private MemberState State => site.Process!.Driver.Replica.State;
 
+    /// <summary>Whatever its peers show it of its own key.</summary>
+    public void KeepVoting()
+    {
+        if (site.Process is not null && !State.MayVote)
+        {
+            State.Replay(State.Standing with { Loss = "" });
+            State.IsAdmitted = true;
+        }
+    }
+
     public bool Ignores(SignedRequest request)
     {
         bool isCensored = lies.HasFlag(Lies.Censorship) && run.Judge.Calls.GetValueOrDefault(request.Digest)?.Client == 0;
@@ -81,6 +91,12 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
         }
 
         List<byte[]> sent = [.. Alter(message).Select(each => ReferenceEquals(each, message) ? encoded : BftCodec.Encode(each))];
+        if (message is BftMessage.Votes { Items: [{ Statement: { Kind: StatementKind.Prepare or StatementKind.Commit } place }, ..] }
+            && Array.Find(run.Sites, other => other.FormerKey is not null) is { FormerKey: { } key } replaced && place.Index > run.Judge.Group.LastChangeOf(replaced.Node))
+        {
+            sent.Add(BftCodec.Encode(new BftMessage.Votes([run.Group.Sign(place, replaced.Node, SimulatedKeys.SignerOf(key))])));
+        }
+
         if (Does(Lies.Replay, 8) && _heard.Count > 0 && _requests.Count > 0)
         {
             sent.Add(Random.OneIn(20) ? BftCodec.Encode(new BftMessage.Request(Random.Pick(_requests))) : Random.Pick(_heard));
@@ -141,7 +157,16 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
             : honest;
     }
 
-    private SignedRequest ForgedRequest() => run.Group.SignRequest(SimulatedKeys.Client, run.WallTime, BftCodec.EncodeBatch(Random.NextBits(), []), _key);
+    private SignedRequest ForgedRequest() =>
+        Random.OneIn(3) ? ForgedKeyChange().ToRequest(run.WallTime) : run.Group.SignRequest(SimulatedKeys.Client, run.WallTime, BftCodec.EncodeBatch(Random.NextBits(), []), _key);
+
+    private KeyChange ForgedKeyChange()
+    {
+        const string Key = "9999";
+        NodeId victim = Random.Pick(run.Group.Members);
+        Vote[] approvals = Random.Pick(FalseQuorums(State.Group.ApprovalOf(victim, Key)));
+        return new KeyChange((ulong)State.Group.ChangeCount + 1, victim, Key, [.. approvals.Select(vote => (vote.Author, vote.Signature))]);
+    }
 
     private Vote[] InAllNames(Statement statement) => [.. run.Group.Members.Select(member => Sign(statement) with { Author = member })];
 

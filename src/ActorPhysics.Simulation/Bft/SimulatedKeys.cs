@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.IO.Hashing;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
@@ -15,10 +16,15 @@ internal sealed class SimulatedKeys(int members) : IVerifier
 
     public bool IsOfClient(ulong client, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature) => client == Client && Matches(client, content, signature);
 
+    /// <summary>A new key is a number above the client's.</summary>
+    public IPublicKey? ParseNewKey(string text) => ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong owner) && owner > Client ? new Signer(owner) : null;
+
     private static bool Matches(ulong owner, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature) => signature.SequenceEqual(XxHash3.Hash(content, (long)owner));
 
-    private sealed class Signer(ulong owner) : ISigner
+    private sealed class Signer(ulong owner) : ISigner, IPublicKey
     {
         public byte[] Sign(ReadOnlySpan<byte> content) => XxHash3.Hash(content, (long)owner);
+
+        public bool Verify(ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature) => Matches(owner, content, signature);
     }
 }

@@ -19,11 +19,13 @@ internal static class BftCodec
         BftMessage.Votes votes => new() { Votes = new() { Items = { votes.Items.Select(Write) } } },
         BftMessage.ViewChange change => new() { ViewChange = new() { Report = Write(change.Report), Lock = Write(change.Lock), Block = Write(change.Block) } },
         BftMessage.NewView start => new() { NewView = Write(start) },
-        BftMessage.Status status => new() { Status = new() { StartedView = status.StartedView, Committed = status.Committed, Trimmed = status.Trimmed, Stable = Write(status.Stable) } },
+        BftMessage.Status status => new() { Status = Write(status) },
         BftMessage.Fetch fetch => new() { FetchAfter = fetch.After },
-        BftMessage.Blocks blocks => new() { Blocks = new() { Items = { blocks.Items.Select(entry => new Proto.CommittedBlock { Block = Write(entry.Block), Certificate = Write(entry.Certificate) }) } } },
+        BftMessage.Blocks blocks => new() { Blocks = new() { Items = { blocks.Items.Select(Write) } } },
         BftMessage.FetchChunk fetch => new() { FetchChunk = new() { Index = fetch.Index, Offset = fetch.Offset, Length = fetch.Length } },
         BftMessage.Chunk chunk => new() { Chunk = new() { Index = chunk.Index, Offset = chunk.Offset, Content = Wrap(chunk.Content) } },
+        BftMessage.Introduction introduction => new() { Introduction = new() { Binding = Write(introduction.Binding), Nonce = Write(introduction.Nonce) } },
+        BftMessage.Testimony testimony => new() { Testimony = new() { Vote = Write(testimony.Vote), Shown = { testimony.Shown.Select(Write) } } },
         _ => throw new ArgumentException($"{message.GetType().Name} has no encoding", nameof(message)),
     }).ToByteArray();
 
@@ -34,11 +36,13 @@ internal static class BftCodec
         { Votes: { } votes } => new BftMessage.Votes([.. votes.Items.Select(Read)]),
         { ViewChange: { } change } => new BftMessage.ViewChange(Read(change.Report), change.Lock is null ? null : Read(change.Lock), change.Block is null ? null : Read(change.Block)),
         { NewView: { } start } => Read(start),
-        { Status: { } status } => new BftMessage.Status(status.StartedView, status.Committed, status.Trimmed, status.Stable is null ? null : Read(status.Stable)),
+        { Status: { } status } => Read(status),
         { KindCase: Proto.Packet.KindOneofCase.FetchAfter } => new BftMessage.Fetch(packet.FetchAfter),
-        { Blocks: { } blocks } => new BftMessage.Blocks([.. blocks.Items.Select(entry => new CommittedBlock(Read(entry.Block), Read(entry.Certificate)))]),
+        { Blocks: { } blocks } => new BftMessage.Blocks([.. blocks.Items.Select(Read)]),
         { FetchChunk: { Offset: >= 0, Length: > 0 } fetch } => new BftMessage.FetchChunk(fetch.Index, fetch.Offset, fetch.Length),
         { Chunk: { } chunk } => new BftMessage.Chunk(chunk.Index, chunk.Offset, chunk.Content.Memory),
+        { Introduction: { } introduction } => new BftMessage.Introduction(Read(introduction.Binding), Digest.Read(introduction.Nonce.Span)),
+        { Testimony: { } testimony } => new BftMessage.Testimony(Read(testimony.Vote), [.. testimony.Shown.Select(Read)]),
         _ => null,
     });
 
@@ -53,6 +57,9 @@ internal static class BftCodec
         BftRecord.Committed committed => new() { Committed = Write(committed.Certificate) },
         BftRecord.Checkpointed stable => new() { Checkpoint = Write(stable.Checkpoint) },
         BftRecord.Equivocated equivocated => new() { Equivocation = ToMessage(equivocated.Proof) },
+        BftRecord.Standing standing => new() { Standing = new() { Binding = Write(standing.Binding), Confirmed = standing.IsConfirmed, Loss = standing.Loss } },
+        BftRecord.Witnessed witnessed => new() { Witnessed = Write(witnessed.Binding) },
+        BftRecord.KeyChanged changed => new() { KeyChanged = Write(changed.Proof) },
         _ => throw new ArgumentException($"{record.GetType().Name} has no encoding", nameof(record)),
     }).ToByteArray();
 
@@ -67,17 +74,33 @@ internal static class BftCodec
         { Committed: { } certificate } => new BftRecord.Committed(Read(certificate)),
         { Checkpoint: { } checkpoint } => new BftRecord.Checkpointed(Read(checkpoint)),
         { Equivocation: { } votes } when FromMessage(votes) is { } proof => new BftRecord.Equivocated(proof),
+        { Standing: { } standing } => new BftRecord.Standing(Read(standing.Binding), standing.Confirmed, standing.Loss),
+        { Witnessed: { } binding } => new BftRecord.Witnessed(Read(binding)),
+        { KeyChanged: { } change } => new BftRecord.KeyChanged(Read(change)),
         _ => null,
     });
 
     public static byte[] Encode(QuorumCertificate certificate) => Write(certificate).ToByteArray();
 
-    public static QuorumCertificate? DecodeCertificate(ReadOnlySpan<byte> bytes) => Decode<Proto.Certificate, QuorumCertificate>(Proto.Certificate.Parser, bytes, Read);
+    public static byte[] Encode(CommitProof proof)
+    {
+        Proto.Certificate message = Write(proof.Certificate)!;
+        message.KeyChanges.Add(proof.KeyChanges.Select(Write));
+        return message.ToByteArray();
+    }
 
-    public static byte[] Encode(SignedReply reply) => new Proto.Reply { Vote = Write(reply.Vote), Results = Wrap(reply.Results), Commit = Write(reply.Commit) }.ToByteArray();
+    public static CommitProof? DecodeProof(ReadOnlySpan<byte> bytes) =>
+        Decode(Proto.Certificate.Parser, bytes, static proof => new CommitProof(Read(proof), [.. proof.KeyChanges.Select(Read)]));
+
+    public static byte[] Encode(CommittedBlock entry) => Write(entry).ToByteArray();
+
+    public static CommittedBlock? DecodeEntry(ReadOnlySpan<byte> bytes) => Decode<Proto.CommittedBlock, CommittedBlock>(Proto.CommittedBlock.Parser, bytes, Read);
+
+    public static byte[] Encode(SignedReply reply) =>
+        new Proto.Reply { Vote = Write(reply.Vote), Results = Wrap(reply.Results), Commit = Write(reply.Commit), KeyChanges = { reply.KeyChanges.Select(Write) } }.ToByteArray();
 
     public static SignedReply? DecodeReply(ReadOnlySpan<byte> bytes) =>
-        Decode(Proto.Reply.Parser, bytes, static reply => new SignedReply(Read(reply.Vote), reply.Results.Memory, Read(reply.Commit)));
+        Decode(Proto.Reply.Parser, bytes, static reply => new SignedReply(Read(reply.Vote), reply.Results.Memory, Read(reply.Commit)) { KeyChanges = [.. reply.KeyChanges.Select(Read)] });
 
     public static Proto.Votes ToMessage(Equivocation proof) => new() { Items = { Write(proof.First), Write(proof.Second) } };
 
@@ -86,8 +109,8 @@ internal static class BftCodec
 
     public static byte[] EncodeBatch(ulong nonce, IEnumerable<byte[]> operations) => new Proto.Batch { Nonce = nonce, Operations = { operations.Select(each => Wrap(each)) } }.ToByteArray();
 
-    /// <summary>Empty if the batch is malformed.</summary>
-    public static List<ReadOnlyMemory<byte>> OperationsOf(SignedRequest request) => Slices(request.Body, Proto.Batch.OperationsFieldNumber);
+    /// <summary>Empty for a key change, and if the batch is malformed.</summary>
+    public static List<ReadOnlyMemory<byte>> OperationsOf(SignedRequest request) => request.IsKeyChange ? [] : Slices(request.Body, Proto.Batch.OperationsFieldNumber);
 
     public static List<ReadOnlyMemory<byte>> ResponsesIn(ReadOnlyMemory<byte> results) => Slices(results, Proto.Results.ResponsesFieldNumber);
 
@@ -156,7 +179,20 @@ internal static class BftCodec
     private static Proto.NewView Write(BftMessage.NewView start) => new() { Vote = Write(start.Vote), Reports = { start.Reports.Select(Write) }, Lock = Write(start.Lock) };
 
     private static Proto.Checkpoint? Write(StableCheckpoint? checkpoint) => checkpoint is null ? null
-        : new() { Length = checkpoint.State.LengthBytes, ContentDigest = Write(checkpoint.State.Content), Certificate = Write(checkpoint.Certificate) };
+        : new() { Length = checkpoint.State.LengthBytes, ContentDigest = Write(checkpoint.State.Content), Certificate = Write(checkpoint.Certificate), KeyChanges = checkpoint.State.KeyChanges };
+
+    private static Proto.CommittedBlock Write(CommittedBlock entry) => new() { Block = Write(entry.Block), Certificate = Write(entry.Certificate) };
+
+    private static Proto.Status Write(BftMessage.Status status) => new()
+    {
+        StartedView = status.StartedView,
+        Committed = status.Committed,
+        Trimmed = status.Trimmed,
+        Stable = Write(status.Stable),
+        AnswersIntroductions = status.AnswersIntroductions,
+        Abstains = status.Abstains,
+        KeyChanges = status.KeyChanges,
+    };
 
     private static ReadOnlyMemory<byte> ReadSignature(ByteString signature) => signature.Length <= MaxSignatureBytes ? signature.Memory : throw Malformed();
 
@@ -177,6 +213,15 @@ internal static class BftCodec
 
     private static Block Read(Proto.Block? block) => block is null ? throw Malformed() : new(block.View, block.Index, new LogTime(block.TimeMs), [.. block.Requests.Select(Read)]);
 
+    private static CommittedBlock Read(Proto.CommittedBlock entry) => new(Read(entry.Block), Read(entry.Certificate));
+
+    private static BftMessage.Status Read(Proto.Status status) => new(status.StartedView, status.Committed, status.Trimmed, status.Stable is null ? null : Read(status.Stable))
+    {
+        AnswersIntroductions = status.AnswersIntroductions,
+        Abstains = status.Abstains,
+        KeyChanges = status.KeyChanges,
+    };
+
     private static LockReport Read(Proto.LockReport? report) => new(Read(report?.Vote), Read(report?.Lock));
 
     private static BftMessage.NewView Read(Proto.NewView start) => new(Read(start.Vote), [.. start.Reports.Select(Read)], start.Lock is null ? null : Read(start.Lock));
@@ -184,6 +229,6 @@ internal static class BftCodec
     private static StableCheckpoint Read(Proto.Checkpoint checkpoint)
     {
         QuorumCertificate certificate = Read(checkpoint.Certificate);
-        return new(new StateSummary(certificate.Statement.View, certificate.Statement.Index, checkpoint.Length, Digest.Read(checkpoint.ContentDigest.Span)), certificate);
+        return new(new StateSummary(certificate.Statement.View, certificate.Statement.Index, checkpoint.Length, Digest.Read(checkpoint.ContentDigest.Span), checkpoint.KeyChanges), certificate);
     }
 }

@@ -108,7 +108,7 @@ public sealed class BftGuardTests
 
         static void Propose(MemberState state, ulong nonce)
         {
-            var (replica, block) = (new BftReplica(state), new Block(1, 1, Now, [RequestOf(nonce)]));
+            var (replica, block) = (Admitted(state), new Block(1, 1, Now, [RequestOf(nonce)]));
             replica.Receive(new NodeId(1), new BftMessage.Proposal(VoteOf(1, new Statement(StatementKind.Prepare, 1, 1, block.Digest)), block), Now);
             replica.Flush(Now);
         }
@@ -120,7 +120,7 @@ public sealed class BftGuardTests
     public void A_block_that_repeats_a_request_gets_no_vote(bool repeats)
     {
         SignedRequest first = RequestOf(1);
-        var (replica, block) = (new BftReplica(NewState()), new Block(1, 1, Now, [first, repeats ? first : RequestOf(2)]));
+        var (replica, block) = (Admitted(NewState()), new Block(1, 1, Now, [first, repeats ? first : RequestOf(2)]));
 
         replica.Receive(new NodeId(1), new BftMessage.Proposal(VoteOf(1, new Statement(StatementKind.Prepare, 1, 1, block.Digest)), block), Now);
         replica.Flush(Now);
@@ -133,7 +133,7 @@ public sealed class BftGuardTests
     [InlineData(2, true)]
     public void A_leader_that_commits_in_time_but_lets_the_queue_grow_is_blamed(int requestsPerCommit, bool isBlamed)
     {
-        var replica = new BftReplica(NewState());
+        BftReplica replica = Admitted(NewState());
         ulong nonce = 0;
         for (int commit = 0; commit < 12; commit++)
         {
@@ -235,6 +235,8 @@ public sealed class BftGuardTests
     }
 
     private static MemberState NewState() => new(Group, new NodeId(2), Keys[2], new BftOptions(), new BftRecord.Identity(Group.Domain, "kv", ""));
+
+    private static BftReplica Admitted(MemberState state) => new(state) { State = { IsAdmitted = true } };
 
     private static Vote VoteOf(ulong member, Statement statement) => Group.Sign(statement, new NodeId(member), Keys[member]);
 

@@ -18,7 +18,7 @@ public sealed class ByzantineGroupTests
 
     [Theory]
     [BothHosts]
-    public async Task A_group_refuses_what_trusts_one_node_and_survives_a_wiped_member_and_a_lost_leader(Host host)
+    public async Task A_group_refuses_what_trusts_one_node_and_survives_a_lagging_member_and_a_lost_leader(Host host)
     {
         await using var cluster = new HostCluster(host, nodes: 4);
         TestKeys keys = await TestKeys.CreateAsync(Path.Combine(cluster.Folder, "keys"), "signed");
@@ -40,8 +40,8 @@ public sealed class ByzantineGroupTests
         Assert.True((await client.Transactions.ExecuteAsync([TransactionStep.Do(Signed, KvCommands.Add("n", 1))])).IsCommitted);
         await RefusesAsync(cluster, keys, client);
 
-        // After two more checkpoints the first blocks are gone, so the wiped member needs a snapshot.
-        await cluster.WipeAsync(4);
+        // After two more checkpoints the first blocks are gone, so the member needs a snapshot.
+        await cluster.KillAsync(4);
         for (int count = 0; count < 12; count++)
         {
             await kv.AddAsync("n", 1);

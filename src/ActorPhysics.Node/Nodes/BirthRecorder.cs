@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Hosting.Nodes;
 
-namespace ActorPhysics.Akka.Replicas;
+namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Notes in the registry which replicas have begun, which tells a journal that was lost from one that never was. Used on the node's thread.</summary>
 internal sealed class BirthRecorder
