@@ -51,8 +51,8 @@ internal sealed class SingleNodeGuard
         }
     }
 
-    /// <summary>Is cancelled when the next <see cref="Conflict"/> is found. Read it before that property.</summary>
-    public CancellationToken NextConflict => Volatile.Read(ref _rivalFound).Token;
+    /// <summary>Is cancelled when the next <see cref="Conflict"/> is found. Call it before reading that property.</summary>
+    public CancellationToken WatchForConflict() => Volatile.Read(ref _rivalFound).Token;
 
     /// <summary>A node of a cluster with several founders only makes itself known. One of a cluster with one founder may have grown from the single node, and is no rival.</summary>
     public static SingleNodeGuard? StartIfNeeded(ExtendedActorSystem system, PhysicsSettings settings)
@@ -116,7 +116,7 @@ internal sealed class SingleNodeGuard
         {
             try
             {
-                if (await guard.Ask<ActorIdentity>(new Identify(Greeting), ProbeTimeout).ConfigureAwait(false) is { Subject: { } rival })
+                if (await guard.Ask<ActorIdentity>(new Identify(Greeting), ProbeTimeout, CancellationToken.None).ConfigureAwait(false) is { Subject: { } rival })
                 {
                     // That member may have asked before this node had started.
                     rival.Tell(Greeting, _actor);

@@ -158,7 +158,7 @@ public sealed class PhysicsLease : Lease
         TimeSpan interval = Settings.TimeoutSettings.HeartbeatInterval;
         while (holding.Term.Remaining is { Ticks: > 0 } remaining)
         {
-            CancellationToken nextConflict = _guard?.NextConflict ?? CancellationToken.None;
+            CancellationToken nextConflict = _guard?.WatchForConflict() ?? CancellationToken.None;
             if (_guard?.Conflict is { } conflict)
             {
                 holding.Term.End();

@@ -16,6 +16,10 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
 
     public static bool IsJournalEvent(StreamEvent stored) => stored.Data.Span is [Marker, ..];
 
+    public static JournalEvent Parse(StreamEvent stored) => IsJournalEvent(stored)
+        ? JournalEvent.Parser.ParseFrom(stored.Data.Span[1..])
+        : throw new InvalidDataException($"Event {stored.Sequence} of the stream '{stored.Stream}' was not written by a persistent actor.");
+
     /// <summary>A byte array is its own serialized form. It is copied, because the actor may change it later.</summary>
     public SerializedObject Serialize(object value) => Serialize(value, isKept: true);
 
@@ -40,15 +44,19 @@ internal sealed class PayloadCodec(ActorSystem system, string? defaultSerializer
 
     public IPersistentRepresentation Decode(StreamEvent stored)
     {
-        JournalEvent message = IsJournalEvent(stored)
-            ? JournalEvent.Parser.ParseFrom(stored.Data.Span[1..])
-            : throw new InvalidDataException($"Event {stored.Sequence} of the stream '{stored.Stream}' was not written by a persistent actor.");
+        JournalEvent message = Parse(stored);
         return new Persistent(
             Deserialize(message.Payload), stored.Sequence, stored.Stream, message.AdapterManifest, isDeleted: false, ActorRefs.NoSender, message.Writer, message.TimestampTicks);
     }
 
     private SerializedObject Serialize(object value, bool isKept)
     {
+        // A copy hands over what another store has serialized.
+        if (value is SerializedObject stored)
+        {
+            return stored;
+        }
+
         Serializer serializer = system.Serialization.FindSerializerFor(value, string.IsNullOrEmpty(defaultSerializer) ? null : defaultSerializer);
         byte[] data = Serialization.WithTransport((ExtendedActorSystem)system, (serializer, value), static call => call.serializer.ToBinary(call.value));
         return new SerializedObject

@@ -26,17 +26,17 @@ public sealed record CopyReport(int PersistenceIds, long Events, long Snapshots,
 }
 
 /// <summary>
-/// Copies events, tags, deletions and snapshots between two sets of Akka.Persistence plugins. The source is only read. A failure of either store ends a pass
+/// Copies events, tags, deletions and snapshots between two sets of Akka.Persistence plugins, as the bytes that were stored. The source is only read. A failure of either store ends a pass
 /// with its exception, and the next pass resumes from what the target holds. An id with other data in the target is reported and left alone.
 /// </summary>
 public sealed class PersistenceCopy
 {
     private readonly PluginAccess _source;
     private readonly PluginAccess _target;
-    private readonly PayloadCodec _codec;
+    private readonly CopyCodec _codec;
     private readonly SourceHashes _seen = new();
 
-    /// <param name="system">A system with both sets of plugins and the application's serializers.</param>
+    /// <param name="system">A system with both sets of plugins. Those of neither ActorPhysics nor Akka.Persistence.Sql need the application's serializers too.</param>
     /// <exception cref="Configuration.PhysicsConfigurationException">A query is missing, or an event adapter would change the events.</exception>
     public PersistenceCopy(ActorSystem system, PersistencePlugins from, PersistencePlugins to)
     {
@@ -48,7 +48,8 @@ public sealed class PersistenceCopy
         }
 
         ActorPhysicsPersistence.Get(system);
-        (_source, _target, _codec) = (new PluginAccess(system, from, isTarget: false), new PluginAccess(system, to, isTarget: true), new PayloadCodec(system));
+        _codec = new CopyCodec(system);
+        (_source, _target) = (new PluginAccess(system, from, _codec, isTarget: false), new PluginAccess(system, to, _codec, isTarget: true));
     }
 
     /// <summary>How many persistence ids are handled at once.</summary>
@@ -60,6 +61,15 @@ public sealed class PersistenceCopy
     /// <summary>Accepts a target that drops the manifests of event adapters, as Akka.Persistence.Sql does.</summary>
     public bool IgnoreManifests { get; init; }
 
+    /// <summary>Accepts a target that gives events or snapshots timestamps of its own. ActorPhysics and Akka.Persistence.Sql keep those of the source.</summary>
+    public bool IgnoreTimestamps { get; init; }
+
+    /// <summary>
+    /// Accepts payloads whose stored bytes a plugin does not show or does not take. They are deserialized and serialized again, which loses what this actor system's
+    /// types do not know, and all payloads are compared in that form. An actor reference that would become dead letters is still a problem.
+    /// </summary>
+    public bool AllowReserialization { get => _codec.AllowsReserialization; init => _codec.AllowsReserialization = value; }
+
     /// <summary>Vouches that no application has written to the target, so that what an earlier instance copied and the source has since dropped may be deleted or replaced.</summary>
     public bool TargetIsUnused { get; init; }
 
@@ -67,10 +77,12 @@ public sealed class PersistenceCopy
     public IProgress<string>? Progress { get; init; }
 
     /// <summary>Copies what the target lacks. The application may go on writing to the source.</summary>
-    public Task<CopyReport> CopyAsync(CancellationToken cancellation = default) => PassAsync(entity => entity.CopyAsync(TargetIsUnused), cancellation);
+    public Task<CopyReport> CopyAsync(CancellationToken cancellation = default) =>
+        PassAsync((id, token) => new EntityCopy(_source, _target, _codec, _seen, id, token).CopyAsync(TargetIsUnused), cancellation);
 
-    /// <summary>Compares the highest sequence number, the counts and a SHA-256 hash of each of the source's persistence ids. It changes nothing.</summary>
-    public Task<CopyReport> VerifyAsync(CancellationToken cancellation = default) => PassAsync(entity => entity.VerifyAsync(IgnoreManifests), cancellation);
+    /// <summary>Compares the highest sequence number, each event and each snapshot of the source's persistence ids, as both sides have stored them. It changes nothing.</summary>
+    public Task<CopyReport> VerifyAsync(CancellationToken cancellation = default) => PassAsync(
+        (id, token) => new EntityComparison(_source, _target, _codec, id, token) { IgnoresManifests = IgnoreManifests, IgnoresTimestamps = IgnoreTimestamps }.RunAsync(), cancellation);
 
     /// <summary>The last pass, once the writers are stopped: copies the rest and verifies everything. Switch over only if it has succeeded.</summary>
     public async Task<CopyReport> FinishAsync(CancellationToken cancellation = default)
@@ -85,7 +97,20 @@ public sealed class PersistenceCopy
         return report;
     }
 
-    private async Task<CopyReport> PassAsync(Func<EntityCopy, Task<(long Events, long Snapshots)>> step, CancellationToken cancellation)
+    private async Task<CopyReport> PassAsync(Func<string, CancellationToken, Task<(long Events, long Snapshots)>> step, CancellationToken cancellation)
+    {
+        _codec.Tap.Enter();
+        try
+        {
+            return await ForEachIdAsync(step, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            _codec.Tap.Leave();
+        }
+    }
+
+    private async Task<CopyReport> ForEachIdAsync(Func<string, CancellationToken, Task<(long Events, long Snapshots)>> step, CancellationToken cancellation)
     {
         HashSet<string> ids = await _source.IdsAsync(cancellation).ConfigureAwait(false);
         ids.UnionWith(AdditionalIds);
@@ -95,7 +120,7 @@ public sealed class PersistenceCopy
         {
             try
             {
-                (long Events, long Snapshots) done = await step(new EntityCopy(_source, _target, _codec, _seen, id, token)).ConfigureAwait(false);
+                (long Events, long Snapshots) done = await step(id, token).ConfigureAwait(false);
                 Interlocked.Add(ref events, done.Events);
                 Interlocked.Add(ref snapshots, done.Snapshots);
             }

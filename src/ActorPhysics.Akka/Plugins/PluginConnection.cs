@@ -114,7 +114,7 @@ internal sealed class PluginConnection
     public async IAsyncEnumerable<T> ReadAsync<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         // A live query that waits for events makes no further call that could fail.
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _guard?.NextConflict ?? CancellationToken.None);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _guard?.WatchForConflict() ?? CancellationToken.None);
         IAsyncEnumerator<T> items = read(_streams, ended.Token).GetAsyncEnumerator(ended.Token);
         await using (items.ConfigureAwait(false))
         {

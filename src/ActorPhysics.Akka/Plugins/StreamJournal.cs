@@ -11,9 +11,6 @@ using Akka.Persistence.Journal;
 
 namespace ActorPhysics.Akka.Plugins;
 
-/// <summary>A replay that does not fence the persistence id's writer.</summary>
-internal sealed record ReadOnlyReplay(ReplayMessages Replay) : INoSerializationVerificationNeeded;
-
 /// <summary>The journal plugin: one stream for each persistence id, fenced by each recovery. See docs/design/persistence-plugins.md.</summary>
 internal sealed class StreamJournal(Config config) : AsyncWriteJournal
 {
@@ -36,11 +33,6 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
-        if (_request is ReadOnlyReplay)
-        {
-            return InOrderAsync(persistenceId, async streams => (await streams.DescribeAsync(persistenceId, cancellationToken).ConfigureAwait(false)).LastSequence);
-        }
-
         IActorRef actor = Context.Watch(Request<ReplayMessages>().PersistentActor);
         if (_connection.Claims.OwnOf(actor, persistenceId) is { } fenced && fenced.TryStartReplay())
         {
@@ -114,7 +106,7 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     protected override bool AroundReceive(Receive receive, object message)
     {
         _request = message;
-        bool isHandled = base.AroundReceive(receive, message is ReadOnlyReplay readOnly ? readOnly.Replay : message);
+        bool isHandled = base.AroundReceive(receive, message);
         _request = null;
         return isHandled;
     }

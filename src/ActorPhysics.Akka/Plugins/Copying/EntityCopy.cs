@@ -1,19 +1,13 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Akka.Persistence;
-using Akka.Persistence.Journal;
+using ActorPhysics.Akka.Protos;
 using Google.Protobuf;
 
 namespace ActorPhysics.Akka.Plugins.Copying;
 
-/// <summary>Copies and compares one persistence id. The target's highest sequence number is the only record of progress.</summary>
-internal sealed class EntityCopy(PluginAccess source, PluginAccess target, PayloadCodec codec, SourceHashes seen, string id, CancellationToken cancellation)
+/// <summary>Copies one persistence id. The target's highest sequence number is the only record of progress.</summary>
+internal sealed class EntityCopy(PluginAccess source, PluginAccess target, CopyCodec codec, SourceHashes seen, string id, CancellationToken cancellation)
 {
-    private sealed record Digest(long Highest, long Events, long Snapshots, string Hash, string ManifestHash)
-    {
-        public override string ToString() => $"{Events} events up to number {Highest} and {Snapshots} snapshots with the hash {Hash[..16]}";
-    }
-
     /// <returns>What was written.</returns>
     /// <exception cref="InvalidDataException">The target may have a history of its own, and was left as it is.</exception>
     public async Task<(long Events, long Snapshots)> CopyAsync(bool targetIsUnused)
@@ -22,10 +16,10 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
         EventPage copy = await FirstEventAsync(target).ConfigureAwait(false);
         if (copy.Highest > original.Highest || await DiffersAtAsync(copy.Highest).ConfigureAwait(false))
         {
-            throw new InvalidDataException($"the target's event {copy.Highest} is not from the source");
+            throw new InvalidDataException($"the target's event {copy.Highest} is not from the source, or was changed when it was copied");
         }
 
-        Dictionary<long, byte[]> held = await SnapshotHashesAsync(target).ConfigureAwait(false);
+        Dictionary<long, SnapshotMark> held = await SnapshotMarksAsync(target).ConfigureAwait(false);
         if (!targetIsUnused && await FindUnknownAsync(copy.Highest, held).ConfigureAwait(false) is { } unknown)
         {
             throw new InvalidDataException(
@@ -33,10 +27,10 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
         }
 
         long written = 0;
-        await foreach (List<IPersistentRepresentation> page in source.PagesAsync(id, copy.Highest + 1, original.Highest, cancellation).ConfigureAwait(false))
+        await foreach (List<StoredEvent> page in source.PagesAsync(id, copy.Highest + 1, original.Highest, cancellation).ConfigureAwait(false))
         {
             seen.Add(id, HashOf(page[^1]));
-            await target.WriteAsync(page, cancellation).ConfigureAwait(false);
+            await target.WriteAsync(id, page, cancellation).ConfigureAwait(false);
             written += page.Count;
         }
 
@@ -46,7 +40,7 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
         bool needsPlaceholder = original.Events.Count == 0 && original.Highest > copy.Highest;
         if (needsPlaceholder)
         {
-            await target.WriteAsync([Placeholder(original.Highest)], cancellation).ConfigureAwait(false);
+            await target.WriteAsync(id, [Placeholder(original.Highest)], cancellation).ConfigureAwait(false);
         }
 
         long deletedThrough = original.Events is [var first] ? first.SequenceNr - 1 : original.Highest;
@@ -58,25 +52,9 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
         return (written, snapshots);
     }
 
-    /// <returns>What both sides hold.</returns>
-    /// <exception cref="InvalidDataException">They differ.</exception>
-    public async Task<(long Events, long Snapshots)> VerifyAsync(bool ignoresManifests)
-    {
-        Digest copy = await DigestAsync(target).ConfigureAwait(false);
-        Digest original = await DigestAsync(source).ConfigureAwait(false);
-        if (original with { ManifestHash = copy.ManifestHash } != copy)
-        {
-            throw new InvalidDataException($"the source has {original}; the target has {copy}");
-        }
-
-        return ignoresManifests || original == copy
-            ? (copy.Events, copy.Snapshots)
-            : throw new InvalidDataException($"the target has not kept the event adapters' manifests; if no adapter reads them, set {nameof(PersistenceCopy.IgnoreManifests)}");
-    }
-
     private Task<EventPage> FirstEventAsync(PluginAccess side) => side.ReadAsync(id, 1, long.MaxValue, max: 1, cancellation);
 
-    private Persistent Placeholder(long sequenceNr) => new(new Tagged("deleted", Array.Empty<string>()), sequenceNr, id);
+    private StoredEvent Placeholder(long sequenceNr) => new(sequenceNr, codec.Serialize("deleted"), Tags: []);
 
     private async Task<byte[]?> EventHashAsync(PluginAccess side, long sequenceNr) =>
         sequenceNr > 0 && await side.ReadAsync(id, sequenceNr, sequenceNr, max: 1, cancellation).ConfigureAwait(false) is { Events: [var stored] } ? HashOf(stored) : null;
@@ -93,7 +71,7 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
     }
 
     /// <summary>Names something in the target that was never seen in the source, and that copying would delete or overwrite.</summary>
-    private async Task<string?> FindUnknownAsync(long highest, Dictionary<long, byte[]> snapshots)
+    private async Task<string?> FindUnknownAsync(long highest, Dictionary<long, SnapshotMark> snapshots)
     {
         if (await EventHashAsync(target, highest).ConfigureAwait(false) is { } last && !seen.Contains(id, last) && !last.SequenceEqual(HashOf(Placeholder(highest))))
         {
@@ -102,36 +80,36 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
 
         if (UnknownSnapshot() is not null)
         {
-            foreach (byte[] hash in (await SnapshotHashesAsync(source).ConfigureAwait(false)).Values)
+            foreach (SnapshotMark mark in (await SnapshotMarksAsync(source).ConfigureAwait(false)).Values)
             {
-                seen.Add(id, hash);
+                seen.Add(id, mark.Hash);
             }
         }
 
         return UnknownSnapshot();
 
-        string? UnknownSnapshot() => snapshots.Where(each => !seen.Contains(id, each.Value)).Select(each => $"snapshot {each.Key}").FirstOrDefault();
+        string? UnknownSnapshot() => snapshots.Where(each => !seen.Contains(id, each.Value.Hash)).Select(each => $"snapshot {each.Key}").FirstOrDefault();
     }
 
-    private async Task<Dictionary<long, byte[]>> SnapshotHashesAsync(PluginAccess side)
+    private async Task<Dictionary<long, SnapshotMark>> SnapshotMarksAsync(PluginAccess side)
     {
-        Dictionary<long, byte[]> hashes = [];
-        await foreach (SelectedSnapshot snapshot in side.SnapshotsAsync(id, cancellation).ConfigureAwait(false))
+        Dictionary<long, SnapshotMark> marks = [];
+        await foreach (StoredSnapshot snapshot in side.SnapshotsAsync(id, cancellation).ConfigureAwait(false))
         {
-            hashes.Add(snapshot.Metadata.SequenceNr, HashOf(snapshot));
+            marks.Add(snapshot.Metadata.SequenceNr, new SnapshotMark(HashOf(snapshot), snapshot.Metadata.Timestamp));
         }
 
-        return hashes;
+        return marks;
     }
 
-    private async Task<long> CopySnapshotsAsync(Dictionary<long, byte[]> stale)
+    private async Task<long> CopySnapshotsAsync(Dictionary<long, SnapshotMark> stale)
     {
         long written = 0;
-        await foreach (SelectedSnapshot snapshot in source.SnapshotsAsync(id, cancellation).ConfigureAwait(false))
+        await foreach (StoredSnapshot snapshot in source.SnapshotsAsync(id, cancellation).ConfigureAwait(false))
         {
             byte[] original = HashOf(snapshot);
             seen.Add(id, original);
-            if (!stale.Remove(snapshot.Metadata.SequenceNr, out byte[]? hash) || !hash.SequenceEqual(original))
+            if (!stale.Remove(snapshot.Metadata.SequenceNr, out SnapshotMark? held) || !held.Hash.SequenceEqual(original) || held.Timestamp != snapshot.Metadata.Timestamp)
             {
                 await target.SaveAsync(snapshot, cancellation).ConfigureAwait(false);
                 written++;
@@ -146,38 +124,11 @@ internal sealed class EntityCopy(PluginAccess source, PluginAccess target, Paylo
         return written;
     }
 
-    private async Task<Digest> DigestAsync(PluginAccess side)
-    {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        using var manifests = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        (long highest, long events, long snapshots) = ((await FirstEventAsync(side).ConfigureAwait(false)).Highest, 0, 0);
-        await foreach (List<IPersistentRepresentation> page in side.PagesAsync(id, 1, highest, cancellation).ConfigureAwait(false))
-        {
-            page.ForEach(each => hash.AppendData(HashOf(each)));
-            manifests.AppendData(JsonSerializer.SerializeToUtf8Bytes(page.Select(AdapterManifestOf)));
-            events += page.Count;
-        }
+    private byte[] HashOf(StoredEvent stored) => HashOf(stored.Payload, [stored.SequenceNr, .. stored.Tags.Order(StringComparer.Ordinal)]);
 
-        await foreach (SelectedSnapshot snapshot in side.SnapshotsAsync(id, cancellation).ConfigureAwait(false))
-        {
-            hash.AppendData(HashOf(snapshot));
-            snapshots++;
-        }
+    private byte[] HashOf(StoredSnapshot snapshot) => HashOf(snapshot.Payload, ["snapshot", snapshot.Metadata.SequenceNr]);
 
-        return new Digest(highest, events, snapshots, Convert.ToHexStringLower(hash.GetHashAndReset()), Convert.ToHexStringLower(manifests.GetHashAndReset()));
-    }
+    private byte[] HashOf(SerializedObject payload, object[] fields) => SHA256.HashData([.. JsonSerializer.SerializeToUtf8Bytes(fields), .. codec.Comparable(payload).ToByteArray()]);
 
-    // Akka.Persistence.Sql stores no adapter manifest, and replays the serializer's in its place.
-    private string AdapterManifestOf(IPersistentRepresentation stored) =>
-        string.IsNullOrEmpty(stored.Manifest) || stored.Manifest == codec.Serialize(((Tagged)stored.Payload).Payload).Manifest ? "" : stored.Manifest;
-
-    private byte[] HashOf(IPersistentRepresentation stored)
-    {
-        var tagged = (Tagged)stored.Payload;
-        return HashOf(tagged.Payload, [stored.SequenceNr, .. tagged.Tags.Order(StringComparer.Ordinal)]);
-    }
-
-    private byte[] HashOf(SelectedSnapshot snapshot) => HashOf(snapshot.Snapshot, ["snapshot", snapshot.Metadata.SequenceNr]);
-
-    private byte[] HashOf(object payload, object[] fields) => SHA256.HashData([.. JsonSerializer.SerializeToUtf8Bytes(fields), .. codec.Serialize(payload).ToByteArray()]);
+    private sealed record SnapshotMark(byte[] Hash, DateTime Timestamp);
 }
