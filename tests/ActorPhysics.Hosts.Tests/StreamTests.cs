@@ -124,18 +124,7 @@ public sealed class StreamTests
     }
 }
 
-/// <summary>Akka.Persistence.Sql brings System.Linq.Async, which makes the framework's operators ambiguous here.</summary>
 file static class AsyncSequences
 {
-    public static async Task<List<T>> CollectAsync<T>(this IAsyncEnumerable<T> items, int limit = int.MaxValue)
-    {
-        List<T> list = [];
-        await using IAsyncEnumerator<T> reader = items.GetAsyncEnumerator();
-        while (list.Count < limit && await reader.MoveNextAsync())
-        {
-            list.Add(reader.Current);
-        }
-
-        return list;
-    }
+    public static Task<List<T>> CollectAsync<T>(this IAsyncEnumerable<T> items, int limit = int.MaxValue) => items.Take(limit).ToListAsync().AsTask();
 }

@@ -8,7 +8,7 @@ namespace ActorPhysics.Benchmarks.Causal;
 
 /// <summary>
 /// A durable store for Akka.DistributedData in a new folder, with one synchronous LMDB transaction per write. It stands in for Akka's own, which was built
-/// against LightningDB 0.16 and throws <see cref="MissingMethodException"/> with the version that this repository pins.
+/// against LightningDB 0.16 and throws <see cref="MissingMethodException"/> with the version that this project references.
 /// </summary>
 public sealed class LmdbStore : ReceiveActor
 {

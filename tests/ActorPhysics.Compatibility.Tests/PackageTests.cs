@@ -1,0 +1,59 @@
+using ActorPhysics.Compatibility.Tests.Packages;
+
+namespace ActorPhysics.Compatibility.Tests;
+
+/// <summary>Our packages must leave an application with the dependencies that it would have without them.</summary>
+public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
+{
+    // ActorPhysics.Receivers brings Npgsql and ActorPhysics.Http a Prometheus exporter. Both need newer libraries than Akka.Hosting does.
+    private static readonly string[] Ours = ["ActorPhysics.Akka", "ActorPhysics.Akka.TestKit", "ActorPhysics.RocksDb", "ActorPhysics.Simulation"];
+
+    private static readonly string[] Theirs =
+        ["Akka.Cluster.Sharding", "Akka.Discovery", "Akka.Hosting", "Akka.Persistence.Sql", "Akka.Serialization.Hyperion", "Microsoft.Data.Sqlite"];
+
+    [Fact]
+    public async Task An_application_resolves_the_versions_that_it_resolves_on_Akka_alone()
+    {
+        await AssertSameVersionsAsync(Theirs, Ours);
+        await AssertSameVersionsAsync([.. Theirs, "Npgsql"], [.. Theirs, .. Ours, "ActorPhysics.Receivers"]);
+    }
+
+    /// <summary>Comparing versions misses a pin if the feed lacks the older version that Akka.NET asks for, as some do for LightningDB.</summary>
+    [Fact]
+    public async Task Our_packages_name_only_the_dependencies_that_they_use()
+    {
+        Application application = await feed.RestoreAsync([.. Ours, "ActorPhysics.Http", "ActorPhysics.Receivers"]);
+
+        string[] allowed = [.. Theirs, "Akka", "Akka.Persistence", "Google.Protobuf", "Npgsql", "OpenTelemetry.Exporter.Prometheus.AspNetCore", "RocksDB", "System.IO.Hashing"];
+        Assert.Contains("Akka.Cluster.Sharding", application.DependenciesOfOurs);
+        Assert.DoesNotContain(application.DependenciesOfOurs.Except(allowed), name => !PackedFeed.IsOurs(name) && !name.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_application_compiles_the_async_operators_of_the_framework_and_runs_a_mended_SQLite()
+    {
+        // Only the test kit is named, so the Akka.NET host's build file has to arrive through another package.
+        Application application = await feed.RestoreAsync(["ActorPhysics.Akka.TestKit"]);
+
+        string[] lines = await application.RunAsync("""
+            Console.WriteLine(string.Join(' ', await AsyncEnumerable.Range(1, 3).Select(number => number * 2).ToListAsync()));
+            Console.WriteLine(System.Reflection.Assembly.Load("System.Linq.Async").GetName().Name);
+            using var database = new Microsoft.Data.Sqlite.SqliteConnection("Data Source=:memory:");
+            database.Open();
+            Console.WriteLine(database.ServerVersion);
+            """);
+
+        Assert.Equal(["2 4 6", "System.Linq.Async"], lines[..2]);
+        Assert.True(Version.Parse(lines[2]) >= new Version(3, 51, 3), $"SQLite {lines[2]} can corrupt a database when it resets its write-ahead log");
+    }
+
+    private async Task AssertSameVersionsAsync(string[] withoutOurs, string[] withOurs)
+    {
+        Dictionary<string, string> before = (await feed.RestoreAsync(withoutOurs)).Versions;
+        Dictionary<string, string> after = (await feed.RestoreAsync(withOurs)).Versions;
+
+        string[] changes = [.. before.Where(package => after.GetValueOrDefault(package.Key) != package.Value).Select(package => $"{package} became {after.GetValueOrDefault(package.Key)}")];
+        Assert.True(changes.Length == 0, string.Join('\n', changes));
+        Assert.Equal(["RocksDB", "System.IO.Hashing", "ZstdSharp.Port"], after.Keys.Except(before.Keys).Where(name => !PackedFeed.IsOurs(name)).Order(StringComparer.Ordinal));
+    }
+}

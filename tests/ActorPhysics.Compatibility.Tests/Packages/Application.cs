@@ -1,0 +1,23 @@
+using System.Text.Json.Nodes;
+
+namespace ActorPhysics.Compatibility.Tests.Packages;
+
+/// <summary>A restored console project outside the checkout.</summary>
+internal sealed class Application(string folder)
+{
+    private readonly JsonObject _packages = JsonNode.Parse(File.ReadAllText(Path.Combine(folder, "obj", "project.assets.json")))!["targets"]!.AsObject().Single().Value!.AsObject();
+
+    public Dictionary<string, string> Versions => _packages.Select(package => package.Key.Split('/')).ToDictionary(parts => parts[0], parts => parts[1], StringComparer.Ordinal);
+
+    /// <summary>The packages that ours depend on directly.</summary>
+    public IEnumerable<string> DependenciesOfOurs =>
+        _packages.Where(package => PackedFeed.IsOurs(package.Key)).SelectMany(package => package.Value!["dependencies"]?.AsObject() ?? []).Select(dependency => dependency.Key);
+
+    /// <returns>The lines that the program prints.</returns>
+    public async Task<string[]> RunAsync(string program)
+    {
+        await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), program);
+        await Sdk.RunAsync(folder, "build", "--no-restore", "-v", "quiet", "-o", "out");
+        return (await Sdk.RunAsync(folder, Path.Combine("out", "Application.dll"))).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    }
+}
