@@ -56,6 +56,7 @@
 - { name: Pitfalls, href: pitfalls.md }
 - { name: Coverage, href: COVERAGE.md }
 - { name: Mutants, href: MUTANTS.md }
+- { name: Continuous integration, href: ci.md }
 - name: Design notes
   items:
     - href: design/akka-io.md

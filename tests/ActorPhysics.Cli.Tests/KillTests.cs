@@ -9,7 +9,7 @@ namespace ActorPhysics.Cli.Tests;
 
 /// <summary>
 /// Real processes on real disks under <c>kill -9</c>. <c>ACTORPHYSICS_KILL_ROUNDS</c> sets the number of rounds, <c>ACTORPHYSICS_KILL_SEED</c>
-/// repeats the choice of victims.
+/// chooses other victims.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
@@ -21,7 +21,7 @@ public sealed class KillTests(ITestOutputHelper output)
     public async Task No_acknowledged_write_is_lost_or_applied_twice_when_nodes_are_killed()
     {
         int rounds = Setting("ACTORPHYSICS_KILL_ROUNDS", 5);
-        int seed = Setting("ACTORPHYSICS_KILL_SEED", Random.Shared.Next());
+        int seed = Setting("ACTORPHYSICS_KILL_SEED", 1);
         output.WriteLine($"{rounds} rounds, seed {seed}");
         var random = new Random(seed);
         await using var cluster = new NodeProcesses();

@@ -13,7 +13,7 @@ namespace ActorPhysics.Cli.Tests;
 
 /// <summary>
 /// One cluster of five processes that is divided, joined, emptied, replaced and killed while clients write and read. <c>ACTORPHYSICS_SHOW=full</c> makes it 64
-/// shards, all five nodes and more kills; <c>ACTORPHYSICS_SHOW_SEED</c> repeats the moments of the kills.
+/// shards, all five nodes and more kills; <c>ACTORPHYSICS_SHOW_SEED</c> chooses other moments for the kills.
 /// </summary>
 [Trait("Seed", "5.1")]
 public sealed class SpaceShowTests(ITestOutputHelper output)
@@ -28,7 +28,7 @@ public sealed class SpaceShowTests(ITestOutputHelper output)
     [Trait("Pitfall", "47")]
     public async Task History_stays_linearizable_while_a_space_is_split_merged_drained_its_nodes_are_replaced_and_its_config_leader_is_killed()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("ACTORPHYSICS_SHOW_SEED"), CultureInfo.InvariantCulture, out int given) ? given : Random.Shared.Next();
+        int seed = int.TryParse(Environment.GetEnvironmentVariable("ACTORPHYSICS_SHOW_SEED"), CultureInfo.InvariantCulture, out int given) ? given : 1;
         (int first, int most, int least, int keys) = IsFull ? (8, 64, 8, 64) : (2, 6, 3, 12);
         output.WriteLine($"{(IsFull ? "full" : "small")} show, seed {seed}");
         await using var cluster = await LocalCluster.StartAsync(Nodes);

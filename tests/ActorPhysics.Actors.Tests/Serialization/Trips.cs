@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Tests.StateMachines;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using FsCheck;
 using FsCheck.Fluent;
@@ -20,7 +21,7 @@ internal static class Trips
     public static Gen<T> Any<T>() => ArbMap.Default.GeneratorFor<T>();
 
     public static void ForAll<T>(Gen<T> values, Action<T> check) =>
-        Prop.ForAll(values.ToArbitrary(), check).Check(Config.QuickThrowOnFailure.WithMaxTest(40).WithEndSize(12).WithQuietOnSuccess(true));
+        Prop.ForAll(values.ToArbitrary(), check).Check(Properties.Seeded.WithMaxTest(40).WithEndSize(12).WithQuietOnSuccess(true));
 
     /// <summary>Sends the value as a command, a result and a state, alone and as a member. What is observed of each copy must equal what is of the original.</summary>
     public static void Alike<T>(T value, Func<T, object?> observe)

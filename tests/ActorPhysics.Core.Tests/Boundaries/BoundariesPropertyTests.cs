@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Boundaries;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 using static ActorPhysics.Core.Tests.Given;
@@ -63,7 +64,7 @@ public sealed class BoundariesPropertyTests
             }
 
             return true;
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(3_000).WithEndSize(60));
+        }).Check(Properties.Seeded.WithMaxTest(3_000).WithEndSize(60));
 
     [Fact]
     public void A_view_breaks_the_lattice_exactly_when_one_of_its_inequalities_fails() =>
@@ -74,7 +75,7 @@ public sealed class BoundariesPropertyTests
             bool holds = at[4] <= at[2] && at[2] <= at[3] && at[3] <= at[0] && at[1] <= at[0] && at[5] <= at[2] && at[6] <= at[2]
                 && at[4] <= Math.Max(at[1], at[6]);
             return view.LatticeViolation() is null == holds;
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(5_000));
+        }).Check(Properties.Seeded.WithMaxTest(5_000));
 
     private static bool Accepts(ReplicaBoundaries boundaries, Step step)
     {

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Causality;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 
@@ -102,7 +103,7 @@ public sealed class CausalTracePropertyTests
     });
 
     private static void Check(Func<Life, bool> property) =>
-        Prop.ForAll(Lives, property).Check(Config.QuickThrowOnFailure.WithMaxTest(300).WithEndSize(40));
+        Prop.ForAll(Lives, property).Check(Properties.Seeded.WithMaxTest(300).WithEndSize(40));
 
     private static CausalTrace Build(Life life) =>
         CausalTrace.TryBuild(life.Recorded, out TraceContradiction? contradiction) ?? throw new InvalidOperationException(contradiction?.Explanation);

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 using static ActorPhysics.Core.Tests.Given;
@@ -96,7 +97,7 @@ public sealed class EpochRunsTests
                 && log.TrueForAll(entry => runs.PrunedAfter(entry.Index).LastEpoch == entry.Epoch)
                 && log.TrueForAll(entry => log.TrueForAll(other =>
                     runs.TrimmedThrough(entry).Contains(other) == (other.Index >= entry.Index)));
-        }).Check(Config.QuickThrowOnFailure);
+        }).Check(Properties.Seeded);
 
     private static EpochRuns Runs(params (ulong Epoch, ulong First)[] runs) =>
         EpochRuns.TryCreate([.. runs.Select(run => new EpochRun(Le(run.Epoch), I(run.First)))], out _)!;

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 using static ActorPhysics.Core.Tests.Given;
@@ -27,7 +28,7 @@ public sealed class ForgeryPropertyTests
             return certificate is not null == (allOfEpoch && holders >= 3)
                 && refusal is null == certificate is not null
                 && (certificate is null || certificate.Verify(Five));
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(2_000).WithEndSize(8));
+        }).Check(Properties.Seeded.WithMaxTest(2_000).WithEndSize(8));
 
     [Fact]
     public void Whatever_votes_are_listed_only_a_quorum_of_voters_elects() =>
@@ -37,7 +38,7 @@ public sealed class ForgeryPropertyTests
             bool allForIt = listed.TrueForAll(vote => vote.Epoch == Le(4) && vote.Candidate == R(2));
             int voters = listed.Where(vote => vote.Voter.Value is >= 1 and <= Voters).Select(vote => vote.Voter).Distinct().Count();
             return AuthorityCertificate.TryProve(evidence, Five) is not null == (allForIt && voters >= 3);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(2_000).WithEndSize(8));
+        }).Check(Properties.Seeded.WithMaxTest(2_000).WithEndSize(8));
 
     private static Gen<Acknowledgement> AnyAcknowledgement =>
         from replica in Gen.Choose(0, Voters + 3)

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 using static ActorPhysics.Core.Tests.Given;
@@ -35,7 +36,7 @@ public sealed class HistoryTreePropertyTests
             return tree.Contradictions.IsEmpty && model.Candidates().All(position =>
                 tree.Fate(position) == model.Fate(position)
                 && tree.HoldersOf(position).Length == model.Logs.Count(log => log.Contains(position)));
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(400).WithEndSize(40));
+        }).Check(Properties.Seeded.WithMaxTest(400).WithEndSize(40));
 
     [Fact]
     public void Branches_and_trunk_share_out_every_entry_exactly_once() =>
@@ -47,7 +48,7 @@ public sealed class HistoryTreePropertyTests
                 .Select(index => new LogPosition(branch.Runs.EpochAt(index)!.Value, index))).ToList();
             return inBranches.Distinct().Count() == inBranches.Count
                 && inBranches.ToHashSet().SetEquals(model.Parents.Keys.Except(model.Trunk));
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(400).WithEndSize(40));
+        }).Check(Properties.Seeded.WithMaxTest(400).WithEndSize(40));
 
     [Fact]
     public void A_drawing_shows_every_entry_once_and_every_fork_has_its_corner() =>
@@ -59,7 +60,7 @@ public sealed class HistoryTreePropertyTests
             var cells = Regex.Matches(drawing, @"\[[^\]]+\]", RegexOptions.None, TimeSpan.FromSeconds(5)).Select(match => match.Value).ToList();
             int corners = Regex.Count(drawing, "[┌└├]─ \\[", RegexOptions.None, TimeSpan.FromSeconds(5));
             return cells.Count == model.Parents.Count && cells.Distinct().Count() == cells.Count && corners == CountForks(tree);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(400).WithEndSize(40));
+        }).Check(Properties.Seeded.WithMaxTest(400).WithEndSize(40));
 
     /// <summary>A lone continuation stays on the trunk's line, and a branch from before the first entry is a line of its own.</summary>
     private static int CountForks(HistoryTree tree)

@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 
@@ -9,7 +10,7 @@ namespace ActorPhysics.Core.Tests.Quorums;
 [Trait("Seed", "4.1")]
 public sealed class QuorumPropertyTests
 {
-    private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(600);
+    private static readonly Config Thorough = Properties.Seeded.WithMaxTest(600);
 
     [Fact]
     public void A_rule_is_accepted_exactly_when_all_of_its_quorums_meet_in_an_honest_replica() =>

@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 
@@ -10,7 +11,7 @@ namespace ActorPhysics.Core.Tests.Space;
 [Trait("Pitfall", "46")]
 public sealed class ShardMapPropertyTests
 {
-    private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(400);
+    private static readonly Config Thorough = Properties.Seeded.WithMaxTest(400);
 
     /// <summary>Few bytes and short keys, so that splits meet the keys that are asked for.</summary>
     private static readonly Gen<SpaceKey> Keys =

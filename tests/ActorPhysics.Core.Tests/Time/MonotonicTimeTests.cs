@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 
@@ -78,7 +79,7 @@ public sealed class MonotonicTimeTests
                 decimal realUntilLetGo = promise.Ticks / (1 + drift);
                 decimal realUntilHolderStops = bound.Shorten(promise).Ticks / (1 - drift);
                 return realUntilHolderStops <= realUntilLetGo + 0.0001m;
-            }).Check(Config.QuickThrowOnFailure);
+            }).Check(Properties.Seeded);
 
     [Fact]
     public void A_bound_of_everything_leaves_nothing()

@@ -161,7 +161,7 @@ public sealed class TransactionTests : IAsyncLifetime
     [Fact]
     public async Task A_transaction_whose_home_is_in_a_deleted_space_keeps_no_lock()
     {
-        string kept = $"key{Random.Shared.Next()}";
+        string kept = "kept";
         ShardMap map = await _bank.Space.MapAsync();
         var id = new TransactionId(new((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), 4712);
         PartAnchor[] parts = [new PartAnchor("closed", new GroupId(123_456), SpaceKey.OfText("a")), new PartAnchor("bank", map.Find(SpaceKey.OfText(kept)).Group, SpaceKey.OfText(kept))];
@@ -258,7 +258,7 @@ public sealed class TransactionTests : IAsyncLifetime
     private async Task<(string One, string Other)> TwoShardsAsync()
     {
         ShardMap map = await _bank.Space.MapAsync();
-        string one = $"key{Random.Shared.Next()}";
+        string one = "key";
         string other = Enumerable.Range(0, int.MaxValue).Select(number => $"{one}-{number}").First(key => map.Find(SpaceKey.OfText(key)).Group != map.Find(SpaceKey.OfText(one)).Group);
         return (one, other);
     }

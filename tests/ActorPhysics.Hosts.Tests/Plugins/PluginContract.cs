@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Akka;
 using Akka.Actor;
 using Akka.Persistence;
@@ -15,7 +14,7 @@ public abstract class PluginContract(PluginFixture fixture)
 {
     protected ActorSystem Actors => fixture.Actors;
 
-    protected string Id { get; } = $"/user/ü {Guid.NewGuid():N}";
+    protected string Id { get; } = $"/user/ü {fixture.NextTestNumber():0000}";
 
     [Theory]
     [InlineData(long.MaxValue, long.MaxValue, "abcd")]
@@ -111,7 +110,8 @@ public abstract class PluginContract(PluginFixture fixture)
     [InlineData(3_000_001)]
     public async Task A_snapshot_of_any_size_replaces_one_with_the_same_number(int bytes)
     {
-        byte[] state = RandomNumberGenerator.GetBytes(bytes);
+        byte[] state = new byte[bytes];
+        new Random(bytes).NextBytes(state);
         Entity entity = await WriteAsync(Id, "a");
         await entity.SaveAsync(new byte[200_000]);
         await entity.SaveAsync(state);

@@ -5,11 +5,16 @@ namespace ActorPhysics.Hosts.Tests.Plugins;
 /// <summary>An actor system with one set of plugins, shared by the tests of a class.</summary>
 public abstract class PluginFixture(string plugin) : IAsyncLifetime
 {
+    private int _tests;
+
     public string Plugin { get; } = plugin;
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("actorphysics-plugins-").FullName;
 
     public ActorSystem Actors { get; private set; } = null!;
+
+    /// <summary>A number that no other test on this fixture has.</summary>
+    public int NextTestNumber() => Interlocked.Increment(ref _tests);
 
     public async Task InitializeAsync() => Actors = PluginSystem.Create(await ConfigureAsync() + PluginSystem.Adapters(Plugin));
 

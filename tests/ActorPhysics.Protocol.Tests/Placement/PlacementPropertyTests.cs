@@ -2,6 +2,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Protocol.Placement;
+using ActorPhysics.Testing;
 using FsCheck;
 using FsCheck.Fluent;
 
@@ -12,7 +13,7 @@ namespace ActorPhysics.Protocol.Tests.Placement;
 public sealed class PlacementPropertyTests
 {
     // The same clusters each time: the planner is a heuristic, and a few clusters in ten thousand need one move more than these properties allow.
-    private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(500).WithReplay(2026UL, 1123UL);
+    private static readonly Config Thorough = Properties.Seeded.WithMaxTest(500);
     private static readonly Gen<ulong> Seeds = Gen.Choose(0, int.MaxValue).Select(seed => (ulong)seed);
 
     [Fact]
