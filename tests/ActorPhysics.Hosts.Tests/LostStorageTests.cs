@@ -29,7 +29,7 @@ public sealed class LostStorageTests
     [InlineData(Host.Standalone, "snapshots")]
     [InlineData(Host.Akka, $"DELETE FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}'")]
     [InlineData(Host.Akka, "DELETE FROM actorphysics_snapshot")]
-    [InlineData(Host.Akka, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book'")]
+    [InlineData(Host.Akka, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book' OR persistence_id LIKE '%/manifest'")]
     public async Task A_holder_that_lost_a_part_of_its_storage_recovers_only_the_rights_of_later_runs(Host host, string loss)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 2) { Overrides = _ => Sales }.StartAsync();
@@ -148,6 +148,50 @@ public sealed class LostStorageTests
         await UntilAsync(async () => (await cluster.RunAsync("status", "--json")).Output.Contains("the journal is gone", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(Host.Standalone, "snapshots")]
+    [InlineData(Host.Akka, "DELETE FROM actorphysics_snapshot")]
+    public async Task A_voter_without_the_snapshot_under_its_log_gets_the_state_again(Host host, string loss)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: "snapshots.every-log-bytes = 64 KiB").StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var group = new GroupId(1);
+        var values = new KvClient(client, group);
+        await cluster.SucceedsAsync("put", "first", "kept");
+        await UntilAsync(async () =>
+        {
+            await values.PutAsync("filler", new byte[30_000]);
+            return await HasTrimmedAsync();
+        });
+        await cluster.KillAsync(2);
+        await LoseAsync(cluster, host, 2, loss);
+
+        await cluster.StartAsync(2);
+        await UntilLeadsAsync(client, group, new NodeId(2));
+
+        Assert.Equal("kept\n", await cluster.SucceedsAsync("get", "first"));
+
+        async Task<bool> HasTrimmedAsync() => (await client.SurveyAsync(TimeSpan.FromSeconds(10), CancellationToken.None))
+            .Exists(node => node.Status is { Node.Value: 2 } status && status.Groups.Any(each => each.Group == group && each.Replicas.Any(replica => replica is { IsLocal: true, TrimmedThrough.Value: > 10 })));
+    }
+
+    [Theory]
+    [InlineData(Host.Standalone, "hosting")]
+    [InlineData(Host.Akka, "DELETE FROM actorphysics_journal WHERE persistence_id LIKE '%/book'")]
+    public async Task A_node_without_its_list_of_replicas_does_not_start_however_often_it_tries(Host host, string loss)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, "spaces = [{ name = sales, mode = causal, replicas = 1 }]").StartAsync();
+        await new CausalSpaceClient(await cluster.ConnectAsync(), "sales").UpdateAsync(CrdtUpdate.Enable("flag"));
+        await cluster.KillAsync(1);
+        await LoseAsync(cluster, host, 1, loss);
+
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            Assert.Contains("list of", (await Assert.ThrowsAnyAsync<Exception>(() => cluster.StartAsync(1))).Message, StringComparison.Ordinal);
+            await cluster.KillAsync(1);
+        }
+    }
+
     [Fact]
     public async Task A_memory_journal_takes_no_space_that_would_call_its_writes_durable()
     {
@@ -166,18 +210,19 @@ public sealed class LostStorageTests
     [Fact]
     public async Task A_member_with_a_memory_journal_confirms_no_update()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2, "group-defaults.failure-model = crash-stop")
+        const string Settings = "group-defaults.failure-model = crash-stop, groups = [{ id = 2, name = config, machine = config, members = [1] }]";
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2, Settings)
         {
             Overrides = node => node == 2 ? "actorphysics.journal.kind = memory" : "actorphysics.spaces = [{ name = carts, mode = causal, replicas = 2 }]",
         }.StartAsync();
         var carts = new CausalSpaceClient(await cluster.ConnectAsync(), "carts") { Node = new NodeId(1) };
         await carts.UpdateAsync(CrdtUpdate.Increment("likes"));
 
-        CausalReplicaStatus second = null!;
-        await UntilAsync(async () => (second = (await carts.StatusAsync()).Replicas[1]).Problem != "no answer");
+        CausalSpaceStatus status = null!;
+        await UntilAsync(async () => (status = await carts.StatusAsync()).Replicas.All(replica => replica.Problem != "no answer"));
 
-        Assert.Contains("journal.kind is memory", second.Problem, StringComparison.Ordinal);
-        Assert.Equal(0, (await carts.StatusAsync()).Replicas[0].StableEvents);
+        Assert.Contains("journal.kind is memory", status.Replicas[1].Problem, StringComparison.Ordinal);
+        Assert.Equal(0, status.Replicas[0].StableEvents);
     }
 
     private static async Task RestartAsync(HostCluster cluster, int node)

@@ -1,7 +1,9 @@
 using ActorPhysics.Actors.Founding;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Nodes;
 using Akka.Actor;
+using Akka.Persistence;
 
 namespace ActorPhysics.Akka.Persistence;
 
@@ -33,6 +35,7 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
     public bool HasSnapshotStoreChanged => _ofNode is not null && _ofNode.SnapshotStore != _wanted.SnapshotStore;
 
     /// <exception cref="PhysicsConfigurationException">The settings would hide data that is in the database.</exception>
+    /// <exception cref="JournalUnfitException">The journal has lost the registry.</exception>
     public async Task CheckAsync()
     {
         _ofNode = await ExchangeAsync(_byNode, update: null).ConfigureAwait(false);
@@ -41,6 +44,14 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
         if (conflict is not null)
         {
             throw new PhysicsConfigurationException(conflict);
+        }
+
+        // The manifest is stored after the registry's first event.
+        string registry = RegistryActor.IdOf(settings.Cluster, settings.Node);
+        if (_ofNode is not null && await IsEmptyAsync(registry).ConfigureAwait(false))
+        {
+            throw new JournalUnfitException($"The list of this node's replicas, '{registry}', is gone from the journal: which of them are retired or replaced is not known. "
+                + $"Put its events back, or start this node on an empty database while the others run. To start with what is left, delete the events of '{_byNode}' too.");
         }
     }
 
@@ -64,6 +75,17 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
             ? $"The journal holds the data of node {former.Node.Value} of cluster '{former.Cluster}' for this address. As node {_wanted.Node.Value} of "
                 + $"cluster '{_wanted.Cluster}' it would start empty. Put node.id and cluster.id back, or give a new node a database of its own."
             : null;
+
+    private async Task<bool> IsEmptyAsync(string id, int attempt = 1)
+    {
+        IActorRef journal = global::Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(settings.Journal);
+        return await journal.Ask<object>(asker => new ReplayMessages(1, 0, 0, id, asker), OfflineStream.Timeout, CancellationToken.None).ConfigureAwait(false) switch
+        {
+            RecoverySuccess success => success.HighestSequenceNr == 0,
+            _ when attempt < MaxAttempts => await IsEmptyAsync(id, attempt + 1).ConfigureAwait(false),
+            var failure => throw new JournalUnfitException($"The journal '{settings.Journal}' cannot read '{id}': {failure}"),
+        };
+    }
 
     private async Task<NodeManifest?> ExchangeAsync(string id, byte[]? update, int attempt = 1)
     {

@@ -168,7 +168,7 @@ public sealed class EscrowRun
             Expect(holder.Capture().AsSpan().SequenceEqual(_holders[0].Capture()), Symptom.StatesDiverged, "the holders did not converge");
             Expect(holder.Spends.IsSubsetOf(recorded), Symptom.CommittedNotDurable, "a durable sale is missing");
             Expect(
-                holder.WasRestored || Ledger.Accounts.All(account => account.Holder != holder.Member || (account.Held == 0 && account.Spent == _sold.GetValueOrDefault(account.Id))),
+                holder.WasRestored || Ledger.Accounts.All(account => !holder.CompleteRuns.Contains(account.Id) || (account.Held == 0 && account.Spent == _sold.GetValueOrDefault(account.Id))),
                 Symptom.LeftBehind,
                 "the rights of a holder with a complete log are neither sold nor back in the pool");
         }

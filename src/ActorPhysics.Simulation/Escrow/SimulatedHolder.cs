@@ -42,6 +42,9 @@ internal sealed class SimulatedHolder : IJournal, IJournalCallback
     /// <summary>The ids of the spends that became durable here, since the disk last suffered.</summary>
     public SortedSet<string> Spends { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The runs since the disk last suffered. Its log is complete for them.</summary>
+    public SortedSet<ulong> CompleteRuns { get; } = [];
+
     IReadOnlyList<JournalStreamId> IJournal.Streams => [Stream];
 
     int IJournal.MaxAppendBytes => int.MaxValue;
@@ -95,6 +98,7 @@ internal sealed class SimulatedHolder : IJournal, IJournalCallback
         _waitingForDisk.Clear();
         (_storage, _history) = _medium.Recover(Stream, this, _random);
         (_run, _hasAppended) = (_random.NextBits(), false);
+        CompleteRuns.Add(_run);
     }
 
     public void BackUp() => _backup.CopyFrom(_medium);
@@ -109,6 +113,7 @@ internal sealed class SimulatedHolder : IJournal, IJournalCallback
     {
         _medium.Suffer(harm, _random);
         Spends.Clear();
+        CompleteRuns.Clear();
         Restart();
     }
 
