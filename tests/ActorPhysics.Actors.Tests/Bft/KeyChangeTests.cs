@@ -115,6 +115,7 @@ public sealed class KeyChangeTests
         _group.Present = [2, 3, 4];
         _group.Write();
         _group.Present = [1, 2, 3, 4];
+        _group.Tick(3);
         Replace(4);
         _group.Write();
 
