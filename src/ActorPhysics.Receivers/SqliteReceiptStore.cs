@@ -31,7 +31,13 @@ public sealed class SqliteReceiptStore(string path) : IReceiptStore, IDisposable
     public async Task<IReceiptTransaction> BeginAsync(string source, string key, CancellationToken cancellation) =>
         await OpenAsync(source, key, cancellation).ConfigureAwait(false);
 
-    public void Dispose() => _turn.Dispose();
+    /// <summary>Closes the pooled connections too: Windows cannot move or delete an open file.</summary>
+    public void Dispose()
+    {
+        _turn.Dispose();
+        using var pooled = new SqliteConnection(_connection);
+        SqliteConnection.ClearPool(pooled);
+    }
 
     private async Task<SqlReceiptTransaction> OpenAsync(string source, string key, CancellationToken cancellation)
     {
