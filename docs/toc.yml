@@ -79,6 +79,7 @@
     - href: design/membership.md
     - href: design/outbox.md
     - href: design/persistence-plugins.md
+    - href: design/postgresql.md
     - href: design/primary-backup.md
     - href: design/quiescence.md
     - href: design/recovery.md

@@ -6,6 +6,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Xunit.Abstractions;
 
@@ -68,7 +69,7 @@ public sealed class SpaceShowTests(ITestOutputHelper output)
         await IsLinearizableAsync(cluster, history);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task On_Akka_processes_history_stays_linearizable_through_splits_a_drain_a_killed_leader_and_a_lost_config_member()
     {
         await using var cluster = await LocalCluster.StartAsync(nodes: 4, onAkka: true);

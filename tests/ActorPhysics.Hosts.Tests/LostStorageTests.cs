@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Testing;
 using Microsoft.Data.Sqlite;
 using static ActorPhysics.Hosts.Tests.HostCluster;
 
@@ -252,7 +253,7 @@ public sealed class LostStorageTests
 
     private static async Task<long> QueryAsync(HostCluster cluster, int node, string sql)
     {
-        await using var connection = new SqliteConnection($"Data Source={cluster.DataOf(node)};Pooling=False");
+        await using var connection = new SqliteConnection($"{Quoted.DataSource(cluster.DataOf(node))};Pooling=False");
         await connection.OpenAsync();
         await using SqliteCommand command = connection.CreateCommand();
         command.CommandText = sql;

@@ -37,7 +37,7 @@ internal sealed class HostedNodes : IAsyncDisposable
 
     public static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
 
-    public string DatabaseOf(long? node) => $"Data Source={_folder}/ü {node}.db";
+    public string DatabaseOf(long? node) => Quoted.DataSource($"{_folder}/ü {node}.db");
 
     public Task<IHost> StartAsync(ActorPhysicsOptions options, string hocon = "")
     {
