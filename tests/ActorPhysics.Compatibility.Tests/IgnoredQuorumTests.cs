@@ -12,6 +12,7 @@ public sealed class IgnoredQuorumTests : IDisposable
 
     [Theory]
     [InlineData("0.1.0")]
+    [InlineData("0.2.0")]
     public async Task A_group_opens_under_settings_that_its_release_ignored(string version)
     {
         var set = new DataSet("akka", Nodes: 3);
