@@ -26,7 +26,9 @@ public sealed class EffectCarrierTests
 
         Assert.StartsWith("no answer within", result.Reason, StringComparison.Ordinal);
 
-        Task<DeliveryResult> Deliver(EffectDelivery delivery, CancellationToken cancellation)
+        Task<DeliveryResult> Deliver(EffectDelivery delivery, CancellationToken cancellation) => Task.FromResult(Block(cancellation));
+
+        DeliveryResult Block(CancellationToken cancellation)
         {
             using CancellationTokenRegistration registration = cancellation.Register(() =>
             {
@@ -34,7 +36,7 @@ public sealed class EffectCarrierTests
                 throw new InvalidOperationException("a bug");
             });
             released.Task.Wait(CancellationToken.None);
-            return Task.FromResult(DeliveryResult.Delivered);
+            return DeliveryResult.Delivered;
         }
     }
 

@@ -4,7 +4,6 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Escrow;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 using Microsoft.Data.Sqlite;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;

@@ -91,7 +91,7 @@ internal sealed class PostgresDurability(RollbackCheck check, ILoggingAdapter lo
 
         public override Task OnClosedAsync(DataContextEventData eventData)
         {
-            OnClosed(eventData);
+            owner.EndWrite(eventData.Context);
             return Task.CompletedTask;
         }
     }

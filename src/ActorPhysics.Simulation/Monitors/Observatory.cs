@@ -1,7 +1,6 @@
 using System.IO.Hashing;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;

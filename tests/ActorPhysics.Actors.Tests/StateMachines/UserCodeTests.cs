@@ -5,7 +5,6 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 using ActorPhysics.Actors.Tests.StateMachines.Transactions;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;

@@ -1,5 +1,4 @@
 using System.Text;
-using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Bft;
