@@ -86,10 +86,18 @@ Task<int> RunAsync()
     ParseResult parsed = ResponseFiles.Parse(root, args);
 
     // The command's name may have come from a response file.
-    int usage = UsageCodeOf(parsed.CommandResult.Command.Name);
+    string command = parsed.CommandResult.Command.Name;
+    int usage = UsageCodeOf(command);
+    var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false };
+    if (command is NodeCommand.Name or ClusterCommand.Name)
+    {
+        // They handle signals themselves. The parser's handler would end them after two seconds, before an orderly stop.
+        invocation.ProcessTerminationTimeout = null;
+    }
+
     return ArgumentChecks.ErrorsOf(parsed, args) is { Count: > 0 } errors
         ? Task.FromResult(Failures.ReportUsage(errors, usage))
-        : Failures.GuardAsync(() => parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false }), usage);
+        : Failures.GuardAsync(() => parsed.InvokeAsync(invocation), usage);
 }
 
 static int UsageCodeOf(string? command) => command == CheckCommand.Name ? CheckCommand.Misused : ExitCodes.Usage;

@@ -12,6 +12,8 @@ namespace ActorPhysics.Cli.Commands;
 /// <summary>Runs a whole cluster on this machine, one process per node, for development and for trying crashes out.</summary>
 internal static class ClusterCommand
 {
+    public const string Name = "cluster";
+
     public static Command Create()
     {
         var nodes = new Option<int>("--nodes") { Description = "How many nodes.", DefaultValueFactory = _ => 3 };
@@ -28,7 +30,7 @@ internal static class ClusterCommand
         var model = new Option<string?>("--failure-model") { Description = "Of the main group. Byzantine needs 4 nodes or more, and makes keys. By default what --data holds, else crash-recovery." };
         model.AcceptOnlyFromAmong(LocalByzantineFiles.DefaultModel, LocalByzantineFiles.Model);
         var command = new Command(
-            "cluster",
+            Name,
             "Start node processes on loopback, print a line when they are ready, stop them on Ctrl-C. Example: actorphysics cluster --nodes 3 --data ./data --base-port 7101")
         {
             nodes, model, data, basePort, config, restart, spaces, httpPort, format, host, journal,
