@@ -48,8 +48,8 @@ public sealed partial class SourceRuleTests
             .Select(path => Path.GetRelativePath(Repository.Root, path))
             // A node's note that a replica has run, beside its journal.
             .Except([Path.Combine("src", "ActorPhysics.Hosting", "Nodes", "NodeStorage.cs")])
-            // They store nothing of a node: standard output, and a copy that is only read.
-            .Where(path => Path.GetFileName(path) is not ("ConsumeCommand.cs" or "VerifyCommand.cs"))
+            // They store nothing of a node: standard output, a copy that is only read, and an empty lock file.
+            .Where(path => Path.GetFileName(path) is not ("ConsumeCommand.cs" or "VerifyCommand.cs" or "FileLock.cs"))
             .ToArray());
     }
 

@@ -138,7 +138,7 @@ public sealed class StateInventoryTests
         "RepairDesk._waiting",
         "RepairSeeker._askedIn", "RepairSeeker._target", "RepairSeeker._token",
         "ReplicaState.Boundaries", "ReplicaState.Configurations", "ReplicaState.Damage", "ReplicaState.Epoch", "ReplicaState.HandedOver", "ReplicaState.HeldCommit", "ReplicaState.Journal",
-        "ReplicaState.HeardUntil", "ReplicaState.LatestCommit", "ReplicaState.Leader", "ReplicaState.Log", "ReplicaState.Lost", "ReplicaState.Metadata", "ReplicaState.PromisedUntil", "ReplicaState.Run", "ReplicaState.Self", "ReplicaState.Snapshot",
+        "ReplicaState.HeardUntil", "ReplicaState.InSyncThrough", "ReplicaState.LatestCommit", "ReplicaState.Leader", "ReplicaState.Log", "ReplicaState.Lost", "ReplicaState.Metadata", "ReplicaState.PromisedUntil", "ReplicaState.Run", "ReplicaState.Self", "ReplicaState.Snapshot",
         "ReplicaState.VoteFloor", "ReplicaState.VotedFor", "ReplicaState._promiseRecord", "ReplicaState._trunkRecorded",
         "Retainer._appliedBytes", "Retainer._appliedEntries", "Retainer._capturing", "Retainer._checkpoint", "Retainer._hastened", "Retainer._previousSnapshot", "Retainer._unreadable",
         "Retainer._requested", "Retainer._urgent",
