@@ -39,6 +39,26 @@ public sealed class QuorumRuleSpecs
     }
 
     [Fact]
+    public async Task A_group_keeps_its_rule_after_its_log_is_trimmed()
+    {
+        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(
+            1, "actorphysics.group-defaults.quorum { kind = flexible, election = 1, commit = 1 }\nactorphysics.snapshots.every-entries = 5");
+        using var kit = new TestKit();
+        for (int adds = 0; adds < 70; adds++)
+        {
+            await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1), Patience);
+        }
+
+        await kit.AwaitAssertAsync(
+            async () => Assert.NotEqual(LogIndex.Zero, (await ActorPhysics.Get(cluster[1]).GetStatusAsync()).Groups.Single().Replicas[0].TrimmedThrough), Patience);
+        await cluster.KillAsync(1);
+        await cluster.StartNodeAsync(1);
+
+        Assert.Equal(new Total(71, 71), (await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1), Patience)).Result);
+        Assert.IsType<FlexibleRule>(ActorPhysics.Get(cluster[1]).FoundingOf("counter").Quorums.Rule);
+    }
+
+    [Fact]
     public async Task An_existing_group_keeps_its_majorities_also_on_a_node_that_lost_its_disk()
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3);

@@ -18,7 +18,7 @@ internal readonly record struct StoredFounding(GroupConfiguration? Founding, boo
         {
             bool isRead = HistoryEventCodec.TryDecode(record.Payload, out HistoryEvent? decoded, out _);
             found = new StoredFounding(
-                (decoded as EpochPromised)?.Metadata?.Founding ?? found.Founding,
+                (decoded as EpochPromised ?? (decoded as Trimmed)?.Promise)?.Metadata?.Founding ?? found.Founding,
                 found.IsUsed || decoded is not EpochPromised promise || promise.Run != default,
                 found.IsDamaged || !isRead || decoded is RepairBegun);
         });
