@@ -34,6 +34,7 @@ public sealed class ReplicaEngine
     private readonly List<LineInput> _drained = [];
     private List<LineEffect> _effects = [];
     private List<LineEffect> _interpreting = [];
+    private string? _handOutLoss;
 
     /// <param name="state">Restored as <paramref name="recovered"/> says.</param>
     public ReplicaEngine(ReplicaId self, LineOptions options, RecoveredReplica recovered, ReplicatedState state, IntakeBounds intake, ReplicaPorts ports, ulong randomSeed)
@@ -145,7 +146,8 @@ public sealed class ReplicaEngine
             return false;
         }
 
-        rejection = State.Validate(command) is { } invalid ? Admission.Undecodable(invalid) : Role == LineRole.Leader ? Admission.Check(command) : null;
+        string? invalid = command.Kind == CommandKind.HandOut ? CheckHandOut(command) : State.Validate(command);
+        rejection = invalid is not null ? Admission.Undecodable(invalid) : Role == LineRole.Leader ? Admission.Check(command) : null;
         if (rejection is null && Role == LineRole.Leader && State.DryRun(command, out bool isUndecided) is { } failure)
         {
             // A failure on a state that may lack acknowledged writes proves nothing, so the client is told to retry.
@@ -155,6 +157,18 @@ public sealed class ReplicaEngine
 
         bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
         return rejection is null && Locks.TryOffer(request, command with { IsValidated = isValidated });
+    }
+
+    /// <summary>Goes by the clock, because log time stands still in an idle group. Only the config actor hears the refusal, so each new finding is also logged.</summary>
+    private string? CheckHandOut(in CommandView command)
+    {
+        string? loss = State.LossOnHandOut(command, _ports.Clock.WallTime);
+        if (loss is not null && loss != _handOutLoss)
+        {
+            _ports.Observer.HandoffRefused(loss);
+        }
+
+        return _handOutLoss = loss;
     }
 
     private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes)

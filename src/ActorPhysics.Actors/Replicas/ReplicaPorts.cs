@@ -136,4 +136,9 @@ public interface IReplicaObserver
     void PeerRejected(NodeId node, string reason)
     {
     }
+
+    /// <summary>The machine failed on a copy of the keys that it is to hand out.</summary>
+    internal void HandoffRefused(string reason)
+    {
+    }
 }

@@ -2,6 +2,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
@@ -21,8 +22,11 @@ public sealed partial class ReplicatedState
 
     /// <summary>Why the machine cannot decode the command, or cannot hand out its keys; null when it can.</summary>
     internal string? Validate(in CommandView command) => command.Kind == CommandKind.HandOut
-        ? _keys?.LossOnHandOut(command.Payload, Time)
+        ? LossOnHandOut(command, Time)
         : CommandValidation.Validate(_machine, command, needsKey: _keys is not null);
+
+    /// <inheritdoc cref="Handoffs.KeyDesk.LossOnHandOut"/>
+    internal string? LossOnHandOut(in CommandView command, LogTime now) => _keys?.LossOnHandOut(command.Payload, now);
 
     /// <summary>
     /// Runs the read-only steps of a valid command on the current state, and says why one threw; null when none did. Only for a command that is not logged yet.

@@ -96,7 +96,20 @@ public sealed partial class ReplicatedState
     private static QueryOutcome Failed(Exception fault, int start, Wire.Buffers.PooledBuffer answer)
     {
         answer.Truncate(start);
-        answer.Write(Encoding.UTF8.GetBytes(CommandValidation.Shorten($"The query failed: {fault.GetType().Name}: {fault.Message}")!));
+        answer.Write(Encoding.UTF8.GetBytes(CommandValidation.Shorten($"The query failed: {fault.GetType().Name}: {MessageOf(fault)}")!));
         return QueryOutcome.Refused;
+    }
+
+    // The exception's type is the user's too.
+    private static string MessageOf(Exception fault)
+    {
+        try
+        {
+            return fault.Message;
+        }
+        catch (Exception second)
+        {
+            return $"its message threw {second.GetType().Name}";
+        }
     }
 }

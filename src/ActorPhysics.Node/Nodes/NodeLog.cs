@@ -59,6 +59,9 @@ internal static partial class NodeLog
     [LoggerMessage(1050, LogLevel.Error, "Group '{Group}' ignores the replica on {Node}: {Reason}")]
     public static partial void PeerRejected(ILogger logger, string group, string node, string reason);
 
+    [LoggerMessage(1091, LogLevel.Warning, "A split or merge of group {Group} waits, and is tried again every minute: {Reason}")]
+    public static partial void HandoffRefused(ILogger logger, string group, string reason);
+
     [LoggerMessage(1051, LogLevel.Error, "Group '{Group}': {Replica} no longer votes: {Reason}. The node rejoins under a new replica id once the other members have a leader")]
     public static partial void ReplicaLost(ILogger logger, string group, string replica, string reason);
 

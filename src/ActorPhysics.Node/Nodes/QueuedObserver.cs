@@ -54,6 +54,8 @@ internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group
 
     public void PeerRejected(NodeId node, string reason) => loop.RunOnNode(() => ((IReplicaObserver)observer).PeerRejected(node, reason));
 
+    void IReplicaObserver.HandoffRefused(string reason) => loop.RunOnNode(() => ((IReplicaObserver)observer).HandoffRefused(reason));
+
     public string QuarantineCommand(LogIndex entry) => observer.QuarantineCommand(entry);
 
     public void Ask(AskConfigGroup request) => loop.RunOnNode(() => observer.Ask(request));

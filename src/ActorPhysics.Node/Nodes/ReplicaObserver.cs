@@ -60,6 +60,8 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     void IReplicaObserver.PeerRejected(NodeId peer, string reason) => NodeLog.PeerRejected(node.Logger, group.Name, peer.ToString(), reason);
 
+    void IReplicaObserver.HandoffRefused(string reason) => NodeLog.HandoffRefused(node.Logger, group.Name, reason);
+
     public void Ask(AskConfigGroup request) => node.Assignments.Ask(Actor, request);
 
     public string QuarantineCommand(LogIndex entry) => group.QuarantineCommand(entry);

@@ -119,6 +119,15 @@ public sealed class UserCodeTests
     }
 
     [Fact]
+    public void A_query_whose_exception_has_no_message_is_refused()
+    {
+        using var answer = new PooledBuffer();
+
+        Assert.Equal(QueryOutcome.Refused, State.Query("speechless"u8, scope: null, answer));
+        Assert.Equal("apple", Add("apple").Text);
+    }
+
+    [Fact]
     public void Json_gives_up_on_an_endless_value()
     {
         string text = new('x', 1 << 20);
@@ -159,6 +168,11 @@ public sealed class UserCodeTests
         }
     }
 
+    private sealed class SpeechlessException : Exception
+    {
+        public override string Message => throw new FormatException();
+    }
+
     /// <summary>A list of words. A method fails while the list holds its name.</summary>
     private sealed class Words : StateMachine<string, string, string, string>, IPartitioned<string, string>, ITransactional<string, string, string, string>, IQuotaAware<string>
     {
@@ -174,7 +188,7 @@ public sealed class UserCodeTests
             return command.StartsWith("unwritable", StringComparison.Ordinal) ? command + "!" : command;
         }
 
-        public override string Query(string query) => string.Join(' ', _words.Order(StringComparer.Ordinal));
+        public override string Query(string query) => query == "speechless" ? throw new SpeechlessException() : string.Join(' ', _words.Order(StringComparer.Ordinal));
 
         public override IStateCapture Capture() => _words.Contains("null") ? null! : StateCapture.Json(Sound(_words, "Capture"));
 
