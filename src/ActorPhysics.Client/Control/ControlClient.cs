@@ -294,7 +294,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
             bool isPublished = handoff is not null || (seen is not null ? now >= seen.Version : now > before);
             return isPublished
                 ? new ControlResult(ControlOutcome.Done, seen is null ? $"{id} is over in {now}" : $"{seen.Range} belongs to {seen.TakerShard} ({seen.Taker}) since {seen.Version}")
-                : new ControlResult(ControlOutcome.Conflict, $"{id} was given up; the map is {now}");
+                : new ControlResult(ControlOutcome.Conflict, $"{id} was given up; the map is {now}. It needs a machine that can be partitioned, and groups that have a leader and all their promised copies");
         }).ConfigureAwait(false);
     }
 
@@ -318,7 +318,8 @@ public sealed class ControlClient(ActorPhysicsClient client)
             ControlResult end = await HandOverAsync(step, space, run).ConfigureAwait(false);
             if (!end.IsSo)
             {
-                return end with { Detail = $"{end.Detail} ('{space}' had {Count(map.Shards.Length, "shard")} of {shards})" };
+                string rest = end.Outcome == ControlOutcome.UnderWay ? ". Only this step continues: repeat the call for the others" : "";
+                return end with { Detail = $"{end.Detail} ('{space}' had {Count(map.Shards.Length, "shard")} of {shards}){rest}" };
             }
         }
     }

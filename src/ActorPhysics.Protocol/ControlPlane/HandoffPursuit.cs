@@ -25,7 +25,11 @@ internal sealed class HandoffPursuit(ControlDesk desk)
             case HandoffStage.Founding when IsKnownNotToDivide(handoff.Giver) || IsKnownNotToDivide(handoff.Taker):
                 desk.Propose(new CancelHandoff(handoff.Id), handoff.Id.Value);
                 break;
-            case HandoffStage.Founding when handoff.IsMerge && desk.SightOf(handoff.Giver) is not null && desk.SightOf(handoff.Taker) is not null && IsTakerDurable(handoff):
+            case HandoffStage.Founding when handoff.IsMerge && !IsTakerDurable(handoff):
+                // Waiting would only keep an operator from moving the taker's replicas.
+                desk.Propose(new CancelHandoff(handoff.Id), handoff.Id.Value);
+                break;
+            case HandoffStage.Founding when handoff.IsMerge && desk.SightOf(handoff.Giver) is not null && desk.SightOf(handoff.Taker) is not null:
                 desk.Propose(new NoteServing(handoff.Taker), handoff.Taker.Value);
                 break;
             case HandoffStage.Founding:

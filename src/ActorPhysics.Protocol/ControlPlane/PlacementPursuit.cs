@@ -92,7 +92,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
             bool rests = _resting.TryGetValue(move.Group, out MonotonicTime until) && desk.Now < until;
             bool isInHandoff = desk.State.HandoffOf(move.Group) is not null;
             GroupRecord group = desk.State.Groups[move.Group];
-            bool isNeededNow = move.Reason is PlacementReason.LostReplica or PlacementReason.MissingReplica && !desk.State.HasPromisedCopies(group);
+            bool isNeededNow = move.Reason is PlacementReason.LostReplica or PlacementReason.MissingReplica or PlacementReason.Drain && !desk.State.HasPromisedCopies(group);
             if (!rests && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving)
             {
                 desk.Propose(new BeginMove(move, ByOperator: false) { DuringHandoff = isInHandoff }, move.Group.Value);

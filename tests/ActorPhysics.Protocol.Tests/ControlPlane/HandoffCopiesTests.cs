@@ -54,6 +54,18 @@ public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
         Assert.Equal(releases, Sent().Any(sent => sent.Order is ReleaseOrder));
     }
 
+    [Theory]
+    [InlineData(1, typeof(CancelHandoff))]
+    [InlineData(2, typeof(NoteServing))]
+    public void A_merge_into_a_group_below_min_in_sync_is_given_up_at_once(int inSync, Type next)
+    {
+        Decide(new AssignedShape(MinInSync: 2), replicas: 2);
+        SetInSync(inSync);
+        Run();
+
+        Assert.IsType(next, Assert.Single(Effects.OfType<ProposeCommand>()).Command);
+    }
+
     [Fact]
     public void A_taker_that_the_handoff_waits_for_is_repaired_meanwhile()
     {
@@ -70,10 +82,15 @@ public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
 
     private void Begin(QuorumShape quorums, int replicas)
     {
+        Decide(quorums, replicas);
+        _state = After(_state, new NoteServing(Merge.Taker));
+    }
+
+    private void Decide(QuorumShape quorums, int replicas)
+    {
         _state = Founding(new SpaceSettings { Name = "orders", Specification = "kv", InitialShards = 2, Replicas = replicas, Quorums = quorums });
         _state = _state.Groups.Keys.Aggregate(_state, (state, group) => After(state, new NoteServing(group)));
         _state = After(_state, new MergeShards("orders", _state.Spaces["orders"].Map.Shards[0].Id));
-        _state = After(_state, new NoteServing(Merge.Taker));
     }
 
     private void Publish()

@@ -158,7 +158,7 @@ internal sealed class ConfigBook(SimulatedGroup group)
         Require(isRead && ConfigState.TryRestore(parts!, out complaint) is not null, $"after {asked} the state cannot be restored: {complaint}");
 
         bool IsAtRestOrInRepair(GroupId group) =>
-            State.Groups.GetValueOrDefault(group) is { Move: null or { ByOperator: false, Move.Reason: PlacementReason.LostReplica or PlacementReason.MissingReplica } };
+            State.Groups.GetValueOrDefault(group) is { Move: null or { ByOperator: false, Move.Reason: PlacementReason.LostReplica or PlacementReason.MissingReplica or PlacementReason.Drain } };
     }
 
     private void Require(bool holds, string detail)
