@@ -15,7 +15,7 @@ internal static class KeyChangeCommands
     public static Command Approve()
     {
         (Option<ulong> member, Option<string> newKey) = (MemberOption(), NewKeyOption());
-        var publicKeys = new Option<string>("--public-keys") { Description = "The group's public keys file.", Required = true };
+        Option<string> publicKeys = EnvironmentOption.Create("--public-keys", "The group's public keys file.");
         var file = new Argument<string>("file") { Description = "The approving member's signing key." };
         var command = new Command("approve", "Print a member's approval of a key change. Example: actorphysics keys approve n1.key --member 4 --new-key MFkw… --public-keys public.keys")
         {
@@ -23,7 +23,8 @@ internal static class KeyChangeCommands
         };
         command.SetAction(parsed =>
         {
-            Vote approval = Sign(GroupKeys.Load(parsed.GetRequiredValue(publicKeys)), parsed.GetRequiredValue(file), new NodeId(parsed.GetValue(member)), parsed.GetRequiredValue(newKey));
+            string keys = parsed.GetValue(publicKeys) is { Length: > 0 } path ? path : throw new ArgumentException("Option '--public-keys' is required.");
+            Vote approval = Sign(GroupKeys.Load(keys), parsed.GetRequiredValue(file), new NodeId(parsed.GetValue(member)), parsed.GetRequiredValue(newKey));
             Console.WriteLine($"{approval.Author.Value}:{Convert.ToBase64String(approval.Signature.Span)}");
             return ExitCodes.Done;
         });
