@@ -52,6 +52,9 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
             Credentials = _keys is null ? [] : [_keys.Client],
             ConnectTimeout = Timeout,
             RequestTimeout = Timeout,
+
+            // No node fails here. Giving up on a busy one would leave a causal write's outcome unknown.
+            AttemptTimeout = Timeout,
         });
     }
 
