@@ -37,7 +37,7 @@ public sealed class ReleasedFeatureTests : IDisposable
         {
             await using var cluster = new FeatureCluster(set, _folder);
             await cluster.StartAsync();
-            await Task.WhenAll(CheckAndExtendAsync(cluster, earlierStarts), CheckAndSellSeatsAsync(cluster.Client, earlierStarts));
+            await Task.WhenAll(CheckAndExtendAsync(cluster, earlierStarts), CheckAndSellSeatsAsync(cluster, earlierStarts));
         }
     }
 
@@ -121,10 +121,11 @@ public sealed class ReleasedFeatureTests : IDisposable
 
     private static async Task CheckCausalAsync(FeatureCluster cluster, int earlierStarts)
     {
+        await using ActorPhysicsClient client = await cluster.ConnectAsync();
         long likes = Contents.Writes - 5 + (3 * earlierStarts);
         foreach (int node in cluster.Nodes)
         {
-            var replica = new CausalSpaceClient(cluster.Client, Contents.CausalSpace) { Node = new NodeId((ulong)node) };
+            var replica = new CausalSpaceClient(client, Contents.CausalSpace) { Node = new NodeId((ulong)node) };
             CrdtValue ada = (await replica.ReadAsync(new CrdtQuery("ada"))).Result;
             Assert.Equal(
                 ("eggs", "Ada", "London", true, "gift", 3),
@@ -134,8 +135,9 @@ public sealed class ReleasedFeatureTests : IDisposable
         }
     }
 
-    private static async Task CheckAndSellSeatsAsync(ActorPhysicsClient client, int earlierStarts)
+    private static async Task CheckAndSellSeatsAsync(FeatureCluster cluster, int earlierStarts)
     {
+        await using ActorPhysicsClient client = await cluster.ConnectAsync();
         EscrowClient seats = Contents.SeatsOf(client);
 
         // The holder's disk is whole, so the rights that it did not spend come back.

@@ -46,17 +46,17 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
             await Task.WhenAll(_hosts.Select(host => host.StartAsync())).WaitAsync(Timeout);
         }
 
-        _client = await ActorPhysicsClient.ConnectAsync(new ClientOptions
-        {
-            Nodes = [.. ContactPoints.Select(NodeAddress.Parse)],
-            Credentials = _keys is null ? [] : [_keys.Client],
-            ConnectTimeout = Timeout,
-            RequestTimeout = Timeout,
-
-            // No node fails here. Giving up on a busy one would leave a causal write's outcome unknown.
-            AttemptTimeout = Timeout,
-        });
+        _client = await ConnectAsync();
     }
+
+    /// <summary>Causal writes need a client of their own: another call's search for a leader closes the connection to a busy node, and their outcome is then unknown.</summary>
+    public async Task<ActorPhysicsClient> ConnectAsync() => await ActorPhysicsClient.ConnectAsync(new ClientOptions
+    {
+        Nodes = [.. ContactPoints.Select(NodeAddress.Parse)],
+        Credentials = _keys is null ? [] : [_keys.Client],
+        ConnectTimeout = Timeout,
+        RequestTimeout = Timeout,
+    });
 
     public async ValueTask DisposeAsync()
     {
