@@ -20,6 +20,7 @@
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In Akka.NET, href: akka.md }
+- { name: Storage on Akka.NET, href: akka-storage.md }
 - { name: Call from Akka.NET, href: akka-client.md }
 - { name: Persistent actors, href: akka-persistence.md }
 - { name: Leases for Akka.NET, href: akka-lease.md }
@@ -34,6 +35,7 @@
     - href: operations/backup.md
     - href: operations/verify.md
     - href: operations/upgrades.md
+    - href: operations/earlier-releases.md
     - href: operations/capacity.md
     - href: operations/nodes.md
     - href: operations/membership.md
@@ -59,6 +61,7 @@
 - { name: Continuous integration, href: ci.md }
 - name: Design notes
   items:
+    - href: design/akka-fencing.md
     - href: design/akka-io.md
     - href: design/backup.md
     - href: design/bad-commands.md
@@ -78,6 +81,7 @@
     - href: design/loops-and-transport.md
     - href: design/membership.md
     - href: design/outbox.md
+    - href: design/overload.md
     - href: design/persistence-plugins.md
     - href: design/postgresql.md
     - href: design/primary-backup.md
