@@ -5,7 +5,7 @@ namespace ActorPhysics.Cli.Mutants;
 /// <summary>The part of the <c>simulate</c> command line that is about mutants.</summary>
 internal sealed class MutantOptions
 {
-    private readonly Option<bool> _all = new("--mutants") { Description = "Build each mutant in tests/mutants, check that its bug is detected, and write docs/MUTANTS.md." };
+    private readonly Option<bool> _all = new("--mutants") { Description = "Build each mutant in tests/mutants, check that its bug is detected, and print a table of all." };
     private readonly Option<string?> _one = new("--mutant") { Description = "Test only the mutants whose name contains this text." };
 
     private readonly Option<int> _baseSeeds = new("--base-seeds")

@@ -4,7 +4,7 @@ using ActorPhysics.Hosting.Nodes;
 namespace ActorPhysics.Cli.Mutants;
 
 /// <summary>What <c>simulate --mutants</c> was asked for.</summary>
-/// <param name="Name">A part of the names of the mutants to run; null for all, whose table is then written to the documentation.</param>
+/// <param name="Name">A part of the names of the mutants to run; null for all, whose table is then printed.</param>
 /// <param name="MostSeeds">From each base seed, also where a mutant's own budget is larger; null: each has its own.</param>
 /// <param name="Threads">How many mutants at once.</param>
 /// <param name="Notes">A file that keeps what is found, from which a run that was interrupted goes on; null for none.</param>
@@ -21,8 +21,6 @@ internal sealed record MutantPlan(string? Name, int BaseSeeds, int? MostSeeds, i
 /// <summary>Runs mutants from a terminal.</summary>
 internal static class MutantSession
 {
-    private const string Page = "docs/MUTANTS.md";
-
     /// <returns>Done when every mutant was killed within its budget each time and diagnosed correctly.</returns>
     public static async Task<int> RunAsync(MutantPlan plan, HuntSeeds hunt, TextWriter output, CancellationToken cancellation)
     {
@@ -59,7 +57,7 @@ internal static class MutantSession
         IReadOnlyList<MutantReport> reports = [.. mutants.Select(mutant => known[mutant.Name])];
         if (plan.IsComplete)
         {
-            await File.WriteAllTextAsync(checkout.PathOf(Page), MutantTable.Markdown(reports, plan.BaseSeeds, plan.MostSeeds), cancellation);
+            await output.WriteLineAsync(MutantTable.Markdown(reports, plan.BaseSeeds, plan.MostSeeds));
         }
 
         int passed = reports.Count(report => report.Passes);

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace ActorPhysics.Cli.Mutants;
 
-/// <summary>The table of mutants as a page of the documentation.</summary>
+/// <summary>The results of mutants as text.</summary>
 internal static class MutantTable
 {
     public static string Markdown(IReadOnlyList<MutantReport> reports, int baseSeeds, int? mostSeeds)
@@ -12,13 +12,8 @@ internal static class MutantTable
         IReadOnlyList<MutantReport> tested = [.. reports.Where(report => report.Mutant.KilledBy is not null)];
         var page = new StringBuilder();
         page.Append(CultureInfo.InvariantCulture, $"""
-            # Mutants
 
-            Each line is a bug that somebody shipped, or a rule of the design broken on purpose: a patch in `tests/mutants` that takes a guard out of
-            the sources. The simulator must find each within its budget of seeds from every base seed, and the diagnosis must name its class from the consequences
-            alone. `actorphysics simulate --mutants` writes this page; figures are medians over {baseSeeds} base seeds.
-            Origins refer to [Concepts](concepts.md) and [Pitfalls](pitfalls.md) by number.
-
+            Figures are medians over {baseSeeds} base seeds.
             {reports.Count(report => report.Passes)} of {reports.Count} were killed each time and diagnosed correctly{(mostSeeds is { } most ? $", with at most {most} seeds tried from each base, also where the budget is larger" : "")}.
 
             | mutant | origin | class | class named | killed | budget | seeds to kill |
