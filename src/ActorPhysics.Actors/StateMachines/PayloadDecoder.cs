@@ -38,13 +38,19 @@ internal sealed class PayloadDecoder<T>(ICommandCodec<T> codec)
         return true;
     }
 
-    /// <summary>Decodes a value that the caller then owns.</summary>
+    /// <summary>Decodes a value that the caller then owns. The refusal has no details, because it may become replicated state.</summary>
     public bool TryTake(ReadOnlySpan<byte> payload, [MaybeNullWhen(false)] out T value, [NotNullWhen(false)] out string? refusal)
     {
         ref Slot slot = ref SlotOf(payload);
         if (!Holds(slot, payload))
         {
-            return codec.TryDecode(payload, out value, out refusal);
+            if (codec.TryDecode(payload, out value, out refusal))
+            {
+                return true;
+            }
+
+            refusal = codec is JsonCommandCodec<T> ? JsonCommandCodec<T>.Stable(refusal) : refusal;
+            return false;
         }
 
         (value, refusal) = (slot.Value, null);

@@ -16,7 +16,7 @@ public abstract class Crdt<TState, TUpdate>(string name, ICommandCodec<TState>? 
 {
     // Strict, so that an older build keeps a newer one's delta as bytes instead of dropping the members that it does not know.
     private readonly ICommandCodec<TState> _states = stateCodec ?? new JsonCommandCodec<TState>(JsonPayload.Strict);
-    private readonly ICommandCodec<TUpdate> _updates = updateCodec ?? new JsonCommandCodec<TUpdate>(JsonPayload.Strict);
+    private readonly ICommandCodec<TUpdate> _updates = updateCodec ?? new JsonCommandCodec<TUpdate>(JsonPayload.Strict).ForRequests();
 
     /// <summary>The state of a key that was never updated. Merging it changes nothing.</summary>
     public abstract TState Empty { get; }

@@ -24,6 +24,12 @@ public interface ICommandCodec<TValue>
 public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
     ICommandCodec<TCommand> Command, ICommandCodec<TResult> Result, ICommandCodec<TQuery> Query, ICommandCodec<TAnswer> Answer)
 {
+    /// <summary>A strict JSON codec in this place leaves out optional members that are not set (docs/evolving-a-machine.md).</summary>
+    public ICommandCodec<TCommand> Command { get; init => field = ForRequests(value); } = ForRequests(Command);
+
+    /// <inheritdoc cref="Command"/>
+    public ICommandCodec<TQuery> Query { get; init => field = ForRequests(value); } = ForRequests(Query);
+
     /// <summary>JSON for everything; commands and queries are read strictly.</summary>
     public static StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> Json => field ??= new(
         new JsonCommandCodec<TCommand>(JsonPayload.Strict),
@@ -53,4 +59,6 @@ public sealed record StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>(
             Context = resolver,
         };
     }
+
+    private static ICommandCodec<T> ForRequests<T>(ICommandCodec<T> codec) => (codec as JsonCommandCodec<T>)?.ForRequests() ?? codec;
 }

@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Machines.Json.Members;
 
 namespace ActorPhysics.Wire.Machines;
 
@@ -17,6 +18,7 @@ namespace ActorPhysics.Wire.Machines;
 public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 {
     private const int LongestKeptScratchBytes = 64 * 1024;
+    private const int LongestName = 120;
 
     private static readonly string NotOfType = $"The payload is no JSON of {typeof(TValue).Name}.";
 
@@ -25,6 +27,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     private readonly JsonSerializerOptions _options;
     private readonly Lazy<bool> _isSimple;
+    private readonly Layout?[] _layouts = new Layout?[(int)JsonForm.Refused + 1];
 
     /// <param name="options"><see cref="JsonPayload.Strict"/>, <see cref="JsonPayload.Lenient"/> or the user's own.</param>
     /// <exception cref="NotSupportedException">The type cannot be JSON, or holds a collection whose order is that of hashes.</exception>
@@ -56,6 +59,10 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     private bool DefersRefusal { get; init; }
 
+    private bool WritesRequests { get; init; }
+
+    private bool IsWalkable => _options.ReferenceHandler is null && (RuntimeFeature.IsDynamicCodeSupported || _options.TypeInfoResolver is ContextResolver);
+
     private JsonContract Contract => field ??= JsonContract.Of(_options);
 
     /// <summary>A codec with the rules and bytes of <see cref="JsonPayload.Strict"/> that also works under Native AOT, for example for a custom CRDT.</summary>
@@ -66,14 +73,13 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <exception cref="JsonException">The value breaks a rule of the options, such as null in a member that is not nullable.</exception>
     public void Encode(TValue value, IBufferWriter<byte> output)
     {
-        if (!RoundTrip.IsAvailable(_options) || value is null)
+        if (!WritesRequests || (_isSimple.Value && !LayoutOf(JsonForm.Plain).HasOmissions))
         {
-            RoundTrip.Serialize(value, _options, output);
+            EncodeWhole(value, output);
+            return;
         }
-        else if (!_isSimple.Value || !TryEncodeSimple(value, output))
-        {
-            EncodeChecked(value, output);
-        }
+
+        output.Write(ForOlderReaders(WholeBytesOf(value), dropsComputed: false).Span);
     }
 
     public bool TryDecode(ReadOnlySpan<byte> encoded, [MaybeNullWhen(false)] out TValue value, [NotNullWhen(false)] out string? refusal)
@@ -91,23 +97,47 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
             form = JsonTrailer.Of(encoded).Form;
         }
 
-        bool isRead;
         try
         {
-            value = form == JsonForm.Plain
-                ? JsonSerializer.Deserialize<TValue>(encoded, _options)!
-                : Contract.Read<TValue>(new ReadOnlySequence<byte>(encoded.ToArray()), hints: null, out _)!;
-            isRead = value is not null || AllowsNull;
+            bool needsWalk = IsWalkable && (LayoutOf(form).HasDeclarations || DefaultsNote.MayBeIn(encoded));
+            value = Read(needsWalk ? new ReadingWalk(new(encoded.ToArray())).Run(LayoutOf(form)).ToArray() : encoded, form);
+            refusal = value is not null || AllowsNull ? null : NotOfType;
+            return refusal is null;
         }
         catch (Exception fault) when (SaysNoValue(fault))
         {
-            // Said apart from the value: the default of a number is a number.
-            value = default;
-            isRead = false;
+            (value, refusal) = (default, NotOfType + Detail(encoded, form, fault));
+            return false;
+        }
+    }
+
+    /// <summary>A refusal without its details. This text may become replicated state, so it must not change between releases.</summary>
+    internal static string Stable(string refusal) => refusal.StartsWith(NotOfType, StringComparison.Ordinal) ? NotOfType : refusal;
+
+    /// <summary>The codec for commands and queries, which replicas with older code must be able to read. Only a strict reader needs that.</summary>
+    internal JsonCommandCodec<TValue> ForRequests() =>
+        WritesRequests || _options.UnmappedMemberHandling != JsonUnmappedMemberHandling.Disallow || !IsWalkable ? this : new(_options) { WritesRequests = true };
+
+    /// <summary>A request that this codec can decode, without the members that are not set. See <see cref="RequestWalk"/>.</summary>
+    internal ReadOnlyMemory<byte> ForOlderReaders(ReadOnlyMemory<byte> request, bool dropsComputed)
+    {
+        JsonForm form = JsonTrailer.Of(request.Span).Form;
+        if (!WritesRequests || !LayoutOf(form).HasOmissions)
+        {
+            return request;
         }
 
-        refusal = isRead ? null : NotOfType;
-        return isRead;
+        var walk = new RequestWalk(new(request)) { DropsComputed = dropsComputed, HasNotes = DefaultsNote.MayBeIn(request.Span) };
+        byte[] shorter = walk.Run(LayoutOf(form)).ToArray();
+        bool isAlike = !walk.ReliesOnInitializer;
+        if (!isAlike && TryDecode(request.Span, out TValue? meant, out _))
+        {
+            // Releases up to 0.2.0 do not read the note, and take the initializer's value.
+            _ = RoundTrip.Attempt(() => isAlike = WholeBytesOf(meant).Span.SequenceEqual(
+                WholeBytesOf(Read(new ReadingWalk(new(shorter)) { SkipsNotes = true }.Run(LayoutOf(form)).ToArray(), form)).Span));
+        }
+
+        return isAlike ? shorter : request;
     }
 
     /// <summary>
@@ -122,6 +152,53 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// </summary>
     private static bool SaysNoValue(Exception fault) =>
         fault is JsonException or ArgumentException or FormatException or OverflowException or InvalidOperationException;
+
+    private Layout LayoutOf(JsonForm form) => _layouts[(int)form] ??= Contract.LayoutOf(typeof(TValue), form);
+
+    private TValue Read(ReadOnlySpan<byte> json, JsonForm form) => form == JsonForm.Plain
+        ? JsonSerializer.Deserialize<TValue>(json, _options)!
+        : Contract.Read<TValue>(new ReadOnlySequence<byte>(json.ToArray()), hints: null, out _)!;
+
+    /// <summary>Names the member at fault. It quotes no exception, so it depends only on the bytes.</summary>
+    private string Detail(ReadOnlySpan<byte> json, JsonForm form, Exception fault)
+    {
+        var walk = new ReadingWalk(new(json.ToArray()));
+        if (!IsWalkable || RoundTrip.Attempt(() => walk.Run(LayoutOf(form))) is not null)
+        {
+            return "";
+        }
+
+        bool isStrict = _options.UnmappedMemberHandling == JsonUnmappedMemberHandling.Disallow;
+        return (walk.Unread.FirstOrDefault(each => each.Discriminator is not null || (isStrict && each.Namesake is null)), walk.Missing) switch
+        {
+            ({ Discriminator: { } name } unknown, _) => $" {unknown.Owner.Name} has no subtype {Shorten(name)}.",
+            ({ } unknown, var missing) => $" {unknown.Owner.Name} has no member '{Shorten(unknown.Path)}'"
+                + (missing is { } lacking && lacking.Owner == unknown.Owner ? $", and needs '{lacking.Path}'." : "."),
+            (_, { } missing) => $" {missing.Owner.Name} needs the member '{missing.Path}'.",
+            _ => fault is JsonException { Path: ['$', _, ..] path } ? $" The member '{Shorten(path.TrimStart('$', '.'))}' of {walk.Root?.Name} has a wrong value." : "",
+        };
+
+        static string Shorten(string text) => text.Length > LongestName ? text[..LongestName] + "..." : text;
+    }
+
+    private ReadOnlyMemory<byte> WholeBytesOf(TValue value)
+    {
+        var whole = new ArrayBufferWriter<byte>();
+        EncodeWhole(value, whole);
+        return whole.WrittenMemory;
+    }
+
+    private void EncodeWhole(TValue value, IBufferWriter<byte> output)
+    {
+        if (!RoundTrip.IsAvailable(_options) || value is null)
+        {
+            RoundTrip.Serialize(value, _options, output);
+        }
+        else if (!_isSimple.Value || !TryEncodeSimple(value, output))
+        {
+            EncodeChecked(value, output);
+        }
+    }
 
     /// <summary>The usual case: one pass, and nothing is read back.</summary>
     private bool TryEncodeSimple(TValue value, IBufferWriter<byte> output)

@@ -32,6 +32,9 @@ internal static partial class ContextProgram
             Store(json, BigInteger.Pow(10, 30)),
             Read<Settings>(json, """{"retries":1}"""),
             Read<Shape>(json, """{"$type":"dot","extra":1}"""),
+            Read<Order>(json, """{"cents":5,"fax":"1"}"""),
+            Send(json, new Order(5)),
+            Send(json, new Order(5, "a", Retries: 0) { Express = true }),
             Read<Books>(json, """{"totals":null,"names":[],"notes":{}}"""),
         ];
     }
@@ -71,6 +74,13 @@ internal static partial class ContextProgram
 
     private static string Read<T>(JsonSerializerContext? json, string text) =>
         CodecOf<T>(json).TryDecode(Encoding.UTF8.GetBytes(text), out T? value, out string? refusal) ? $"{value}" : refusal;
+
+    private static string Send<T>(JsonSerializerContext? json, T value)
+    {
+        var command = new ArrayBufferWriter<byte>();
+        CodecOf<T>(json).ForRequests().Encode(value, command);
+        return $"{Convert.ToHexString(command.WrittenSpan)} {Read<T>(json, Encoding.UTF8.GetString(command.WrittenSpan))}";
+    }
 
     private static JsonCommandCodec<T> CodecOf<T>(JsonSerializerContext? json) => json is null ? new(JsonPayload.Strict) : JsonCommandCodec<T>.FromContext(json);
 
@@ -113,6 +123,12 @@ internal static partial class ContextProgram
         public long Delay { get; init; }
     }
 
+    [RemovedMember("fax")]
+    internal sealed record Order([FormerName("cents")] long Amount, string? Note = null, int Retries = 3)
+    {
+        public bool Express { get; init; }
+    }
+
     internal sealed class Cell
     {
         public long Value { get; set; }
@@ -142,6 +158,7 @@ internal static partial class ContextProgram
     [JsonSerializable(typeof(Hidden))]
     [JsonSerializable(typeof(List<long>))]
     [JsonSerializable(typeof(Settings))]
+    [JsonSerializable(typeof(Order))]
     [JsonSerializable(typeof(BigInteger))]
     [JsonSerializable(typeof(Stack<long>))]
     [JsonSerializable(typeof((long, string)))]

@@ -31,7 +31,7 @@ public sealed class JsonContextTests
             tuple => Assert.Contains("use a record", tuple, StringComparison.Ordinal),
             array => Assert.StartsWith("refused", array, StringComparison.Ordinal),
             shared => Assert.Contains("cannot be shared objects", shared, StringComparison.Ordinal),
-            absent => Assert.Equal("The payload is no JSON of Settings.", absent));
+            absent => Assert.Equal("The payload is no JSON of Settings. Settings needs the member 'retries'.", absent));
     }
 
     [Fact]

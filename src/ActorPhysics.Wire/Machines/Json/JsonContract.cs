@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Wire.Machines.Json.Members;
 
 namespace ActorPhysics.Wire.Machines.Json;
 
@@ -13,6 +14,7 @@ internal sealed class JsonContract
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonContract> ByOptions = [];
 
     private readonly ConcurrentDictionary<Type, TypeShape> _shapes = new();
+    private readonly ConcurrentDictionary<(Type Type, JsonForm Form), Layout> _layouts = new();
     private readonly JsonSerializerOptions _plain;
 
     // A source-generated resolver does not know the types of private fields.
@@ -58,6 +60,9 @@ internal sealed class JsonContract
         Nullable.GetUnderlyingType(type) is { } inner && !self._plain.Converters.Any(each => each.CanConvert(type))
             ? self.ShapeOf(inner)
             : new TypeShape(type, self._reflecting), this);
+
+    public Layout LayoutOf(Type type, JsonForm form) =>
+        _layouts.GetOrAdd((ShapeOf(type).Type, form), static (key, self) => new Layout(self, self.ShapeOf(key.Type), key.Form), this);
 
     private static void RejectSubclasses(JsonTypeInfo info)
     {

@@ -101,6 +101,7 @@ internal static class ObjectContracts
         }
 
         JsonPropertyInfo property = info.CreateJsonPropertyInfo(field.Field.FieldType, name);
+        property.AttributeProvider = field.Member;
         property.Get = field.Field.GetValue;
         property.Set = (owner, value) => field.Field.SetValue(owner, WithInitialComparer(field.Field, owner, value));
         property.ShouldSerialize = (owner, value) => value is null or string || !accessors.Any(each => ReferenceEquals(each.Get!(owner), value));
