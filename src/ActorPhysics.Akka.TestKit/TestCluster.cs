@@ -217,7 +217,8 @@ public class TestCluster : IAsyncDisposable
 
     private ActorSystem Create(int node, int port)
     {
-        Config own = (_options.NodeConfig?.Invoke(node) ?? Config.Empty).WithFallback(_options.Config);
+        // Akka refuses Config.Empty as its own fallback.
+        Config own = _options.NodeConfig?.Invoke(node) is { IsEmpty: false } given ? given.WithFallback(_options.Config) : _options.Config;
         IEnumerable<string> nodes = _ports.SetItem(node - 1, port).Select((each, index) => $"{{ id = {index + 1}, address = \"127.0.0.1:{each}\" }}");
 
         // Only a node that starts alone forms a cluster.
