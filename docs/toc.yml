@@ -2,8 +2,8 @@
 - { name: All pages, href: index.md }
 - name: Begin
 - { name: Getting started, href: start.md }
+- { name: Choices, href: choices.md }
 - { name: Concepts, href: concepts.md }
-- { name: When to choose something else, href: alternatives.md }
 - name: Build
 - { name: Write a machine, href: writing-a-machine.md }
 - { name: Evolve a machine, href: evolving-a-machine.md }
@@ -54,6 +54,7 @@
 - { name: Measurements, href: performance/README.md }
 - { name: Glossary, href: GLOSSARY.md }
 - name: Look inside
+- { name: Contributing, href: ../CONTRIBUTING.md }
 - { name: Architecture, href: architecture.md }
 - { name: Pitfalls, href: pitfalls.md }
 - { name: Coverage, href: COVERAGE.md }
