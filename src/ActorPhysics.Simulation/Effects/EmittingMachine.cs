@@ -10,8 +10,11 @@ namespace ActorPhysics.Simulation.Effects;
 /// Lets a share of the commands of any machine ask for something in the outside world; everything else is the machine's own. What is asked for follows from the
 /// command's bytes alone.
 /// </summary>
-internal class EmittingMachine(IReplicatedStateMachine machine, int percent) : IReplicatedStateMachine
+internal class EmittingMachine(IReplicatedStateMachine machine, int percent) : IReplicatedStateMachine, IMachineWrapper
 {
+    /// <summary>A typed machine keeps its versions.</summary>
+    public MachineTraits Traits => (machine as IMachineWrapper)?.Traits ?? new(Quota: null, Versions: null, IsCanonical: false);
+
     /// <summary>Of a hundred commands, so many have effects.</summary>
     protected int Percent => percent;
 

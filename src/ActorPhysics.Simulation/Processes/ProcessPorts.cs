@@ -99,6 +99,9 @@ internal sealed class ProcessPorts(IProcessWorld world, SimulatedReplica replica
         End(request, new ClientReply.Refused(refusal, leader));
     }
 
+    /// <summary>A client's command was kept out of the log.</summary>
+    public void Rejected(RequestToken request, ResponseOutcome outcome) => End(request, new ClientReply.Undelivered(outcome));
+
     public void MembershipChanged(RequestToken request, Coordinate coordinate, GroupConfiguration configuration)
     {
         if (IsForDoor(request))

@@ -13,6 +13,9 @@ internal sealed record SimulatedGroup(GroupConfiguration Founding, ReplicaSettin
     /// <inheritdoc cref="Plans.SimulationPlan.LogCacheBytes"/>
     public int LogCacheBytes { get; init; }
 
+    /// <summary>Commands pass the leader's validation and admission.</summary>
+    public bool Admits { get; init; }
+
     /// <summary>Memory is all there is.</summary>
     public bool IsCrashStop => Founding.FailureModel is CrashStop;
 }

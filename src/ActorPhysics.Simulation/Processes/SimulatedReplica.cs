@@ -7,12 +7,14 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Storage;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Processes;
@@ -131,6 +133,12 @@ internal sealed class SimulatedReplica : ISupervisionListener
             _ => null,
         };
         _ports.TakenIn(token);
+        if (read is null && Group.Admits && CommandView.TryRead(encoded, out CommandView command, out _))
+        {
+            Admit(token, command);
+            return;
+        }
+
         bool taken = read is { } asked ? Actor!.TryOfferRead(token, encoded, asked, level, scope, moment) : Actor!.TryOfferCommand(token, encoded);
         RefuseUnless(taken, token);
     }
@@ -185,6 +193,19 @@ internal sealed class SimulatedReplica : ISupervisionListener
             Group.Observatory.Marks.Mark(CoverageMark.SettingsRefused);
             Group.Observatory.Trace?.Happened(Subject, $"refuses to start: {refusal.Message}");
             return Recover(journal);
+        }
+    }
+
+    private void Admit(RequestToken token, in CommandView command)
+    {
+        bool taken = Actor!.TryOfferCommand(token, command, out Rejection? rejection);
+        if (rejection is null)
+        {
+            RefuseUnless(taken, token);
+        }
+        else
+        {
+            _ports.Rejected(token, rejection.IsTemporary || Actor.Role != LineRole.Leader ? ResponseOutcome.Unavailable : ResponseOutcome.BadRequest);
         }
     }
 

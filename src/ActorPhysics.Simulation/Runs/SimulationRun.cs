@@ -71,7 +71,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
             default, EmittingMachine.Around(workload.Machine, plan.EffectsPercent), SessionLimits.Default, plan.Options, IntakeBounds.Default with { MaximumBatchBytes = plan.MaximumIntakeBatchBytes }, KeptSnapshots: 2);
         _wire = plan.Network.Encodes ? new WireTrip() : null;
         _network = new SimulatedNetwork(Events, plan.Network, _random.Fork(), plan.Group.AllNodes, _wire is null ? null : Carry, (from, to, message) => _processes![to].Deliver(message, _processes[from].Node)) { Carried = trace is null ? null : trace.Carried };
-        var group = new SimulatedGroup(Configuration, settings, Observatory) { LogCacheBytes = plan.LogCacheBytes };
+        var group = new SimulatedGroup(Configuration, settings, Observatory) { LogCacheBytes = plan.LogCacheBytes, Admits = workload is IAdmittedWorkload };
         _outside = plan.EffectsPercent == 0 ? null : new OutsideWorld(Events, SeededRandom.For(plan.Seed, 10), _ => Observatory);
         SeededRandom effects = SeededRandom.For(plan.Seed, 11);
         _processes =
@@ -219,7 +219,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         }
 
         // Life may come back in the very last step: then there is nobody to accuse.
-        if (Events.Now >= deadline && !(life.IsServed && life.IsSettled) && !Observatory.HasEvidence)
+        if (Events.Now >= deadline && !(life.IsServed && life.IsSettled) && !Observatory.HasEvidence && (_workload as IAdmittedWorkload)?.WaitsForRaise(History) != true)
         {
             life.Accuse();
             return;

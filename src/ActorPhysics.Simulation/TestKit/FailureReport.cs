@@ -13,14 +13,22 @@ internal static class FailureReport
     private const int MostEvidence = 5;
     private const int LastTraceLines = 25;
 
-    private const string Contract =
+    public const string Contract =
         "Results and state may depend on the state, the context and the command alone: look for the clock, random numbers, new Guids, static fields, culture, and "
         + "the order of dictionaries and sets; and for state that Capture leaves out or Restore does not bring back.";
 
-    public static string Write(string machine, ulong seed, Diagnosis diagnosis, IReadOnlyCollection<string> rules, ShrunkFailure? shrunk)
+    /// <param name="diagnosis">Of the simulated cluster; null if only a trial failed.</param>
+    /// <param name="notes">What a trial found, and what the test assumed.</param>
+    public static string Write(string machine, ulong seed, Diagnosis? diagnosis, IReadOnlyCollection<string> rules, ShrunkFailure? shrunk, IEnumerable<string> notes)
     {
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"State machine '{machine}' failed under seed {seed}.\n\n");
+        text.AppendJoin("", notes.Select(note => $"{note}\n\n"));
+        if (diagnosis is null)
+        {
+            return text.Append(CultureInfo.InvariantCulture, $"To replay it, set the environment variable {SeedChoice.OneVariable}={seed} and run this test again.\n").ToString();
+        }
+
         text.Append("What was seen:\n");
         foreach (Evidence evidence in diagnosis.Evidence.Take(MostEvidence))
         {

@@ -31,6 +31,14 @@ internal sealed class Payload(CommandStatus status, byte[] bytes) : IEquatable<P
 
     public override string ToString() => status == CommandStatus.Applied ? Text() : $"{status} {Text()}";
 
+    /// <summary>The bytes around an offset, as text.</summary>
+    public string Excerpt(int offset)
+    {
+        (int from, int to) = (Math.Max(0, offset - 60), Math.Min(bytes.Length, offset + 40));
+        string text = string.Concat(Encoding.UTF8.GetString(bytes, from, to - from).Select(character => char.IsControl(character) ? '.' : character));
+        return $"{(from > 0 ? "…" : "")}{text}{(to < bytes.Length ? "…" : "")}";
+    }
+
     /// <summary>As text where it is one, which JSON is.</summary>
     private string Text()
     {

@@ -7,8 +7,8 @@ namespace ActorPhysics.Simulation.TestKit;
 /// <summary>A simulated run failed. The message gives the violation, its likely cause, the smallest failing run and how to replay it.</summary>
 public sealed class SimulationFailedException : Exception
 {
-    internal SimulationFailedException(string message, ulong seed, Diagnosis diagnosis, SimulationResult result, ShrunkFailure? shrunk)
-        : base(message)
+    internal SimulationFailedException(string message, ulong seed, Diagnosis diagnosis, SimulationResult result, ShrunkFailure? shrunk, Exception? cause = null)
+        : base(message, cause)
     {
         Seed = seed;
         Diagnosis = diagnosis;

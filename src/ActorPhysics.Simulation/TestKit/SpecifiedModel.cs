@@ -12,7 +12,7 @@ namespace ActorPhysics.Simulation.TestKit;
 internal sealed class SpecifiedModel<TCommand, TResult, TQuery, TAnswer, TState>(
     ISequentialModel machine,
     TState initial,
-    Func<TState, TCommand, (TState State, TResult Result)> apply,
+    Func<TState, ApplyContext, TCommand, (TState State, TResult Result)> apply,
     Func<TState, TQuery, TAnswer>? answer,
     StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> codecs) : ISequentialModel
 {
@@ -21,7 +21,7 @@ internal sealed class SpecifiedModel<TCommand, TResult, TQuery, TAnswer, TState>
     public object Apply(DrawnOperation command, in ApplyContext context)
     {
         machine.Apply(command, context);
-        (_state, TResult result) = apply(_state, (TCommand)command.Operation);
+        (_state, TResult result) = apply(_state, context, (TCommand)command.Operation);
         return Payload.Of(codecs.Result, result);
     }
 

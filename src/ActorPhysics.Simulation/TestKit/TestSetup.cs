@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Shrinking;
+using ActorPhysics.Simulation.TestKit.Trials;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Wire.Machines;
 
@@ -25,12 +27,20 @@ internal sealed record TestSetup<TCommand, TResult, TQuery, TAnswer>(
     public ulong LastSeed { get; init; } = 20;
     public bool RunsTwice { get; init; }
 
+    /// <summary>Null when the test does not name it.</summary>
+    public int? Version { get; init; }
+    public PreviousClass? Previous { get; init; }
+    public ImmutableArray<ShardingKind> Shardings { get; init; } = [ShardingKind.Hash, ShardingKind.Ordered];
+
+    /// <summary>Null when effects may go anywhere.</summary>
+    public IReadOnlyCollection<string>? Destinations { get; init; }
+
     /// <summary>Null when failures are not made smaller.</summary>
     public ShrinkBudget? Shrinking { get; init; } = new(MostRuns: 200);
 
-    public StateMachineDefinition Define(Func<StateMachine<TCommand, TResult, TQuery, TAnswer>> create)
+    public StateMachineDefinition Define(Func<StateMachine<TCommand, TResult, TQuery, TAnswer>> create, int version)
     {
-        StateMachineRegistry registry = new StateMachineRegistry().Add(Name, create, Codecs);
+        StateMachineRegistry registry = new StateMachineRegistry().Add(Name, create, Codecs, version);
         return registry.TryGet(Name, out StateMachineDefinition? definition) ? definition : throw new InvalidOperationException($"'{Name}' was just added");
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
@@ -24,6 +25,7 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
     private readonly Dictionary<SessionId, CommandSequence> _completed = [];
     private readonly List<OperationRecord> _open = [];
     private LogTime _time;
+    private int _version = 1;
     private ConfigEpoch _configuration = ConfigEpoch.Founding;
 
     public IReadOnlyList<Evidence> Judge()
@@ -41,6 +43,24 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
 
         return _evidence;
     }
+
+    /// <summary>The machine version in force after these entries.</summary>
+    public static int VersionAfter(IEnumerable<LogEntry> entries)
+    {
+        int version = 1;
+        foreach (CommandEntry entry in entries.OfType<CommandEntry>())
+        {
+            for (var reader = new CommandBatchReader(entry.Commands.Span); reader.TryRead(out CommandView command);)
+            {
+                version = Raised(version, command);
+            }
+        }
+
+        return version;
+    }
+
+    private static int Raised(int version, in CommandView command) =>
+        command.Kind == CommandKind.RaiseVersion ? Math.Max(version, BinaryPrimitives.ReadInt32LittleEndian(command.Payload)) : version;
 
     private void Replay(List<OperationRecord> queries)
     {
@@ -80,6 +100,7 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
         var reader = new CommandBatchReader(entry.Commands.Span);
         while (reader.TryRead(out CommandView command))
         {
+            _version = Raised(_version, command);
             if (command.Kind != CommandKind.User)
             {
                 continue;
@@ -108,7 +129,7 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
         }
 
         var at = new Coordinate(GroupShape.Group, _configuration, position.Epoch, position.Index);
-        object result = model.Apply(operation.Drawn, new ApplyContext(at, ordinal, _time));
+        object result = model.Apply(operation.Drawn, new ApplyContext(at, ordinal, _time) { MachineVersion = _version });
         _executed.Add(operation.Number, (new CommandPlace(at, ordinal), result));
         if (model.TakeBrokenRule() is { } broken)
         {
