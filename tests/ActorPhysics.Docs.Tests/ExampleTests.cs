@@ -12,7 +12,7 @@ namespace ActorPhysics.Docs.Tests;
 /// </summary>
 public sealed class ExampleTests
 {
-    private const string Template = "src/ActorPhysics.Templates/content";
+    internal const string Template = "src/ActorPhysics.Templates/content";
 
     private static readonly string[] ImplicitUsings =
     [
@@ -21,7 +21,7 @@ public sealed class ExampleTests
         "Microsoft.Extensions.Hosting", "Microsoft.Extensions.Logging",
     ];
 
-    private static readonly CSharpCompilation EmptyProject = CSharpCompilation.Create(
+    internal static readonly CSharpCompilation EmptyProject = CSharpCompilation.Create(
         "Example",
         [Parse(string.Concat(ImplicitUsings.Select(name => $"global using {name};")))],
         ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(path => MetadataReference.CreateFromFile(path)),
@@ -55,5 +55,5 @@ public sealed class ExampleTests
         .Where(block => block.Info == "csharp")
         .Select(block => Parse($"#line {block.Line + 2} \"{page}\"\n{block.Lines}"));
 
-    private static SyntaxTree Parse(string code) => CSharpSyntaxTree.ParseText(code);
+    internal static SyntaxTree Parse(string code) => CSharpSyntaxTree.ParseText(code);
 }

@@ -1,0 +1,36 @@
+using ActorPhysics.Akka.Groups;
+using ActorPhysics.Wire.Requests;
+
+/// <summary>Answers every failure with a status code and ProblemDetails, in every environment. Messages and stack traces go to the log only.</summary>
+public static class Problems
+{
+    public static void AddProblems(this IServiceCollection services) => services.AddProblemDetails(options => options.CustomizeProblemDetails = context =>
+    {
+        if (context.Exception is OperationException failure)
+        {
+            // A caller that repeats a command which may have taken effect can apply it twice.
+            context.ProblemDetails.Extensions["mayHaveTakenEffect"] = failure.MayHaveTakenEffect;
+        }
+    });
+
+    public static void UseProblems(this IApplicationBuilder app) => app
+        .UseExceptionHandler(new ExceptionHandlerOptions { StatusCodeSelector = StatusOf })
+        .UseStatusCodePages();
+
+    private static int StatusOf(Exception exception) => exception switch
+    {
+        BadHttpRequestException bad => bad.StatusCode,
+        OperationException failure => failure.Reply.Outcome switch
+        {
+            ResponseOutcome.TimedOut or ResponseOutcome.Unknown => StatusCodes.Status504GatewayTimeout,
+            ResponseOutcome.Refused => StatusCodes.Status422UnprocessableEntity,
+            ResponseOutcome.TooLarge => StatusCodes.Status413PayloadTooLarge,
+            ResponseOutcome.BadRequest when !failure.MayHaveTakenEffect => StatusCodes.Status400BadRequest,
+            ResponseOutcome.BadRequest or ResponseOutcome.ResultTooLarge or ResponseOutcome.NotAuthorized => StatusCodes.Status500InternalServerError,
+
+            // Proxies repeat a request after 503, so that status must mean that nothing happened.
+            _ => failure.MayHaveTakenEffect ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status503ServiceUnavailable,
+        },
+        _ => StatusCodes.Status500InternalServerError,
+    };
+}

@@ -1,0 +1,69 @@
+using System.Reflection;
+using System.Text;
+using ActorPhysics.Akka.Groups;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Wire.Requests;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Emit;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Docs.Tests;
+
+/// <summary>Compiles the template's sources, and runs its fast tests and its handling of failures.</summary>
+public sealed class TemplateTests
+{
+    private const string Secret = "node 10.0.0.7 has a problem";
+
+    private static readonly Lazy<Assembly> Service = new(() =>
+    {
+        string[] files = ["Program.cs", "Bank.cs", "Problems.cs", "tests/BankTests.cs", "tests/BankSpec.cs"];
+        using var image = new MemoryStream();
+        EmitResult result = ExampleTests.EmptyProject.AddSyntaxTrees(files.Select(file => ExampleTests.Parse(Pages.Read($"{ExampleTests.Template}/{file}")))).Emit(image);
+        Assert.True(result.Success, string.Join<Diagnostic>('\n', result.Diagnostics));
+        return Assembly.Load(image.ToArray());
+    });
+
+    [Theory]
+    [InlineData("Deposits_add_up_and_emit_nothing")]
+    [InlineData("The_bank_survives_crashes_partitions_and_restarts")]
+    [InlineData("The_logs_of_earlier_releases_give_the_same_results")]
+    public void A_test_of_the_template_passes(string test)
+    {
+        Type tests = Service.Value.GetType("BankTests", throwOnError: true)!;
+        Assert.Null(Record.Exception(tests.GetMethod(test)!.CreateDelegate<Action>(Activator.CreateInstance(tests))));
+    }
+
+    [Theory]
+    [InlineData("/fail/TimedOut/true", 504, "\"mayHaveTakenEffect\":true")]
+    [InlineData("/fail/Unavailable/false", 503, "\"mayHaveTakenEffect\":false")]
+    [InlineData("/fail/Unavailable/true", 504, "\"mayHaveTakenEffect\":true")]
+    [InlineData("/fail/Refused/false", 422, "\"status\":422")]
+    [InlineData("/fail/BadRequest/false", 400, "\"status\":400")]
+    [InlineData("/throw", 500, "\"status\":500")]
+    [InlineData("/body", 400, "\"status\":400")]
+    public async Task A_failure_gets_its_status_and_no_details_even_in_development(string path, int status, string member)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" });
+        builder.Logging.ClearProviders();
+        Type problems = Service.Value.GetType("Problems", throwOnError: true)!;
+        problems.GetMethod("AddProblems")!.Invoke(null, [builder.Services]);
+        await using WebApplication app = builder.Build();
+        problems.GetMethod("UseProblems")!.Invoke(null, [app]);
+        app.MapPost("/fail/{outcome}/{mayHave}", void (ResponseOutcome outcome, bool mayHave) => throw new OperationException(new OperationReply(outcome, mayHave) { Detail = Secret }));
+        app.MapPost("/throw", void () => throw new InvalidOperationException(Secret));
+        app.MapPost("/body", (Dictionary<string, int> body) => body.Count);
+        app.Urls.Add("http://127.0.0.1:0");
+        await app.StartAsync();
+
+        using var http = new HttpClient();
+        using var content = new StringContent("{", Encoding.UTF8, "application/json");
+        using HttpResponseMessage response = await http.PostAsync(new Uri(app.Urls.Single() + path), content);
+        string text = await response.Content.ReadAsStringAsync();
+
+        Assert.Equal((status, "application/problem+json"), ((int)response.StatusCode, response.Content.Headers.ContentType?.MediaType));
+        Assert.Contains(member, text, StringComparison.Ordinal);
+        Assert.DoesNotContain(Secret, text, StringComparison.Ordinal);
+        Assert.DoesNotContain("Exception", text, StringComparison.Ordinal);
+    }
+}
