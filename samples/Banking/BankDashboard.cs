@@ -9,7 +9,7 @@ internal static class BankDashboard
 {
     public static async Task<WebApplication> StartAsync(ActorPhysicsClient client)
     {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(PaymentService.WithoutErrorPages);
         builder.Logging.ClearProviders();
         WebApplication app = builder.Build();
         app.Urls.Add("http://127.0.0.1:0");

@@ -21,6 +21,9 @@ internal sealed record PaymentCounts(int Repeated, int Refused);
 /// </summary>
 internal static class PaymentService
 {
+    /// <summary>In the Development environment, ASP.NET Core would send stack traces to callers.</summary>
+    public static WebApplicationOptions WithoutErrorPages => new() { EnvironmentName = "Production" };
+
     public static async Task<int> RunAsync(int port, string database)
     {
         using var store = new SqliteReceiptStore(database);
@@ -32,7 +35,7 @@ internal static class PaymentService
             await first.CommitAsync(CancellationToken.None);
         }
 
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(WithoutErrorPages);
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
         await using WebApplication service = builder.Build();
@@ -69,13 +72,30 @@ internal static class PaymentService
     /// <summary>It does not look whether the payout was made before: that it gets here at all says that it was not.</summary>
     private static async Task PayAsync(HttpContext context)
     {
-        Payout payout = (await JsonSerializer.DeserializeAsync<Payout>(context.Request.Body, cancellationToken: context.RequestAborted))!;
+        if (await ReadPayoutAsync(context) is not { Reference: not null, Account: not null } payout)
+        {
+            await Results.Problem("The body is not a payout.", statusCode: StatusCodes.Status400BadRequest).ExecuteAsync(context);
+            return;
+        }
+
         await using DbCommand insert = Command(context.GetReceiptTransaction(), "INSERT INTO payouts (reference, account, cents) VALUES (@reference, @account, @cents)");
         Add(insert, "reference", payout.Reference);
         Add(insert, "account", payout.Account);
         Add(insert, "cents", payout.Cents);
         await insert.ExecuteNonQueryAsync(context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status201Created;
+    }
+
+    private static async Task<Payout?> ReadPayoutAsync(HttpContext context)
+    {
+        try
+        {
+            return await JsonSerializer.DeserializeAsync<Payout>(context.Request.Body, cancellationToken: context.RequestAborted);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 
     private static DbCommand Command(IReceiptTransaction transaction, string sql)
