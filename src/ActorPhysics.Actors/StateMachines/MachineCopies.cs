@@ -6,12 +6,20 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <summary>Independent copies of a running machine, on which a step can be tried.</summary>
 internal static class MachineCopies
 {
+    /// <summary>Null if the machine has no cheap copies. A fork that is no independent copy is replaced by one that is.</summary>
+    public static IReplicatedStateMachine? Fork(StateMachineDefinition definition, IReplicatedStateMachine machine)
+    {
+        IReplicatedStateMachine? fork = null;
+        bool isSound = definition.Forks.Problem is null && ((fork = (machine as ITransactionalStateMachine)?.Fork()) is null || definition.Forks.Accepts(machine, fork));
+        return isSound ? fork : definition.ForkOnDisk(machine) ?? Restored(definition, machine);
+    }
+
     /// <summary>Null if the machine has no cheap copies, or its Fork throws.</summary>
-    public static IReplicatedStateMachine? TryFork(IReplicatedStateMachine machine)
+    public static IReplicatedStateMachine? TryFork(StateMachineDefinition definition, IReplicatedStateMachine machine)
     {
         try
         {
-            return (machine as ITransactionalStateMachine)?.Fork();
+            return Fork(definition, machine);
         }
         catch (Exception fault) when (fault is not InvariantViolationException)
         {

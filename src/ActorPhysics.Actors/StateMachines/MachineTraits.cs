@@ -4,6 +4,9 @@ namespace ActorPhysics.Actors.StateMachines;
 internal interface IMachineWrapper
 {
     MachineTraits Traits { get; }
+
+    /// <summary>The user's own object.</summary>
+    object Instance => this;
 }
 
 /// <summary>A machine's optional interfaces at the level of bytes; null for one that it does not implement.</summary>

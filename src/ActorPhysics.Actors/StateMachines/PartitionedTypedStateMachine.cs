@@ -17,6 +17,8 @@ internal sealed class PartitionedTypedStateMachine<TCommand, TResult, TQuery, TA
 
     public MachineTraits Traits => _whole.Traits;
 
+    public object Instance => machine;
+
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) => _whole.Apply(context, command, result);
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) => _whole.Query(query, answer);

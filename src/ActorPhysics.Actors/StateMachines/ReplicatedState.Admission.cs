@@ -17,7 +17,8 @@ public sealed partial class ReplicatedState
 
     private MachineTraits Traits => _traits ??= MachineTraits.Of(_machine);
 
-    internal bool IsCanonical => !IsLogOnly && Traits.IsCanonical;
+    /// <summary>Whether replicas may be able to compare this state; <see cref="Inspection.StateContent"/> has the last word.</summary>
+    internal bool IsComparable => !IsLogOnly && (Traits.IsCanonical || Definition.CreateOnStore is not null || Definition.Verifier.UsesJson);
 
     /// <summary>The machine's own estimate, plus the ranges in transit; null if it gives none or throws. The size of a snapshot then stands in.</summary>
     internal long? SizeBytes

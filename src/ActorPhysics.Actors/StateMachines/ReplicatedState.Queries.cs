@@ -32,7 +32,7 @@ public sealed partial class ReplicatedState
                 return QueryOutcome.KeyLocked;
             }
 
-            return _machine.Query(query, answer) == MachineOutcome.Done ? QueryOutcome.Answered : QueryOutcome.Refused;
+            return CheckedQuery(query, answer) == MachineOutcome.Done ? QueryOutcome.Answered : QueryOutcome.Refused;
         }
         catch (Exception fault) when (fault is not InvariantViolationException)
         {

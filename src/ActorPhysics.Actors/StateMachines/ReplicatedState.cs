@@ -81,7 +81,7 @@ public sealed partial class ReplicatedState
         Digest = digest;
         _keys = keys;
         _parts = parts;
-        _past = new RecentPast(machine);
+        _past = new RecentPast(definition, machine);
         _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts.Version, parts.Writes, TakeEffects) : null;
     }
 
@@ -236,7 +236,7 @@ public sealed partial class ReplicatedState
         RequireSound();
         return new ReplicatedStateCapture(
             Definition, Applied, Digest, _sessions.Capture(), Definition.Verifier.Capture(_machine), _keys?.Capture(), _parts.Capture(), configuration)
-        { IsLogOnly = IsLogOnly };
+        { IsLogOnly = IsLogOnly, Fields = Definition.Verifier.Sample(_machine) };
     }
 
     /// <summary>Hashes the state here and now. It walks the whole state: for a large one, hash a capture on another thread.</summary>

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
@@ -54,6 +55,9 @@ public sealed class ReplicatedStateCapture : IDisposable
     internal KeyDeskCapture? Keys { get; }
     internal CapturedParts Parts { get; }
 
+    /// <summary>The machine's fields that the capture may lack; null if there are none.</summary>
+    internal FieldSample? Fields { get; init; }
+
     /// <summary>Set when a state on disk is captured for a snapshot.</summary>
     internal StateDatabase.PendingCheckpoint? Checkpoint { get; set; }
 
@@ -95,10 +99,10 @@ public sealed class ReplicatedStateCapture : IDisposable
     {
         if (!Definition.VerifiesSnapshots || IsLogOnly)
         {
-            return static () => { };
+            return () => Definition.Verifier.RequireNoSureLoss(Fields, isOnDisk: Definition.Disk is not null);
         }
 
-        _machine = Definition.Verifier.Verified(_machine);
+        _machine = Definition.Verifier.Verified(_machine, Fields);
         return () => _machine.WriteTo(Stream.Null);
     }
 

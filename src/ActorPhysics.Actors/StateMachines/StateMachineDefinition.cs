@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -34,7 +35,8 @@ public sealed class StateMachineDefinition
         FactoryToInspect = create;
         _isPartitioned = new Lazy<bool>(() => Create() is IPartitionedStateMachine);
         _verifier = new Lazy<SnapshotVerifier>(() => new SnapshotVerifier(
-            name, create, VerifiesSnapshots, VerifiesSnapshots && FactoryToInspect is { } factory ? InstanceIsolation.ObstacleIn(factory) : null));
+            name, create, VerifiesSnapshots, VerifiesSnapshots && FactoryToInspect is { } factory ? InstanceIsolation.ObstacleIn(factory) : null)
+        { ChecksFields = VerifiesSnapshots || CreateOnStore is not null });
     }
 
     public string Name { get; }
@@ -59,6 +61,8 @@ public sealed class StateMachineDefinition
     internal Delegate? FactoryToInspect { get; init; }
 
     internal SnapshotVerifier Verifier => _verifier.Value;
+
+    internal ForkCheck Forks { get; } = new();
 
     /// <summary>Makes an instance on a store; null for a machine that cannot run on disk.</summary>
     internal Func<StateStore, IReplicatedStateMachine>? CreateOnStore { get; init; }

@@ -19,6 +19,8 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
 
     public MachineTraits Traits => MachineTraits.OfTyped(machine, Commands, Queries);
 
+    public object Instance => machine;
+
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         if (!Commands.TryTake(command, out TCommand? decoded, out string? refusal))

@@ -14,17 +14,24 @@ internal sealed class StoreCapture(StateStore frozen, byte[] from, byte[] to, Fu
 
     public void WriteTo(Stream output)
     {
+        ForEach((key, value) =>
+        {
+            WriteHead(output, key.Length, value.Length);
+            output.Write(key);
+            output.Write(value);
+        });
+        WriteHead(output, End, 0);
+    }
+
+    public void ForEach(Action<ReadOnlySpan<byte>, ReadOnlySpan<byte>> each)
+    {
         for (StoreCursor cursor = frozen.Scan(from, to); cursor.MoveNext();)
         {
             if (includes?.Invoke(cursor.Key) ?? true)
             {
-                WriteHead(output, cursor.Key.Length, cursor.Value.Length);
-                output.Write(cursor.Key);
-                output.Write(cursor.Value);
+                each(cursor.Key, cursor.Value);
             }
         }
-
-        WriteHead(output, End, 0);
     }
 
     public void Dispose() => frozen.Release();

@@ -79,7 +79,7 @@ internal sealed record ClusterDiagnosis
         yield return $"{detailed} node(s): disk space, disk speed and links; {survey.Answers.Count(status => status.Evidence?.Certificate is not null)} with TLS: certificate expiry.";
         yield return $"{groups.Length} group(s): leader and quorum, progress of commits and followers, the trim cliff, membership changes, handoffs and transactions.";
         yield return $"{groups.Count(group => group.Replicas.Count(replica => replica.Group.Evidence is not null) > 1)} group(s): that the replicas agree on leaders, committed entries and configurations.";
-        yield return $"{groups.Count(group => SafetyRules.CommonDigests(group).Any())} of {groups.Length} group(s): state digests at one index, which needs a canonical state and a recent digest.";
+        yield return $"{groups.Count(group => StateDifference.CommonDigests(group).Any())} of {groups.Length} group(s): state digests at one index, which needs a comparable state, one build and a recent digest.";
         if (groups.Count(BftRules.AppliesTo) is > 0 and var byzantine)
         {
             yield return $"{byzantine} Byzantine group(s): conflicting signed votes, equal keys and certified checkpoints.";

@@ -101,8 +101,8 @@ internal sealed class DesignCard(HostedGroup group)
     private string Boundaries() =>
         "Each replica keeps trimmed T <= applied A <= committed C <= appended E, and durable D <= E, and stops if that breaks. It recovers them from its snapshot and journal. "
         + (_options.Snapshots.DigestInterval is not { } interval ? "State digests are off."
-            : _state.IsCanonical ? $"Replicas compare state digests every {Text(interval)} per 16 MiB of state."
-            : $"States are not compared, because the machine does not implement {nameof(ICanonicalState)}.");
+            : group.Digests is { IsComparable: true } ? $"Replicas compare state digests every {Text(interval)} per 16 MiB of state, or 1 MiB of JSON."
+            : $"States are not compared, because the capture is neither JSON nor a store, or reads a clock, and the machine does not implement {nameof(ICanonicalState)}.");
 
     private string Retention() =>
         $"The state is kept {(_state.Definition.Disk is null ? "in memory" : "on disk, in RocksDB")}. "

@@ -30,7 +30,7 @@ internal sealed record Finding(string Title, GroupId Group, string Evidence, str
             FailureClass.ZombieSideEffect => ("Zombie side effect", "Undo the effect by hand. Make the receiver check Idempotency-Key and Fencing-Token in the transaction that acts, as FencedReceiver does."),
             FailureClass.ReadAnomaly => ("Read anomaly", "Check the level that the client reads at: a weaker one permits old values. With lease reads, check the clocks against protocol.lease.max-clock-drift."),
             FailureClass.DataLossOnRecovery when diagnosis.Root.Symptom == Symptom.StatesDiverged => ("Data loss on recovery",
-                "Look for a Restore that loses state, or an Apply that is not deterministic. Once that is fixed, replace the replicas that differ with 'actorphysics members'."),
+                "Look for a Restore that loses state, or an Apply that is not deterministic. Once that is fixed, replace the replicas that differ with 'actorphysics members'. See docs/operations/diagnosis.md."),
             FailureClass.DataLossOnRecovery => ("Data loss on recovery", $"Check that the disks honour fsync, and that no node was started from an old copy. {Preserve}"),
             FailureClass.TrimCliff => ("Trim cliff", "Look for snapshot errors in the logs of both nodes. Move the leadership with 'actorphysics transfer', or replace the member with 'actorphysics members'."),
             FailureClass.ReconfigurationSplitBrain => ("Reconfiguration split brain", $"Change no members now. After a forced recovery, stop the members that it left out. {Preserve}"),

@@ -3,6 +3,7 @@ using System.Numerics;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -20,7 +21,8 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
     private const long BytesPerInterval = 16 * 1024 * 1024;
     private const int MaxKept = 4;
 
-    private long _hashedBytes;
+    private WeakReference<ReplicatedState>? _digested;
+    private long _cost;
     private bool _isHashing;
     private LogIndex _lastSeen;
     private LogIndex _lastTaken;
@@ -28,18 +30,26 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
     private MonotonicTime? _takenAt;
 
     /// <summary>Oldest first.</summary>
-    public ImmutableArray<AppliedStateHash> Recent { get; private set; } = [];
+    public ImmutableArray<ReplicaDigest> Recent { get; private set; } = [];
 
     /// <summary>When the digests are next compared with the peers'.</summary>
     public MonotonicTime? CompareAt { get; set; }
 
     /// <summary>The outcome of the last comparison; null if it found no difference.</summary>
-    public string? Divergence { get; set; }
+    public StateDifference? Difference { get; set; }
+
+    /// <summary>Whether the newest digest is compared once more if a peer does not have its own yet.</summary>
+    public bool MayAskAgain { get; set; }
+
+    /// <summary>False once a capture has shown that equal states may have different digests.</summary>
+    public bool IsComparable { get; private set; } = true;
+
+    public string? Divergence => Difference?.ToString();
 
     private ReplicatedState State => replica.Engine.State;
 
     // Powers of two, so that replicas which judge the size differently still share the longer period's entries.
-    private TimeSpan Period => interval * BitOperations.RoundUpToPowerOf2((ulong)(Math.Max(_hashedBytes, replica.Engine.StateBytes) / BytesPerInterval) + 1);
+    private TimeSpan Period => interval * BitOperations.RoundUpToPowerOf2((ulong)(Math.Max(_cost, replica.Engine.StateBytes) / BytesPerInterval) + 1);
 
     public void OnEntryApplied(LogTime before)
     {
@@ -53,6 +63,12 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
 
     public void TakeIfIdle(MonotonicTime now)
     {
+        if (_digested is not null && !_isHashing && !(_digested.TryGetTarget(out ReplicatedState? digested) && digested == State))
+        {
+            // The state was replaced, perhaps to mend it.
+            (_digested, Recent, _lastTaken) = (null, [], default);
+        }
+
         if (State.Applied.Index != _lastSeen)
         {
             (_lastSeen, _idleSince) = (State.Applied.Index, now);
@@ -72,18 +88,20 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
 
     private void Take()
     {
-        if (_isHashing || !State.IsCanonical || replica.Configurations.Newest.Members.Length == 1)
+        if (_isHashing || !IsComparable || !State.IsComparable || replica.Configurations.Newest.Members.Length == 1)
         {
             return;
         }
 
         (_lastTaken, _takenAt, _isHashing) = (State.Applied.Index, node.Loop.Now, true);
+        _digested ??= new(State);
         try
         {
             SnapshotVerifier verifier = State.Definition.Verifier;
+            var content = StateContent.Of(State.Machine);
             IStateCapture capture = verifier.Capture(State.Machine);
-            (ulong Digest, long Bytes) result = default;
-            if (!node.Audit.TryRunAside(cancellation => result = Hash(verifier, capture, cancellation), fault => OnHashed(result, fault)))
+            ContentDigest? result = null;
+            if (!node.Audit.TryRunAside(cancellation => result = Hash(verifier, content, capture, cancellation), fault => OnHashed(result, fault)))
             {
                 capture.Dispose();
             }
@@ -94,24 +112,26 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
         }
     }
 
-    private static (ulong Digest, long Bytes) Hash(SnapshotVerifier verifier, IStateCapture capture, CancellationToken cancellation)
+    private static ContentDigest? Hash(SnapshotVerifier verifier, StateContent content, IStateCapture capture, CancellationToken cancellation)
     {
         using (capture)
         {
             using CaptureScope scope = verifier.Enter();
-            using var output = new DigestStream(cancellation);
-            capture.WriteTo(output);
-            return (output.Digest, output.Length);
+            return content.DigestOf(capture, cancellation);
         }
     }
 
-    private void OnHashed((ulong Digest, long Bytes) result, Exception? fault)
+    private void OnHashed(ContentDigest? result, Exception? fault)
     {
         _isHashing = false;
-        if (fault is null)
+        if (result is { } digest)
         {
-            Recent = [.. Recent.TakeLast(MaxKept - 1), new AppliedStateHash(result.Digest, _lastTaken)];
-            (_hashedBytes, CompareAt) = (result.Bytes, node.Loop.Now);
+            Recent = [.. Recent.TakeLast(MaxKept - 1), new ReplicaDigest(digest.Value, _lastTaken, digest.Basis)];
+            (_cost, CompareAt, MayAskAgain) = (digest.Cost, node.Loop.Now, true);
+        }
+        else if (fault is null)
+        {
+            IsComparable = false;
         }
         else if (fault is InvariantViolationException damage)
         {

@@ -32,7 +32,9 @@ internal static class SafetyRules
             .. pairs.SelectMany(pair => Contradictions(pair.One, pair.Other)),
             .. group.Replicas.SelectMany(BrokenInvariants),
         ];
-        if (DivergenceIn(group) is { } divergence)
+
+        // The nodes know since when.
+        if ((group.Replicas.Select(replica => replica.Group.Divergence).FirstOrDefault(text => text.Length > 0) ?? StateDifference.In(group)?.ToString()) is { } divergence)
         {
             evidence.Add(Seen(Symptom.StatesDiverged, divergence));
         }
@@ -47,22 +49,6 @@ internal static class SafetyRules
             yield return Finding.Of(Symptom.QuorumsApart, group.Id, $"{first.Status.Node} and {second.Status.Node} each lead an incarnation of the group with a quorum of its own").IfLasting();
         }
     }
-
-    /// <summary>The newest index at which digests differ, in words; null if there is none.</summary>
-    public static string? DivergenceIn(GroupView group) => CommonDigests(group)
-        .Where(digests => digests.DistinctBy(each => each.Digest).Skip(1).Any())
-        .OrderByDescending(digests => digests[0].Digest.At)
-        .Select(digests => $"the replicas' states differ at index {digests[0].Digest.At}: "
-            + string.Join(", ", digests.GroupBy(each => each.Digest.Value, each => each.Node).Select(same => $"digest {same.Key:x16} on {string.Join(" and ", same)}")))
-        .FirstOrDefault();
-
-    /// <summary>Digests that must be equal. Different versions may write the same state differently.</summary>
-    public static IEnumerable<(NodeId Node, AppliedStateHash Digest)[]> CommonDigests(GroupView view) =>
-        from replica in view.Replicas
-        from digest in replica.Evidence.Digests
-        group (replica.Status.Node, digest) by (digest.At, replica.Group.Incarnation, replica.Group.SupportedMachineVersion, replica.Node.Software) into same
-        where same.Skip(1).Any()
-        select same.ToArray();
 
     private static IEnumerable<Evidence> RivalLeaders(LocalReplica one, LocalReplica other) =>
         from mine in one.Evidence.Leaders

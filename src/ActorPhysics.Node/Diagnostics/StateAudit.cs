@@ -36,7 +36,7 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
     /// <returns>Null if the replica's state is not compared.</returns>
     public ReplicaDigests? Watch(ReplicaActor replica)
     {
-        if (Interval is not { } interval || !replica.Engine.State.IsCanonical)
+        if (Interval is not { } interval || !replica.Engine.State.IsComparable)
         {
             return null;
         }
@@ -104,11 +104,11 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
     // Every replica asks, so the last one to finish a digest sees all the others.
     private void AskPeers(HostedGroup group, ReplicaDigests digests)
     {
-        digests.CompareAt = digests.Divergence is null ? null : node.Loop.Now + Interval!.Value;
+        digests.CompareAt = digests.Difference is null ? null : node.Loop.Now + Interval!.Value;
         NodeId[] peers = [.. group.Actor!.Configurations.Newest.Members.Select(member => member.Node).Distinct().Where(peer => peer != node.Id)];
         List<NodeStatus> answers = [node.Evidence.AddTo(node.Status.Read(group.Id), group.Id)];
         int open = peers.Length;
-        digests.Divergence = open == 0 ? null : digests.Divergence;
+        digests.Difference = open == 0 ? null : digests.Difference;
         foreach (NodeId peer in peers)
         {
             node.Requests.Ask(peer, group.Id, RequestKind.Status, StatusOperation.EvidenceRequest.Span, RequestTimeout, reply =>
@@ -120,21 +120,33 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
 
                 if (--open == 0)
                 {
-                    Conclude(group, digests, GroupView.AllOf(answers).Select(SafetyRules.DivergenceIn).FirstOrDefault());
+                    Conclude(group, digests, GroupView.AllOf(answers).FirstOrDefault());
                 }
             });
         }
     }
 
-    private void Conclude(HostedGroup group, ReplicaDigests digests, string? divergence)
+    private void Conclude(HostedGroup group, ReplicaDigests digests, GroupView? view)
     {
-        if (divergence is not null && digests.Divergence is null)
+        // Silent peers prove nothing.
+        if (view is not { Replicas.Count: > 1 })
         {
-            LogDiverged(node.Logger, group.Name, divergence);
+            return;
+        }
+
+        StateDifference? found = StateDifference.In(view), known = digests.Difference;
+        digests.Difference = found is null ? null : found with { From = known?.From ?? found.From, Since = known?.Since ?? node.Clock.WallTime };
+        if (found is not null && known is null)
+        {
+            LogDiverged(node.Logger, group.Name, found.ToString());
             digests.CompareAt ??= node.Loop.Now + Interval!.Value;
         }
 
-        digests.Divergence = divergence;
+        // The replica that differs must learn of it too, although it was the first to ask.
+        if (digests is { MayAskAgain: true, Recent: [.., var newest] } && view.Replicas.Any(peer => peer.Evidence.Digests is not [.., var theirs] || theirs.At < newest.At))
+        {
+            (digests.MayAskAgain, digests.CompareAt) = (false, digests.CompareAt ?? node.Loop.Now + (Interval!.Value / 4));
+        }
     }
 
     [LoggerMessage(Level = LogLevel.Error, Message = "Group '{Group}': {Divergence}. Run actorphysics diagnose.")]

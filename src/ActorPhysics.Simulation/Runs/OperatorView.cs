@@ -32,7 +32,7 @@ internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surv
     });
 
     /// <summary>What a node takes when the group is idle at this index.</summary>
-    private static ImmutableArray<AppliedStateHash> DigestsOf(ReplicaActor actor)
+    private static ImmutableArray<ReplicaDigest> DigestsOf(ReplicaActor actor)
     {
         if (actor.IsStopped || !actor.KeepsState)
         {
@@ -42,7 +42,7 @@ internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surv
         using IStateCapture capture = actor.Engine.State.Machine.Capture();
         using var output = new DigestStream(CancellationToken.None);
         capture.WriteTo(output);
-        return [new AppliedStateHash(output.Digest, actor.Progress.Applied.Index)];
+        return [new ReplicaDigest(output.Digest, actor.Progress.Applied.Index)];
     }
 
     private static NodeStatus StatusOf(SimulatedProcess process, SimulationRun run, SimulatedProcess[] all)

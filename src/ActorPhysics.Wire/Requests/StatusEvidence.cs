@@ -67,6 +67,9 @@ internal sealed record CausalEvidence(GroupId Group, string Name, string Problem
     };
 }
 
+/// <summary>The digest of a machine's state at an index. Only digests with the same basis are comparable.</summary>
+internal readonly record struct ReplicaDigest(ulong Value, LogIndex At, ulong Basis = 0);
+
 /// <summary>What a replica adds to its status for a diagnosis. Lists hold the recent items, oldest first.</summary>
 internal sealed record ReplicaEvidence
 {
@@ -83,7 +86,7 @@ internal sealed record ReplicaEvidence
     /// <summary>On a leader, the members that are to get a snapshot.</summary>
     public ImmutableArray<ReplicaId> Reseeding { get; init; } = [];
 
-    public ImmutableArray<AppliedStateHash> Digests { get; init; } = [];
+    public ImmutableArray<ReplicaDigest> Digests { get; init; } = [];
 
     /// <summary>In the config group, the handoffs under way.</summary>
     public ImmutableArray<(GroupId Giver, GroupId Taker, string Stage)> Handoffs { get; init; } = [];
@@ -94,7 +97,7 @@ internal sealed record ReplicaEvidence
         Leaders = [.. message.Leaders.Select(leader => (new LeaderEpoch(leader.Epoch), new ReplicaId(leader.Replica)))],
         Configurations = [.. message.Configurations.Select(each => ConfigurationMapping.TryFromMessage(each, out GroupConfiguration? read, out _) ? read : null).OfType<GroupConfiguration>()],
         Reseeding = [.. message.Reseeding.Select(replica => new ReplicaId(replica))],
-        Digests = [.. message.Digests.Select(digest => new AppliedStateHash(digest.Value, new LogIndex(digest.Index)))],
+        Digests = [.. message.Digests.Select(digest => new ReplicaDigest(digest.Value, new LogIndex(digest.Index), digest.Basis))],
         Handoffs = [.. message.Handoffs.Select(handoff => (new GroupId(handoff.Giver), new GroupId(handoff.Taker), handoff.Stage))],
     };
 
@@ -104,7 +107,7 @@ internal sealed record ReplicaEvidence
         Leaders = { Leaders.Select(known => new Protos.ReplicaEvidence.Types.Leader { Epoch = known.Epoch.Value, Replica = known.Leader.Value }) },
         Configurations = { Configurations.Select(ConfigurationMapping.ToMessage) },
         Reseeding = { Reseeding.Select(replica => replica.Value) },
-        Digests = { Digests.Select(digest => new Protos.ReplicaEvidence.Types.Digest { Value = digest.Value, Index = digest.At.Value }) },
+        Digests = { Digests.Select(digest => new Protos.ReplicaEvidence.Types.Digest { Value = digest.Value, Index = digest.At.Value, Basis = digest.Basis }) },
         Handoffs = { Handoffs.Select(handoff => new Protos.ReplicaEvidence.Types.Handoff { Giver = handoff.Giver.Value, Taker = handoff.Taker.Value, Stage = handoff.Stage }) },
     };
 }

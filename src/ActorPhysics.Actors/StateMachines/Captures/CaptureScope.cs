@@ -29,6 +29,9 @@ internal sealed class CaptureScope : IDisposable
     /// <summary>See <see cref="JsonRules.IsPart"/>.</summary>
     public bool IsPart { get; init; }
 
+    /// <summary>The running machine that is being captured, if the capture is written later.</summary>
+    public IReplicatedStateMachine? Machine { get; init; }
+
     /// <summary>Of the values that were written as JSON.</summary>
     public List<Fingerprint> Fingerprints { get; } = [];
 

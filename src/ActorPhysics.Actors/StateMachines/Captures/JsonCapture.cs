@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -24,6 +25,8 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
             return StateCapture.OfBytes(JsonSerializer.SerializeToUtf8Bytes(state, format.Options));
         }
 
+        // Written later, it would hold the changes of later commands.
+        role = role == ValueRole.ImmutableState && scope?.Machine is { } machine && MachineLayout.CommandsChange(machine, state) ? ValueRole.MutableState : role;
         WrittenJson? now = role == ValueRole.MutableState ? Write(format, state, role, scope) : null;
         return new JsonCapture(() => now ?? Write(format, state, role, scope ?? CaptureScope.Current), (written, reader) => LossIn(format, written, role, reader));
     }
@@ -74,6 +77,9 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
             output.Write(segment.Span);
         }
     }
+
+    /// <summary>The document, for a reader that does not store it.</summary>
+    public ReadOnlySequence<byte> Bytes() => write().Bytes;
 
     public void Dispose()
     {

@@ -12,21 +12,19 @@ internal static class MethodCode
         typeof(OpCodes).GetFields().Select(each => each.GetValue(null)).OfType<OpCode>().ToDictionary(code => code.Value);
 
     /// <summary>The instructions that name a field, a method or a type.</summary>
-    public static IEnumerable<(OpCode Code, MemberInfo Member)> Of(MethodBase method)
+    public static IEnumerable<(OpCode Code, MemberInfo Member)> Of(MethodBase method) =>
+        InstructionsOf(method).Where(each => each.Member is not null).Select(each => (each.Code, each.Member!));
+
+    public static IEnumerable<Instruction> InstructionsOf(MethodBase method)
     {
         byte[] body = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        int at = 0;
-        while (at < body.Length)
+        int end = 0;
+        while (end < body.Length)
         {
-            OpCode code = ByValue[body[at] == 0xFE ? unchecked((short)(0xFE00 | body[at + 1])) : body[at]];
-            at += code.Size;
-            if (code.OperandType is OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineType)
-            {
-                yield return (code, method.Module.ResolveMember(
-                    BitConverter.ToInt32(body, at), method.DeclaringType?.GetGenericArguments(), method.IsGenericMethod ? method.GetGenericArguments() : null)!);
-            }
-
-            at += code.OperandType switch
+            int offset = end;
+            OpCode code = ByValue[body[offset] == 0xFE ? unchecked((short)(0xFE00 | body[offset + 1])) : body[offset]];
+            int at = offset + code.Size;
+            int next = end = at + code.OperandType switch
             {
                 OperandType.InlineNone => 0,
                 OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
@@ -34,6 +32,21 @@ internal static class MethodCode
                 OperandType.InlineI8 or OperandType.InlineR => 8,
                 OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(body, at)),
                 _ => 4,
+            };
+            var instruction = new Instruction(offset, code, Targets: []);
+            yield return code.OperandType switch
+            {
+                OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineType => instruction with
+                {
+                    Member = method.Module.ResolveMember(
+                        BitConverter.ToInt32(body, at), method.DeclaringType?.GetGenericArguments(), method.IsGenericMethod ? method.GetGenericArguments() : null),
+                },
+                OperandType.ShortInlineBrTarget => instruction with { Targets = [next + unchecked((sbyte)body[at])] },
+                OperandType.InlineBrTarget => instruction with { Targets = [next + BitConverter.ToInt32(body, at)] },
+                OperandType.InlineSwitch => instruction with { Targets = [.. Enumerable.Range(1, BitConverter.ToInt32(body, at)).Select(each => next + BitConverter.ToInt32(body, at + (4 * each)))] },
+                OperandType.ShortInlineVar => instruction with { Variable = body[at] },
+                OperandType.InlineVar => instruction with { Variable = BitConverter.ToUInt16(body, at) },
+                _ => instruction with { Variable = code.Name![^1] - '0' },
             };
         }
     }
@@ -47,4 +60,13 @@ internal static class MethodCode
             .Any(each => each.Code == OpCodes.Unbox_Any && each.Member is Type type && (Nullable.GetUnderlyingType(type) ?? type) == typeof(JsonElement)));
         return casts;
     }
+}
+
+/// <param name="Targets">The offsets that it may branch to.</param>
+internal readonly record struct Instruction(int Offset, OpCode Code, int[] Targets)
+{
+    public MemberInfo? Member { get; init; }
+
+    /// <summary>The number of the argument or local variable, if it names one.</summary>
+    public int Variable { get; init; }
 }

@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Reflection;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -16,13 +18,16 @@ internal sealed class SnapshotVerifier
     private readonly string _name;
     private readonly Func<IReplicatedStateMachine> _create;
     private readonly ComparerHints _hints = new();
+    private readonly bool _triesRestore;
     private IReplicatedStateMachine? _unused;
-    private bool _usesJson;
+    private Lazy<FieldSample?> _initialFields;
 
     /// <summary>Tries the initial state, which also shows the state's type and comparers.</summary>
     public SnapshotVerifier(string name, Func<IReplicatedStateMachine> create, bool triesInitialState, string? obstacle)
     {
         (_name, _create, Obstacle) = (name, create, obstacle);
+        _triesRestore = triesInitialState && obstacle is null;
+        _initialFields = new(() => MachineLayout.Attempt(() => FieldSample.Of(create())));
         if (triesInitialState)
         {
             using var scope = new CaptureScope(_hints) { CollectsHints = true };
@@ -30,9 +35,10 @@ internal sealed class SnapshotVerifier
             {
                 IReplicatedStateMachine first = create();
                 _unused = obstacle is null ? null : first;
+                _initialFields = new(FieldSample.Of(first));
                 using IStateCapture capture = first.Capture();
                 Written initial = Write(capture);
-                _usesJson = initial.Fingerprints.Count > 0;
+                UsesJson = initial.Fingerprints.Count > 0;
                 Restorable(initial);
             });
             Problem ??= scope.Problem;
@@ -48,6 +54,12 @@ internal sealed class SnapshotVerifier
     /// <summary>The member of the state's type that JSON cannot restore, with the remedy; null if there is none.</summary>
     public string? Problem { get; private set; }
 
+    /// <summary>Whether the initial state was captured as JSON.</summary>
+    public bool UsesJson { get; private set; }
+
+    /// <summary>Whether a snapshot must also bring back the fields that Capture does not name.</summary>
+    public bool ChecksFields { get; init; }
+
     /// <summary>With an <see cref="Obstacle"/>, the instance that showed the initial state goes to the first replica: verification costs no call of the factory.</summary>
     public IReplicatedStateMachine Create() => Interlocked.Exchange(ref _unused, null) ?? _create();
 
@@ -56,26 +68,42 @@ internal sealed class SnapshotVerifier
     /// <summary>A Capture that throws fails the snapshot and not the replica, so the exception is thrown when the capture is written.</summary>
     public IStateCapture Capture(IReplicatedStateMachine machine)
     {
-        using CaptureScope scope = Enter();
+        using var scope = new CaptureScope(_hints) { Machine = machine };
         try
         {
             return machine.Capture() ?? throw new InvalidOperationException($"Capture of state machine '{_name}' returned null.");
         }
         catch (Exception fault) when (fault is not InvariantViolationException)
         {
-            return new DelegatingCapture(_ => ExceptionDispatchInfo.Throw(fault));
+            return new FailedCapture(fault);
+        }
+    }
+
+    /// <summary>Taken together with a capture that may become a snapshot.</summary>
+    public FieldSample? Sample(IReplicatedStateMachine machine) => ChecksFields ? FieldSample.Of(machine) : null;
+
+    /// <inheritdoc cref="FieldSample.Doubt"/>
+    public FieldInfo? DoubtAbout(IReplicatedStateMachine machine) => Sample(machine)?.Doubt(_initialFields.Value, isRestoreTried: _triesRestore);
+
+    /// <summary>For a machine of which no second instance is made.</summary>
+    /// <exception cref="UnrestorableStateException">A field would be lost.</exception>
+    public void RequireNoSureLoss(FieldSample? fields, bool isOnDisk)
+    {
+        if (fields?.SureLoss(_initialFields.Value, isOnDisk) is { } loss)
+        {
+            throw Unrestorable(new InvalidDataException(loss));
         }
     }
 
     /// <summary>A capture that writes nothing unless it restores, and throws <see cref="UnrestorableStateException"/> otherwise.</summary>
-    public IStateCapture Verified(IStateCapture capture)
+    public IStateCapture Verified(IStateCapture capture, FieldSample? fields = null)
     {
-        var verified = new Lazy<ParcelBytes>(() => Verify(capture));
+        var verified = new Lazy<ParcelBytes>(() => Verify(capture, fields));
         return new DelegatingCapture(output => verified.Value.Picture().WriteTo(output), capture);
     }
 
     /// <summary>What JSON loses of a running machine's state; null if nothing. The replica waits, so only a state with unusual members is restored.</summary>
-    public string? JsonLossIn(IReplicatedStateMachine machine) => !_usesJson ? null : RoundTrip.Attempt(() =>
+    public string? JsonLossIn(IReplicatedStateMachine machine) => !UsesJson ? null : RoundTrip.Attempt(() =>
     {
         using IStateCapture capture = Capture(machine);
         if (Write(capture).Fingerprints.Exists(each => each.MayNeedFields || each.Suspect is not null))
@@ -85,11 +113,11 @@ internal sealed class SnapshotVerifier
         }
     })?.Message;
 
-    private ParcelBytes Verify(IStateCapture capture)
+    private ParcelBytes Verify(IStateCapture capture, FieldSample? fields)
     {
         try
         {
-            return Restorable(Write(capture));
+            return Restorable(Write(capture) with { Fields = fields });
         }
         catch (Exception fault) when (fault is not (UnrestorableStateException or InvariantViolationException or OutOfMemoryException))
         {
@@ -106,6 +134,7 @@ internal sealed class SnapshotVerifier
         if (Obstacle is not null)
         {
             RequireReadsBack(state);
+            RequireNoSureLoss(state.Fields, isOnDisk: false);
             return state.Bytes;
         }
 
@@ -156,7 +185,7 @@ internal sealed class SnapshotVerifier
         }
 
         using IStateCapture again = restored.Capture();
-        if ((expected.DifferenceFrom(Write(again)) ?? (input.AtEnd() ? null : LeftUnread)) is { } difference)
+        if ((expected.DifferenceFrom(Write(again)) ?? (input.AtEnd() ? null : LeftUnread) ?? expected.Fields?.LossIn(FieldSample.Of(restored), _initialFields.Value)) is { } difference)
         {
             throw new InvalidDataException(difference);
         }
@@ -192,6 +221,8 @@ internal sealed class SnapshotVerifier
     /// <param name="IsFullyDescribed">Whether the fingerprints cover all of it. Its bytes may then differ, as a computed property's do that reads the clock.</param>
     private sealed record Written(ParcelBytes Bytes, List<Fingerprint> Fingerprints, List<Func<CaptureScope, string?>> ReadBacks, bool IsFullyDescribed)
     {
+        public FieldSample? Fields { get; init; }
+
         public string? DifferenceFrom(Written copy) =>
             Fingerprints.Zip(copy.Fingerprints).SelectMany(pair => pair.First.LossesIn(pair.Second, Remedy)).FirstOrDefault()
             ?? ((IsFullyDescribed && copy.IsFullyDescribed) || Bytes.Seal == copy.Bytes.Seal ? null

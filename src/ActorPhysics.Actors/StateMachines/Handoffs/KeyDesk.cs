@@ -131,7 +131,7 @@ internal sealed class KeyDesk
 
         try
         {
-            if ((MachineCopies.TryFork(machine) ?? (_definition.Verifier.Obstacle is null ? MachineCopies.Restored(_definition, machine) : null)) is IPartitionedStateMachine copy)
+            if ((MachineCopies.TryFork(_definition, machine) ?? (_definition.Verifier.Obstacle is null ? MachineCopies.Restored(_definition, machine) : null)) is IPartitionedStateMachine copy)
             {
                 using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
                 var parcel = new ParcelBytes();

@@ -7,7 +7,7 @@ namespace ActorPhysics.Actors.StateMachines.Past;
 /// What a state machine was at the <see cref="ReadMoments"/> of the last seconds, as cheap copies of it. It is one replica's own and no part of the replicated state: it
 /// begins when somebody asks for the first time, ends when nobody has asked for a while, and is lost with the process.
 /// </summary>
-internal sealed class RecentPast(IReplicatedStateMachine machine)
+internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedStateMachine machine)
 {
     /// <summary>How long a moment is kept, in log time.</summary>
     public const ulong KeptMs = 10_000;
@@ -43,7 +43,7 @@ internal sealed class RecentPast(IReplicatedStateMachine machine)
 
         if (ReadMoments.AtOrAfter(from) < to)
         {
-            if (MachineCopies.TryFork(machine) is not { } copy)
+            if (MachineCopies.TryFork(definition, machine) is not { } copy)
             {
                 // The next read tries again and reports the failure.
                 Forget();
@@ -87,7 +87,7 @@ internal sealed class RecentPast(IReplicatedStateMachine machine)
             Stretch stretch = _stretches[i];
             if (stretch.From < committed)
             {
-                var later = new Stretch(committed, stretch.Until, ((ITransactionalStateMachine)stretch.Machine).Fork()!);
+                var later = new Stretch(committed, stretch.Until, MachineCopies.Fork(definition, stretch.Machine)!);
                 _stretches[i] = stretch with { Until = committed };
                 _stretches.Insert(i + 1, later);
                 commands(later.Machine);
@@ -110,7 +110,7 @@ internal sealed class RecentPast(IReplicatedStateMachine machine)
     {
         if (!_isKept)
         {
-            if (Copy() is null)
+            if (MachineCopies.Fork(definition, machine) is null)
             {
                 return false;
             }
@@ -125,6 +125,4 @@ internal sealed class RecentPast(IReplicatedStateMachine machine)
 
     /// <summary>The machine as it was at a moment; null when that moment is not kept. It is before the log's time, so nothing more will happen in it but the end of transactions.</summary>
     public IReplicatedStateMachine? At(LogTime moment) => moment < _since ? null : _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until)?.Machine;
-
-    private IReplicatedStateMachine? Copy() => (machine as ITransactionalStateMachine)?.Fork();
 }

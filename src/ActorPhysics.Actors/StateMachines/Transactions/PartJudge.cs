@@ -257,7 +257,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         }
     }
 
-    private IReplicatedStateMachine Fork() => MachineCopies.TryFork(machine) ?? definition.ForkOnDisk(machine) ?? MachineCopies.Restored(definition, machine);
+    private IReplicatedStateMachine Fork() => MachineCopies.TryFork(definition, machine) ?? definition.ForkOnDisk(machine) ?? MachineCopies.Restored(definition, machine);
 
     /// <summary>Leaves the result in the room; nothing if it cannot be encoded.</summary>
     private MachineOutcome Run(IReplicatedStateMachine target, in ApplyContext context, ReadOnlySpan<byte> command, out string? objection)

@@ -1,0 +1,52 @@
+using System.Numerics;
+using System.Reflection;
+
+namespace ActorPhysics.Actors.StateMachines.Inspection;
+
+/// <summary>Checks each fork of one definition's machines before anything is applied to it. After one bad fork none is trusted.</summary>
+internal sealed class ForkCheck
+{
+    // A shallow copy shares its first items like all others, so most forks get only a glance.
+    private const int GlanceObjects = 256;
+    private const int ThoroughObjects = 20_000;
+    private const int MaxForksBetweenThorough = 1024;
+
+    private long _forks;
+
+    /// <summary>What was wrong with a fork; null while none was.</summary>
+    public string? Problem { get; private set; }
+
+    public bool Accepts(IReplicatedStateMachine machine, IReplicatedStateMachine fork)
+    {
+        (object original, object copy) = (MachineLayout.InstanceOf(machine), MachineLayout.InstanceOf(fork));
+        string? problem = ReferenceEquals(original, copy) ? "returns the machine itself"
+            : original.GetType() == copy.GetType() && MachineLayout.Of(machine) is { } layout ? MachineLayout.Attempt(() => Compare(layout, original, copy))
+            : null;
+        if (problem is not null)
+        {
+            Problem ??= problem;
+        }
+
+        return problem is null;
+    }
+
+    private static bool Differ(object? one, object? other, int maxObjects)
+    {
+        (GraphWalk first, GraphWalk second) = (new(maxObjects), new(maxObjects));
+        return !ReferenceEquals(one, other) && (GraphWalk.IsBlank(one) != GraphWalk.IsBlank(other)
+            || (one is not StateStore && first.Hash(one) != second.Hash(other) && !(first.IsCut && second.IsCut)));
+    }
+
+    private string? Compare(MachineLayout layout, object original, object copy)
+    {
+        long forks = Interlocked.Increment(ref _forks);
+        int maxObjects = BitOperations.IsPow2(forks) || forks % MaxForksBetweenThorough == 0 ? ThoroughObjects : GlanceObjects;
+        if (layout.SharedBetween(original, layout.State.Select(field => field.GetValue(copy)), maxObjects) is { } shared)
+        {
+            return $"shares {shared} with the original";
+        }
+
+        FieldInfo? lost = Array.Find(layout.State, field => Differ(field.GetValue(original), field.GetValue(copy), maxObjects));
+        return lost is null ? null : $"does not copy {StateGraph.PathOf(lost)}";
+    }
+}

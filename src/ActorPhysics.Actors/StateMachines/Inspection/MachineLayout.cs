@@ -1,0 +1,147 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Actors.StateMachines.Inspection;
+
+/// <summary>What the fields of a user's machine class are for, judged from its code. See docs/design/state-checks.md.</summary>
+internal sealed class MachineLayout
+{
+    private const int MaxCapturedObjects = 20_000;
+
+    private static readonly ConcurrentDictionary<Type, Lazy<MachineLayout?>> ByType = new();
+
+    private readonly Type[]? _mutatedTypes;
+
+    private MachineLayout(Type type)
+    {
+        var numbers = new FieldNumbers();
+        Type contract = TypeShape.Lineage(type).FirstOrDefault(each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(StateMachine<,,,>)) ?? typeof(IReplicatedStateMachine);
+        FieldFlow FlowOf(string name) => FieldFlow.Of(type, numbers, [FieldFlow.Resolve(contract.GetMethod(name)!, type)!]);
+        (FieldFlow apply, FieldFlow query, FieldFlow capture, FieldFlow restore) = (FlowOf("Apply"), FlowOf("Query"), FlowOf("Capture"), FlowOf("Restore"));
+        FieldFlow constructors = FieldFlow.Of(type, numbers, type.GetConstructors(TypeShape.Declared));
+        FieldFlow moves = FieldFlow.Of(type, numbers, type.GetMethods(TypeShape.Declared).Where(each => each.Name.EndsWith("Partition", StringComparison.Ordinal) || each.Name.EndsWith("Absorb", StringComparison.Ordinal)));
+
+        FieldInfo[] own = StateGraph.Of(type).Fields;
+        FieldSet all = numbers.Of(own);
+
+        // A machine that hands itself to a serializer names no field.
+        FieldSet captured = capture.Mentioned.Overlaps(all) || (capture.IsComplete && type.GetProperties().Length + type.GetFields().Length == 0) ? capture.Mentioned : all;
+        FieldSet restored = restore.IsComplete && (restore.Mentioned.Overlaps(all) || captured != all) ? restore.Mentioned : all;
+        FieldSet stored = captured & restored;
+        FieldSet services = numbers.Of(own.Where(field => IsService(field, type))) - stored;
+        FieldSet caches = (numbers.Of([.. numbers.All.Where(IsNamedAsCache)]) | query.Written) - (stored & all) - services;
+        FieldSet changing = ((apply.Written | apply.Initialized) - caches - services) | (stored & all);
+        FieldSet read = Influencing(apply.Output | query.Output | (stored & all), changing, [.. apply.Edges, .. query.Edges]) & changing;
+
+        // A query cannot refill what it does not write.
+        FieldSet doubtful = (read & apply.Refilled) - query.Output - stored;
+        FieldInfo[] Those(IEnumerable<FieldInfo> fields, FieldSet set) => [.. fields.Where(field => set.Overlaps(numbers.Of(field)))];
+        FieldInfo[] inner = [.. numbers.All.Where(field => !type.IsAssignableTo(field.DeclaringType) && StateGraph.Of(field.DeclaringType!).Fields.Contains(field))];
+        Type[] projected = [.. Those(inner, capture.Mentioned).Select(field => field.DeclaringType!)];
+
+        State = Those(own, (((captured | restored) - services - caches) & (apply.IsComplete ? apply.Mentioned : all)) | (read - doubtful));
+        Unstored = Those(own, read - doubtful - stored);
+        Unrestored = Those(Unstored, all - restored);
+        Doubtful = Those(own, doubtful);
+        Constructed = Those(own, constructors.Edges.Where(edge => !edge.From.IsEmpty).Aggregate(default(FieldSet), (set, edge) => set | edge.Into));
+        UncapturedMembers = [.. Those(inner, read - doubtful - capture.Mentioned).Where(field => projected.Contains(field.DeclaringType))];
+        QueryMayWrite = !query.IsComplete || query.Writes.Exists(path => !(path & all).Overlaps(all - stored));
+        Queried = [.. Those(own, (stored - capture.Written) & (query.IsComplete ? query.Mentioned : all))
+            .Where(field => query.Written.Overlaps(numbers.Of(field)) || !StateGraph.Of(field.FieldType).IsDeeplyImmutable)];
+        LazyMembers = [.. Those(inner, query.Written).Where(field => IsNamedAsCache(field) || (!field.IsPublic && !field.Name.StartsWith('<')
+            && (!field.FieldType.IsValueType || field.FieldType == typeof(bool) || Nullable.GetUnderlyingType(field.FieldType) is not null) && !field.IsInitOnly))];
+        _mutatedTypes = apply.IsComplete ? [.. apply.MutatedTypes.Union(moves.MutatedTypes)] : null;
+        CaptureVaries = capture.Varies;
+    }
+
+    /// <summary>What a fork must have a copy of.</summary>
+    public FieldInfo[] State { get; }
+
+    /// <summary>Commands change them and results depend on them, but Capture or Restore does not name them.</summary>
+    public FieldInfo[] Unstored { get; }
+
+    /// <summary>Those of <see cref="Unstored"/> that Restore surely leaves alone.</summary>
+    public FieldInfo[] Unrestored { get; }
+
+    /// <summary>As <see cref="Unstored"/>, but filled the way a cache is.</summary>
+    public FieldInfo[] Doubtful { get; }
+
+    /// <summary>Those that a constructor computes from its arguments.</summary>
+    public FieldInfo[] Constructed { get; }
+
+    /// <summary>Fields of the state's objects that results depend on, and that Capture passes over although it takes others of the same object.</summary>
+    public FieldInfo[] UncapturedMembers { get; }
+
+    /// <summary>The stored fields that a query could change.</summary>
+    public FieldInfo[] Queried { get; }
+
+    /// <summary>Private fields of the state's objects that a query fills on demand.</summary>
+    public FieldInfo[] LazyMembers { get; }
+
+    /// <summary>Whether the code of Query shows a write that is not to a cache or a counter.</summary>
+    public bool QueryMayWrite { get; }
+
+    /// <summary>Whether Capture reads a clock or makes an id.</summary>
+    public bool CaptureVaries { get; }
+
+    /// <summary>The user's own object behind a machine.</summary>
+    public static object InstanceOf(IReplicatedStateMachine machine) => (machine as IMachineWrapper)?.Instance ?? machine;
+
+    /// <summary>Null for our own machines, and if the code cannot be read, as under Native AOT.</summary>
+    public static MachineLayout? Of(IReplicatedStateMachine machine) => !RuntimeFeature.IsDynamicCodeSupported ? null
+        : ByType.GetOrAdd(InstanceOf(machine).GetType(), static type => new(() => LibraryCalls.IsOurs(type) ? null : Attempt(() => new MachineLayout(type)))).Value;
+
+    /// <summary>Whether the value holds an object of the machine that commands change in place.</summary>
+    public static bool CommandsChange(IReplicatedStateMachine machine, object? value) => Of(machine) is { } layout
+        && (ReferenceEquals(value, InstanceOf(machine)) || Attempt(() => layout.SharedBetween(InstanceOf(machine), [value], MaxCapturedObjects)) is not null);
+
+    /// <summary>A check that fails has found nothing.</summary>
+    public static T? Attempt<T>(Func<T?> check)
+        where T : class
+    {
+        T? result = null;
+        _ = RoundTrip.Attempt(() => result = check());
+        return result;
+    }
+
+    /// <summary>An object that commands change, and that both the machine and one of the values lead to; null if none was found.</summary>
+    /// <returns>The machine's field that leads to it, and its type.</returns>
+    public string? SharedBetween(object machine, IEnumerable<object?> values, int maxObjects)
+    {
+        if (_mutatedTypes is [])
+        {
+            return null;
+        }
+
+        var holders = new Dictionary<object, FieldInfo>(ReferenceEqualityComparer.Instance);
+        foreach (FieldInfo field in State.Where(each => !StateGraph.Of(each.FieldType).IsDeeplyImmutable))
+        {
+            Walk(field.GetValue(machine), found => _ = _mutatedTypes?.Any(type => type.IsInstanceOfType(found)) != false && found is not Array { Length: 0 } && holders.TryAdd(found, field));
+        }
+
+        string? shared = null;
+        foreach (object? value in holders.Count == 0 ? [] : values)
+        {
+            Walk(value, found => shared ??= holders.TryGetValue(found, out FieldInfo? field) ? $"a {TypeShape.NameOf(found.GetType())} of {StateGraph.PathOf(field)}" : null);
+        }
+
+        return shared;
+
+        void Walk(object? value, Action<object> onMutable) => new GraphWalk(maxObjects) { SkipsImmutable = true, OnMutable = onMutable }.Hash(value);
+    }
+
+    private static bool IsNamedAsCache(FieldInfo field) => field.Name.Contains("cache", StringComparison.OrdinalIgnoreCase) || field.Name.Contains("scratch", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsService(FieldInfo field, Type machine) => field.FieldType is { IsValueType: false } type && type != typeof(string)
+        && ((type.IsInterface && !type.IsAssignableTo(typeof(System.Collections.IEnumerable)))
+            || (TypeShape.Lineage(machine).SelectMany(each => each.GetConstructors()).SelectMany(each => each.GetParameters()).Any(each => each.ParameterType.IsAssignableTo(type))));
+
+    /// <summary>Adds the fields whose values flow into a field of the state that is in the set.</summary>
+    private static FieldSet Influencing(FieldSet set, FieldSet state, (FieldSet From, FieldSet Into)[] edges)
+    {
+        FieldSet more = edges.Where(edge => edge.Into.Overlaps(set & state)).Aggregate(set, (all, edge) => all | (edge.From - edge.Into));
+        return more == set ? set : Influencing(more, state, edges);
+    }
+}

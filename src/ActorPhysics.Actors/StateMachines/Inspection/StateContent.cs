@@ -1,0 +1,157 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using System.IO.Hashing;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Actors.StateMachines.Inspection;
+
+/// <summary>A digest of a captured state.</summary>
+/// <param name="Basis">Only digests with the same basis are comparable. 0 for a built-in machine.</param>
+/// <param name="Cost">The work that it took, in bytes of plain hashing.</param>
+internal readonly record struct ContentDigest(ulong Value, ulong Basis, long Cost);
+
+/// <summary>Digests the captures of one machine class so that equal states get equal digests on every node that runs the same build.</summary>
+internal sealed class StateContent
+{
+    // Writing and parsing JSON is about this much slower than hashing bytes.
+    private const int JsonCostPerByte = 16;
+    private const int MaxDepth = 256;
+
+    private static readonly ConcurrentDictionary<Type, StateContent> ByType = new();
+
+    private readonly ulong _build;
+    private readonly bool _isCanonical;
+    private readonly bool _varies;
+    private readonly Lazy<HashSet<ulong>> _ignoredNames;
+
+    private StateContent(IReplicatedStateMachine machine)
+    {
+        Type type = MachineLayout.InstanceOf(machine).GetType();
+        MachineLayout? layout = MachineLayout.Of(machine);
+        _build = LibraryCalls.IsOurs(type) ? 0 : BuildOf(type);
+        _isCanonical = MachineTraits.Of(machine).IsCanonical;
+        _varies = layout is { CaptureVaries: true };
+        _ignoredNames = new(() =>
+        [
+            .. (MachineLayout.Attempt(() => NamesOutsideState(type, layout).ToArray()) ?? []).Concat(["$id", "$ref", "$comparer"])
+                .SelectMany(name => new[] { name, JsonNamingPolicy.CamelCase.ConvertName(name), JsonNamingPolicy.CamelCase.ConvertName(name.TrimStart('_')) })
+                .Select(name => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(name))),
+        ]);
+    }
+
+    public static StateContent Of(IReplicatedStateMachine machine) => ByType.GetOrAdd(MachineLayout.InstanceOf(machine).GetType(), _ => new StateContent(machine));
+
+    /// <returns>Null if equal states may be captured differently.</returns>
+    public ContentDigest? DigestOf(IStateCapture capture, CancellationToken cancellation)
+    {
+        if (_isCanonical || capture is FailedCapture)
+        {
+            using var output = new DigestStream(cancellation);
+            capture.WriteTo(output);
+            return new(output.Digest, _build, output.Length);
+        }
+
+        return _varies ? null : capture switch
+        {
+            JsonCapture json => OfJson(json.Bytes()),
+            StoreCapture store => OfStore(store, cancellation),
+            _ => null,
+        };
+    }
+
+    private static ulong Mix(ulong one, ulong other) => XxHash3.HashToUInt64(System.Runtime.InteropServices.MemoryMarshal.AsBytes(new ReadOnlySpan<ulong>(in one)), (long)other);
+
+    /// <summary>Another build may write the same state with other members.</summary>
+    private static ulong BuildOf(Type machine)
+    {
+        IEnumerable<Type> types = TypeShape.Lineage(machine).Concat(StateGraph.Of(machine).Fields.Select(field => field.FieldType)).SelectMany(WithArguments);
+        IEnumerable<string> modules = types.Where(type => !LibraryCalls.IsLibrary(type)).Select(type => type.Module).Distinct()
+            .Select(module => MachineLayout.Attempt(() => module.ModuleVersionId.ToString()) ?? $"{module.Assembly.FullName}");
+        return XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(string.Join(' ', modules.Order(StringComparer.Ordinal).Prepend(machine.ToString())))) | 1;
+
+        static IEnumerable<Type> WithArguments(Type type) => type.GenericTypeArguments.SelectMany(WithArguments).Prepend(type);
+    }
+
+    /// <summary>Members that are marked, that a query fills, or that are computed from the clock when they are written.</summary>
+    private static IEnumerable<string> NamesOutsideState(Type machine, MachineLayout? layout) =>
+        (RuntimeFeature.IsDynamicCodeSupported ? StateGraph.TypesIn(machine.Assembly) : []).Where(type => !machine.IsAssignableTo(type))
+            .SelectMany(type => type.GetMembers(TypeShape.Declared)).Where(member => member is FieldInfo or PropertyInfo)
+            .Where(member => member.IsDefined(typeof(NotStateAttribute))
+                || (member is PropertyInfo { CanWrite: false, GetMethod: { } getter } && LibraryCalls.ReadsSurroundings(getter)))
+            .Concat(layout?.LazyMembers ?? []).Select(member => member is FieldInfo field ? StateGraph.NameOf(field) : member.Name);
+
+    private ContentDigest OfJson(ReadOnlySequence<byte> bytes)
+    {
+        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { MaxDepth = MaxDepth });
+        ulong names = 0;
+        reader.Read();
+        return new(Hash(ref reader, ref names), Mix(_build, (ulong)RoundTrip.TrailerOf(bytes).Form), bytes.Length * JsonCostPerByte);
+    }
+
+    /// <summary>A store keeps the bytes that an earlier build wrote on this replica, so stores are comparable only if their values have the same members or lengths.</summary>
+    private ContentDigest OfStore(StoreCapture store, CancellationToken cancellation)
+    {
+        (ulong digest, ulong shape, long bytes) = (0, 0, 0);
+        store.ForEach((key, value) =>
+        {
+            cancellation.ThrowIfCancellationRequested();
+            digest = Mix(XxHash3.HashToUInt64(key, (long)digest), HashOfValue(value, ref shape));
+            bytes += key.Length + (value.Length * (value is [(byte)'{', ..] ? JsonCostPerByte / 2 : 1L));
+        });
+        return new(digest, Mix(_build, shape), bytes);
+    }
+
+    private ulong HashOfValue(ReadOnlySpan<byte> value, ref ulong shape)
+    {
+        if (value is [(byte)'{', (byte)'"', ..] or [(byte)'[', (byte)'{' or (byte)'"', ..])
+        {
+            try
+            {
+                var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = MaxDepth });
+                reader.Read();
+                return Hash(ref reader, ref shape);
+            }
+            catch (JsonException)
+            {
+                // Binary data that begins like JSON.
+            }
+        }
+
+        shape += (ulong)value.Length;
+        return XxHash3.HashToUInt64(value);
+    }
+
+    /// <summary>Ignores the order of members, and of items too: a list may have been made from a set.</summary>
+    /// <param name="names">Gets the hash of each member's name added.</param>
+    private ulong Hash(ref Utf8JsonReader reader, ref ulong names)
+    {
+        ulong sum = (ulong)reader.TokenType;
+        if (reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
+        {
+            return Mix(sum, HashOfToken(reader));
+        }
+
+        while (reader.Read() && reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
+        {
+            ulong name = 0;
+            if (reader.TokenType == JsonTokenType.PropertyName)
+            {
+                names += name = HashOfToken(reader);
+                reader.Read();
+            }
+
+            ulong value = Hash(ref reader, ref names);
+            sum += _ignoredNames.Value.Contains(name) ? 0 : Mix(name, value);
+        }
+
+        return sum;
+
+        static ulong HashOfToken(in Utf8JsonReader at) => XxHash3.HashToUInt64(at.HasValueSequence ? at.ValueSequence.ToArray() : at.ValueSpan);
+    }
+}
