@@ -15,6 +15,8 @@ internal class EmittingMachine(IReplicatedStateMachine machine, int percent) : I
     /// <summary>A typed machine keeps its versions.</summary>
     public MachineTraits Traits => (machine as IMachineWrapper)?.Traits ?? new(Quota: null, Versions: null, IsCanonical: false);
 
+    public object Instance => (machine as IMachineWrapper)?.Instance ?? this;
+
     /// <summary>Of a hundred commands, so many have effects.</summary>
     protected int Percent => percent;
 

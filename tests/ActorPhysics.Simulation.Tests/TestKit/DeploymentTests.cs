@@ -26,6 +26,7 @@ public sealed class DeploymentTests
     [InlineData(typeof(ForkThrows), "no fork yet")]
     [InlineData(typeof(ForkIsEmpty), "A fork has another state")]
     [InlineData(typeof(ForkIsItself), "Fork must return a new instance")]
+    [InlineData(typeof(ForkSharesAList), "on a fork changes the original")]
     [InlineData(typeof(ObjectionComesAfterAChange), "aborted, the state is wrong")]
     [InlineData(typeof(QueryOpensAWallet), "changes the state")]
     [InlineData(typeof(CaptureForgetsAField), "Capture must write every field")]

@@ -126,6 +126,24 @@ internal sealed class ForkIsItself : Wallets
     public override StateMachine<Pay, Paid, CentsOf, long> Fork() => this;
 }
 
+internal sealed class ForkSharesAList : Wallets
+{
+    private List<int> _amounts = [];
+
+    public override Paid Apply(in ApplyContext context, Pay command)
+    {
+        Paid paid = base.Apply(context, command);
+        _amounts.AddRange(paid.IsDone ? [command.Cents] : []);
+        return paid;
+    }
+
+    public override IStateCapture Capture() => StateCapture.JsonNow(new Books(Cents, _amounts));
+
+    public override void Restore(Stream snapshot) => (Cents, _amounts) = StateCapture.ReadJson<Books>(snapshot);
+
+    internal sealed record Books(ImmutableSortedDictionary<string, long> Cents, List<int> Amounts);
+}
+
 internal sealed class ObjectionComesAfterAChange : Wallets
 {
     public override string? ObjectionIn(Paid result) => result.Cents % 3 == 0 ? "too late" : base.ObjectionIn(result);

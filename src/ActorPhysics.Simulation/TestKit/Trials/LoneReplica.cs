@@ -5,6 +5,8 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Simulation.TestKit.Trials;
@@ -65,6 +67,14 @@ internal sealed class LoneReplica(ReplicatedState state)
             applied.Status,
             applied.Status == CommandStatus.ResultTooLarge ? [] : applied.Result.ToArray(),
             [.. state.Outbox.Pending.Values.Where(owed => owed.Number >= firstEffect).Select(owed => new EmittedEffect(owed.Effect.Destination, owed.Effect.OrderingKey, owed.Effect.Payload))]);
+    }
+
+    /// <summary>Answers a query as a node does, and says what the node's own check saw it change; null if nothing.</summary>
+    public string? MistakeOf(DrawnOperation query)
+    {
+        using var answer = new PooledBuffer();
+        state.Query(query.Payload, scope: null, answer);
+        return state.QueryMistake;
     }
 
     /// <summary>Why a leader would not log the command; null if it would.</summary>

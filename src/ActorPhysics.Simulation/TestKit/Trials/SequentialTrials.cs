@@ -47,6 +47,11 @@ internal sealed class SequentialTrials(StateMachineDefinition machine, Script sc
         foreach (Step step in steps)
         {
             DrawnOperation query = random.Pick(script.Queries);
+            if (replica.MistakeOf(query) is { } mistake)
+            {
+                throw new TrialFailedException($"The query {query.Operation} changes the state. {mistake}");
+            }
+
             Outcome answer = replica.Bare.Ask(query);
             RequireSame(replica.Bare.Ask(query), answer, "Asked a second time", query.Operation, $"An answer may depend on the state and the query alone. {QueryAdvice}");
             RequireSameState(replica.Bare, reference, $"The query {query.Operation} changes the state", QueryAdvice);

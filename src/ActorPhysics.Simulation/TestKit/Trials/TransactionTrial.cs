@@ -32,6 +32,11 @@ internal sealed class TransactionTrial(StateMachineDefinition machine, Script sc
             next += part.Length;
             Transact(part, new TransactionPartId(new TransactionId(part[^1].Time, (ulong)next), new PartNumber(0)));
         }
+
+        if (machine.Forks.Problem is { } problem)
+        {
+            throw new TrialFailedException($"Fork {problem}, so a node would copy the whole state for each transaction instead. {ForkAdvice}");
+        }
     }
 
     /// <summary>Calls Fork directly, because the runtime falls back to Capture and Restore where it fails.</summary>
