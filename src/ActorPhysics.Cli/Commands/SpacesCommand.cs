@@ -101,7 +101,7 @@ internal static class SpacesCommand
         var quorum = new Option<SpaceQuorumKind>("--quorum") { Description = "The quorum type: a majority, a number of members (flexible), or a number of zones (domains)." };
         var election = new Option<int?>("--election") { Description = "How many members, or zones, an election needs." };
         var commit = new Option<int?>("--commit") { Description = "How many members, or zones, a commit needs." };
-        var crashStop = new Option<bool>("--crash-stop") { Description = "Acknowledge writes before they are on disk. A replica whose process ends cannot rejoin." };
+        var crashStop = new Option<bool>("--crash-stop") { Description = "Refused: only a group in the settings can be crash-stop." };
         var authority = new Option<string>("--authority")
         {
             Description = "Whether members elect a leader, or the config group assigns a primary. Assigned groups survive f losses with f+1 replicas.",
