@@ -22,15 +22,21 @@ internal sealed class FieldFlow(Type machine, FieldNumbers numbers)
 
     public FieldSet Mentioned { get; set; }
 
-    /// <summary>One set for each write to an existing object, in the order of the code: the field and those through which it was reached.</summary>
-    public List<FieldSet> Writes { get; } = [];
+    /// <summary>Each write to an existing object, in the order of the code: the field with those through which it was reached, and what the value came from.</summary>
+    public List<(FieldSet Path, FieldSet Data)> Writes { get; } = [];
 
-    public FieldSet Written => Writes.Aggregate(default(FieldSet), (all, each) => all | each);
+    public FieldSet Written => Writes.Aggregate(default(FieldSet), (all, each) => all | each.Path);
 
     /// <summary>Set in objects that it creates.</summary>
     public FieldSet Initialized { get; set; }
 
-    /// <summary>Written when a value is found missing, and nothing else with them; or cleared before their first use.</summary>
+    /// <summary>Those of <see cref="Initialized"/> that get more than a constant.</summary>
+    public FieldSet Fed { get; set; }
+
+    /// <summary>The arguments and their members.</summary>
+    public FieldSet Inputs { get; set; } = FieldSet.Arguments | FieldSet.Context;
+
+    /// <summary>Written when a value is found missing, from no input but the key, and nothing else with them; or cleared before their first use.</summary>
     public FieldSet Refilled { get; set; }
 
     /// <summary>Those that a result, an effect or an exception depends on directly.</summary>
@@ -52,7 +58,8 @@ internal sealed class FieldFlow(Type machine, FieldNumbers numbers)
         var flow = new FieldFlow(machine, numbers);
         foreach (MethodBase entry in entries)
         {
-            FlowValue[] arguments = [FlowValue.Existing, .. entry.GetParameters().Select(_ => new FlowValue { Data = FieldSet.Arguments })];
+            FlowValue[] arguments = [FlowValue.Existing, .. entry.GetParameters()
+                .Select(each => new FlowValue { Data = each.ParameterType.GetElementType() == typeof(ApplyContext) ? FieldSet.Context : FieldSet.Arguments })];
             flow.IsComplete &= RoundTrip.Attempt(() => flow.Output = flow.Run(entry, arguments, default).Data | flow.Output) is null;
         }
 

@@ -9,6 +9,9 @@ internal readonly record struct FieldSet(BigInteger Bits)
     /// <summary>No field: stands for the arguments of the method that is inspected.</summary>
     public static FieldSet Arguments => new(BigInteger.One);
 
+    /// <summary>No field: stands for the command's place and time.</summary>
+    public static FieldSet Context => new(2);
+
     public bool IsEmpty => Bits.IsZero;
 
     public static FieldSet operator |(FieldSet left, FieldSet right) => new(left.Bits | right.Bits);
@@ -27,7 +30,7 @@ internal sealed class FieldNumbers
 
     public IEnumerable<FieldInfo> All => _sets.Keys;
 
-    public FieldSet Of(FieldInfo field) => _sets.TryGetValue(field, out FieldSet set) ? set : _sets[field] = new FieldSet(BigInteger.One << (_sets.Count + 1));
+    public FieldSet Of(FieldInfo field) => _sets.TryGetValue(field, out FieldSet set) ? set : _sets[field] = new FieldSet(BigInteger.One << (_sets.Count + 2));
 
     public FieldSet Of(IEnumerable<FieldInfo> fields) => fields.Aggregate(default(FieldSet), (set, field) => set | Of(field));
 }

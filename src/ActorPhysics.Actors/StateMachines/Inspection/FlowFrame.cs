@@ -63,7 +63,8 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
 
             if (flow.Writes.Count > region.FirstWrite)
             {
-                flow.Refilled |= flow.Writes.Skip(region.FirstWrite).Aggregate(region.Condition.Presence, (common, each) => common & each);
+                flow.Refilled |= flow.Writes.Skip(region.FirstWrite).Aggregate(
+                    region.Condition.Presence, (common, write) => (write.Data - region.Condition.Data).Overlaps(flow.Inputs) ? default : common & write.Path);
             }
         }
     }
@@ -183,6 +184,7 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         FieldSet own = LibraryCalls.IsLibrary(field.DeclaringType!) ? default : flow.Numbers.Of(field);
         bool mayBeNull = !field.FieldType.IsValueType || Nullable.GetUnderlyingType(field.FieldType) is not null;
         _stack.Add(new() { Path = owner.Path | own, Data = owner.Data | own, Presence = mayBeNull ? own : default, IsExisting = true });
+        flow.Inputs |= !owner.Data.IsEmpty && (owner.Data - flow.Inputs).IsEmpty ? own : default;
         if (isAddress && owner.IsExisting && !field.IsInitOnly && !flow.Machine.IsAssignableTo(field.DeclaringType))
         {
             flow.MutatedTypes.Add(field.DeclaringType!);
@@ -209,6 +211,7 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         else
         {
             flow.Initialized |= owner.IsExisting ? default : own;
+            flow.Fed |= (value.Data | Control).IsEmpty && !value.IsExisting ? default : own;
             Mutate(owner with { Path = owner.Path | own }, type.IsValueType ? typeof(Array) : type, value.Data);
         }
 
@@ -217,7 +220,7 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
 
     private void Write(FieldSet fields, FieldSet data)
     {
-        flow.Writes.Add(fields);
+        flow.Writes.Add((fields, data));
         flow.Edges.Add((data | Control, fields));
     }
 

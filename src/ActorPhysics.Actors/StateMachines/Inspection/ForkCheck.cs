@@ -41,7 +41,7 @@ internal sealed class ForkCheck
     {
         long forks = Interlocked.Increment(ref _forks);
         int maxObjects = BitOperations.IsPow2(forks) || forks % MaxForksBetweenThorough == 0 ? ThoroughObjects : GlanceObjects;
-        if (layout.SharedBetween(original, layout.State.Select(field => field.GetValue(copy)), maxObjects) is { } shared)
+        if (layout.SharedBetween(original, layout.ValuesIn(copy), maxObjects) is { } shared)
         {
             return $"shares {shared} with the original";
         }

@@ -37,7 +37,7 @@ internal static class LibraryCalls
     public static int ChangedArgument(MethodBase method, int arguments)
     {
         Type owner = method.DeclaringType!;
-        bool isPure = owner == typeof(string) || owner == typeof(Enumerable) || (owner.IsValueType && !owner.IsByRefLike)
+        bool isPure = owner == typeof(string) || owner == typeof(Enumerable) || method.Name == "SetEquals" || (owner.IsValueType && !owner.IsByRefLike)
             || (owner.Namespace == "System.Collections.Immutable" && owner.Name != "Builder");
         return isPure || arguments == 0 || !Mutators.Any(name => method.Name.StartsWith(name, StringComparison.Ordinal)) ? -1
             : method.Name.StartsWith("Copy", StringComparison.Ordinal) ? (arguments == 5 ? 2 : Math.Min(1, arguments - 1))

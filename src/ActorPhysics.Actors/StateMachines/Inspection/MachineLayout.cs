@@ -12,6 +12,7 @@ internal sealed class MachineLayout
 
     private static readonly ConcurrentDictionary<Type, Lazy<MachineLayout?>> ByType = new();
 
+    private readonly FieldInfo[] _changed;
     private readonly Type[]? _mutatedTypes;
 
     private MachineLayout(Type type)
@@ -41,13 +42,14 @@ internal sealed class MachineLayout
         FieldInfo[] inner = [.. numbers.All.Where(field => !type.IsAssignableTo(field.DeclaringType) && StateGraph.Of(field.DeclaringType!).Fields.Contains(field))];
         Type[] projected = [.. Those(inner, capture.Mentioned).Select(field => field.DeclaringType!)];
 
-        State = Those(own, (((captured | restored) - services - caches) & (apply.IsComplete ? apply.Mentioned : all)) | (read - doubtful));
+        State = Those(own, read - doubtful);
+        _changed = Those(own, read | (caches & apply.Written));
         Unstored = Those(own, read - doubtful - stored);
-        Unrestored = Those(Unstored, all - restored);
+        Unrestored = [.. Unstored.Where(field => !restored.Overlaps(numbers.Of(field)) || (!captured.Overlaps(numbers.Of(field)) && GetsOnlyDefaults(field, capture, restore)))];
         Doubtful = Those(own, doubtful);
         Constructed = Those(own, constructors.Edges.Where(edge => !edge.From.IsEmpty).Aggregate(default(FieldSet), (set, edge) => set | edge.Into));
         UncapturedMembers = [.. Those(inner, read - doubtful - capture.Mentioned).Where(field => projected.Contains(field.DeclaringType))];
-        QueryMayWrite = !query.IsComplete || query.Writes.Exists(path => !(path & all).Overlaps(all - stored));
+        QueryMayWrite = !query.IsComplete || query.Writes.Exists(write => !write.Path.Overlaps(all - stored));
         Queried = [.. Those(own, (stored - capture.Written) & (query.IsComplete ? query.Mentioned : all))
             .Where(field => query.Written.Overlaps(numbers.Of(field)) || !StateGraph.Of(field.FieldType).IsDeeplyImmutable)];
         LazyMembers = [.. Those(inner, query.Written).Where(field => IsNamedAsCache(field) || (!field.IsPublic && !field.Name.StartsWith('<')
@@ -62,7 +64,7 @@ internal sealed class MachineLayout
     /// <summary>Commands change them and results depend on them, but Capture or Restore does not name them.</summary>
     public FieldInfo[] Unstored { get; }
 
-    /// <summary>Those of <see cref="Unstored"/> that Restore surely leaves alone.</summary>
+    /// <summary>Those of <see cref="Unstored"/> that Restore surely leaves alone or resets.</summary>
     public FieldInfo[] Unrestored { get; }
 
     /// <summary>As <see cref="Unstored"/>, but filled the way a cache is.</summary>
@@ -106,6 +108,9 @@ internal sealed class MachineLayout
         return result;
     }
 
+    /// <summary>The values of a copy's fields that commands change.</summary>
+    public IEnumerable<object?> ValuesIn(object copy) => _changed.Select(field => field.GetValue(copy));
+
     /// <summary>An object that commands change, and that both the machine and one of the values lead to; null if none was found.</summary>
     /// <returns>The machine's field that leads to it, and its type.</returns>
     public string? SharedBetween(object machine, IEnumerable<object?> values, int maxObjects)
@@ -116,7 +121,7 @@ internal sealed class MachineLayout
         }
 
         var holders = new Dictionary<object, FieldInfo>(ReferenceEqualityComparer.Instance);
-        foreach (FieldInfo field in State.Where(each => !StateGraph.Of(each.FieldType).IsDeeplyImmutable))
+        foreach (FieldInfo field in _changed.Where(each => !StateGraph.Of(each.FieldType).IsDeeplyImmutable))
         {
             Walk(field.GetValue(machine), found => _ = _mutatedTypes?.Any(type => type.IsInstanceOfType(found)) != false && found is not Array { Length: 0 } && holders.TryAdd(found, field));
         }
@@ -130,6 +135,18 @@ internal sealed class MachineLayout
         return shared;
 
         void Walk(object? value, Action<object> onMutable) => new GraphWalk(maxObjects) { SkipsImmutable = true, OnMutable = onMutable }.Hash(value);
+    }
+
+    /// <summary>Whether Restore takes the field from a member of the snapshot that Capture leaves at its default, and from no other.</summary>
+    private static bool GetsOnlyDefaults(FieldInfo field, FieldFlow capture, FieldFlow restore)
+    {
+        FieldNumbers numbers = capture.Numbers;
+        FieldSet sources = restore.Edges.Where(edge => edge.Into.Overlaps(numbers.Of(field))).Aggregate(default(FieldSet), (all, edge) => all | edge.From);
+        Type[] created = [.. numbers.All.Where(each => capture.Initialized.Overlaps(numbers.Of(each))).Select(each => each.DeclaringType!)];
+        FieldSet filled = capture.Fed | (capture.Mentioned - capture.Initialized);
+        return capture.IsComplete && !sources.Overlaps(filled)
+            && numbers.All.Where(member => created.Contains(member.DeclaringType) && !filled.Overlaps(numbers.Of(member))).Any(member =>
+                sources.Overlaps(numbers.Of(member)) || StateGraph.NameOf(member).Equals(StateGraph.NameOf(field).TrimStart('_'), StringComparison.OrdinalIgnoreCase));
     }
 
     private static bool IsNamedAsCache(FieldInfo field) => field.Name.Contains("cache", StringComparison.OrdinalIgnoreCase) || field.Name.Contains("scratch", StringComparison.OrdinalIgnoreCase);

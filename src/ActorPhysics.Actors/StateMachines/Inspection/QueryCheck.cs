@@ -1,19 +1,21 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 
 namespace ActorPhysics.Actors.StateMachines.Inspection;
 
 /// <summary>
-/// Hashes the stored fields of one machine before and after some of its queries. Each query earns credit and each check spends it, so the share of the time is
-/// bounded. A query whose code shows a write earns enough to be checked every time while the state is small.
+/// Hashes the stored fields of one machine before and after its queries. Each query earns credit and each deep hash spends it, which bounds their share of the time.
+/// If the code of Query shows a write, there is more credit, and the other queries get a shallow check.
 /// </summary>
 internal sealed class QueryCheck(object machine, MachineLayout layout)
 {
     private const int MaxObjects = 10_000;
-    private const int LeastCost = 200;
-    private const int MaxCredit = 100_000;
-    private const int CreditIfSuspected = 2000;
+    private const int LeastCost = 100;
 
-    private long _credit = MaxCredit;
+    // In objects visited.
+    private readonly (int Earned, int Max) _allowance = layout.QueryMayWrite ? (4, 1_000_000) : (1, 20_000);
+    private long _debt;
+    private bool _isDeep;
 
     /// <summary>The field that a query has changed; null if none was seen.</summary>
     public FieldInfo? Changed { get; private set; }
@@ -24,37 +26,36 @@ internal sealed class QueryCheck(object machine, MachineLayout layout)
     /// <returns>What to pass to <see cref="End"/>; null if this query is not checked.</returns>
     public ulong?[]? Begin()
     {
-        _credit = Math.Min(MaxCredit, _credit + (layout.QueryMayWrite ? CreditIfSuspected : 1));
-        return Changed is null && _credit > 0 ? Hashes() : null;
+        _debt = Math.Max(0, _debt - _allowance.Earned);
+        _isDeep = _debt < _allowance.Max;
+        return Changed is null && (_isDeep || layout.QueryMayWrite) ? Hashes() : null;
     }
 
     public void End(ulong?[]? before)
     {
-        if (before is not null && Hashes() is { } after)
+        ulong?[]? after = before is null ? null : Hashes();
+        for (int i = 0; i < after?.Length; i++)
         {
             // A field that was null may have been initialized on demand.
-            Changed = layout.Queried.Where((_, index) => before[index] is not null && before[index] != after[index]).FirstOrDefault();
+            Changed ??= before![i] is not null && before[i] != after[i] ? layout.Queried[i] : null;
         }
     }
 
-    private ulong?[]? Hashes()
-    {
-        _credit -= LeastCost;
-        return MachineLayout.Attempt(() => Array.ConvertAll(layout.Queried, Hash));
-    }
+    private ulong?[]? Hashes() => MachineLayout.Attempt(() => Array.ConvertAll(layout.Queried, field => field.GetValue(machine) is { } value ? Hash(value) : (ulong?)null));
 
-    private ulong? Hash(FieldInfo field)
+    private ulong Hash(object value)
     {
-        if (field.GetValue(machine) is not { } value)
+        // A change to an immutable value shows in its identity, however large it is.
+        ulong shallow = value is ValueType or string ? (ulong)value.GetHashCode()
+            : (ulong)RuntimeHelpers.GetHashCode(value) + (ulong)((value as StateStore)?.Revision ?? StateGraph.Of(value.GetType()).CountOf(value));
+        if (!_isDeep)
         {
-            return null;
+            return shallow;
         }
 
         var walk = new GraphWalk(MaxObjects) { OnField = (member, _) => !layout.LazyMembers.Contains(member) };
-        ulong hash = walk.Hash(value);
-        _credit -= walk.Visited * (layout.QueryMayWrite ? 1 : 10);
-
-        // A change to an immutable value beyond the cut shows in its identity.
-        return walk.IsCut && value is not ValueType ? hash ^ (ulong)System.Runtime.CompilerServices.RuntimeHelpers.GetHashCode(value) : hash;
+        ulong deep = walk.Hash(value);
+        _debt += LeastCost + walk.Visited;
+        return walk.IsCut ? deep ^ shallow : deep;
     }
 }

@@ -13,6 +13,9 @@ public sealed class FieldCheckTests
     [InlineData(typeof(ForgetsItsNextId), "_next")]
     [InlineData(typeof(ForgetsWhatItHasSeen), "_seen")]
     [InlineData(typeof(ForgetsItsAnswers), "_answers")]
+    [InlineData(typeof(ForgetsWhoCameFirst), "_first")]
+    [InlineData(typeof(ForgetsItsBids), "_bids")]
+    [InlineData(typeof(RestoresWhatItDoesNotCapture), "_fees")]
     [InlineData(typeof(ForgetsAFlag), "IsFrozen")]
     [InlineData(typeof(ForgetsWhatAnEffectCarries), "_invoice")]
     [InlineData(typeof(ForgetsWhatDecidesLaterState), "_bonus")]
@@ -27,7 +30,6 @@ public sealed class FieldCheckTests
     }
 
     [Theory]
-    [InlineData(typeof(RestoresWhatItDoesNotCapture), "RestoresWhatItDoesNotCapture._fees")]
     [InlineData(typeof(CapturesWhatItDoesNotRestore), "Pair.Fees")]
     [InlineData(typeof(ForgetsAMemberOfItsAccounts), "Account.Payments")]
     public void A_second_instance_shows_what_does_not_come_back(Type machine, string field) =>
@@ -58,12 +60,12 @@ public sealed class FieldCheckTests
     }
 
     [Theory]
-    [InlineData(typeof(OpensAccountsWhenAsked), "Sum.Accounts")]
-    [InlineData(typeof(ChargesForAsking), "ChargesForAsking._accounts")]
-    public void A_query_that_changes_the_state_is_noticed_however_late(Type machine, string field)
+    [InlineData(typeof(OpensAccountsWhenAsked), "Sum.Accounts", 20_000)]
+    [InlineData(typeof(ChargesForAsking), "ChargesForAsking._accounts", 2000)]
+    public void A_query_that_changes_the_state_is_noticed_after_many_that_do_not(Type machine, string field, int harmless)
     {
         Subject subject = Subject.Of(machine).Pay("a", 5);
-        Assert.All(Enumerable.Range(0, 2000), _ => Assert.Equal("5", subject.Ask("a")));
+        Assert.All(Enumerable.Range(0, harmless), _ => Assert.Equal("5", subject.Ask("a")));
         Assert.Null(subject.State.QueryMistake);
 
         subject.Ask("unknown");
@@ -143,6 +145,28 @@ public sealed class FieldCheckTests
             }
 
             return _answers[command.Key] = Add(command);
+        }
+    }
+
+    private sealed class ForgetsWhoCameFirst : Sum
+    {
+        private string? _first;
+
+        public override long Apply(in ApplyContext context, Pay command) => (_first ??= command.Key) == command.Key ? 1 : 0;
+    }
+
+    private sealed class ForgetsItsBids : Sum
+    {
+        private readonly Dictionary<string, long> _bids = [];
+
+        public override long Apply(in ApplyContext context, Pay command)
+        {
+            if (_bids.TryGetValue(command.Key, out long bid))
+            {
+                return bid;
+            }
+
+            return _bids[command.Key] = command.Cents;
         }
     }
 

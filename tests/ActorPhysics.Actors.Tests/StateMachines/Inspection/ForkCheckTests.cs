@@ -17,6 +17,7 @@ public sealed class ForkCheckTests
         { typeof(CopiesShallowly), "shares a Account of Bank.Accounts" },
         { typeof(CopiesNothing), "does not copy Bank.Accounts" },
         { typeof(SharesAnArrayInARecord), "shares a Int64[]" },
+        { typeof(SharesItsCache), "shares a Dictionary<String, Int64> of SharesItsCache._cache" },
         { typeof(CopiesDeeply), null },
         { typeof(CopiesOnWrite), null },
     };
@@ -110,10 +111,21 @@ public sealed class ForkCheckTests
         public override StateMachine<Pay, long, Ask, long> Fork() => new CopiesNothing();
     }
 
-    private sealed class CopiesDeeply : Bank
+    private class CopiesDeeply : Bank
     {
         public override StateMachine<Pay, long, Ask, long> Fork() =>
             new CopiesDeeply { Accounts = new(Accounts.ToDictionary(each => each.Key, each => new Account { Cents = each.Value.Cents }, StringComparer.Ordinal), StringComparer.Ordinal) };
+    }
+
+    private sealed class SharesItsCache : CopiesDeeply
+    {
+        private Dictionary<string, long> _cache = [];
+
+        public override long Apply(in ApplyContext context, Pay command) => base.Apply(context, command) is >= 0 and var cents ? _cache[command.Key] = cents : -1;
+
+        public override long Query(Ask query) => _cache.TryGetValue(query.Key, out long cents) ? cents : base.Query(query);
+
+        public override StateMachine<Pay, long, Ask, long> Fork() => new SharesItsCache { Accounts = ((Bank)base.Fork()).Accounts, _cache = _cache };
     }
 
     private sealed class CapturesLazily : Bank
