@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
@@ -10,6 +11,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
+using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging.Abstractions;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -117,6 +119,15 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     }
 
     public Task KillAsync(int node) => _standalone.Remove(node, out Node? running) ? running.KillAsync() : _akka!.KillAsync(node);
+
+    /// <summary>Stops a node as SIGTERM does.</summary>
+    public async Task StopAsync(int node)
+    {
+        await (_akka is null ? _standalone[node].StopAsync() : global::Akka.Actor.CoordinatedShutdown.Get(_akka[node]).Run(global::Akka.Actor.CoordinatedShutdown.ClrExitReason.Instance));
+        await KillAsync(node);
+    }
+
+    public Task<NodeStatus> StatusAsync(int node) => _akka?[node].GetActorPhysics().GetStatusAsync() ?? _standalone[node].GetStatusAsync();
 
     public long DiskBytesOf(int node)
     {

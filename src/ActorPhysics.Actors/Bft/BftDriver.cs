@@ -84,6 +84,9 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         : !_state.HasCurrentKey ? "signs nothing, because the group has replaced its key. Restart it with the new signing-key and the public-keys file that 'actorphysics keys replace' wrote"
         : $"signs nothing, because it has lost storage: {_state.Standing.Loss}. Give it a new key with 'actorphysics keys replace --member {_state.Self.Value}' (docs/byzantine.md)";
 
+    /// <summary>Whether the member has, at some time in this run, applied all that its group had committed.</summary>
+    public bool HasCaughtUp { get; private set; }
+
     /// <summary>The stable snapshot and the blocks after it.</summary>
     public long SizeBytes => (_state.Stable?.State.LengthBytes ?? 0) + _state.After(_state.StableIndex).Sum(entry => entry.Block.SizeBytes);
 
@@ -327,6 +330,8 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
                 return;
             }
         }
+
+        HasCaughtUp |= Replica.CatchUp is { HasHeardQuorum: true, IsBehind: false } && Executor.State.Applied.Index.Value >= _state.Committed;
     }
 
     private void Run(BftEffect effect)

@@ -61,6 +61,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly MachineTimer? _machineTimer;
     private readonly HaltHandler _halts;
     private readonly QuarantineRequests _quarantines;
+    private readonly CatchUpWatch _catchUp;
     private readonly IReplicaClock _clock;
     private readonly ReplicaLoad? _load;
     private readonly ITransport<LineMessage> _transport;
@@ -87,13 +88,14 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _log = new JournalRecordLog(this, host.Journal, stream, settings.Loop, host.Latency);
         _timers = new LoopTimers(this, settings.Loop);
         _lockTimer = new WakeTimer(this, settings.Loop);
-        var snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
-        var ports = new ReplicaPorts(_log, snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock) { Capacity = replica.Capacity };
+        Snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
+        var ports = new ReplicaPorts(_log, Snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock) { Capacity = replica.Capacity };
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
         _members = recovered.Replica.Configuration;
         Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
+        _catchUp = new CatchUpWatch(_engine);
         _quarantines = new QuarantineRequests(Replica, _engine, host);
         _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
         _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica, new WakeTimer(this, settings.Loop)) : null;
@@ -117,6 +119,10 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>Null if the whole log stays in memory.</summary>
     internal LogPager? Pager { get; }
+
+    internal SnapshotDesk Snapshots { get; }
+
+    internal bool HasCaughtUp => _catchUp.HasCaughtUp;
 
     internal bool IsDiskFull => !IsStopped && _log.IsDiskFull;
 
@@ -299,6 +305,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 // A fresh reading, taken after the bytes were read: a lease promise that began before its heartbeat was sent would end too early.
                 _engine.OnMessage(new MessageArrived(_clock.Now, peer.Message), peer.From);
                 _halts.OnMessage(peer.Message);
+                _catchUp.OnMessage(peer.Message);
                 break;
             case QuarantineMail quarantine:
                 _quarantines.Answer(quarantine);
@@ -371,6 +378,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         }
 
         _halts.Review();
+        _catchUp.Review();
         Pager?.Review();
         _engine.LocalReads?.Retry();
         _load?.SetActive(!IsQuiescent && ConsensusRole is not (LineRole.Starting or LineRole.Retired));

@@ -37,6 +37,10 @@ internal sealed class SnapshotDesk(
     // Damaged or gone: whoever asks for more of it is told so at once, until another was written, or could not be.
     private SnapshotName? _unreadable;
     private volatile bool _isHasty;
+    private volatile RefusedSnapshot? _refused;
+
+    /// <summary>Why this build cannot restore the snapshot that the replica needs from its leader; null if it needs none such.</summary>
+    public string? Refusal => _refused is { } refused && replica.Boundaries.Applied < refused.Index ? refused.Reason : null;
 
     public void Save(ReplicatedStateCapture capture, CaptureSnapshot order)
     {
@@ -63,6 +67,8 @@ internal sealed class SnapshotDesk(
     private static VerifiedStateSnapshot Prove(SnapshotDescription snapshot) =>
         VerifiedStateSnapshot.TryProve(snapshot.Header, snapshot.Header.LengthBytes, snapshot.Header.Checksum, out string? refusal)
         ?? throw new InvalidDataException(refusal);
+
+    private sealed record RefusedSnapshot(LogIndex Index, string Reason);
 
     private abstract class Job(SnapshotDesk desk) : IBackgroundJob
     {
@@ -209,9 +215,17 @@ internal sealed class SnapshotDesk(
             }
 
             ISnapshotReader reader = Desk.OpenForReading(order.Snapshot) ?? throw new InvalidDataException("the snapshot just received cannot be opened");
-            ReplicatedState state = ReplicatedState.RestoreSnapshot(Desk.Machine, reader);
-            Desk._isReadThrough = true;
-            return new PreparedMail(proof, order.Snapshot, state);
+            try
+            {
+                ReplicatedState state = ReplicatedState.RestoreSnapshot(Desk.Machine, reader);
+                Desk._isReadThrough = true;
+                return new PreparedMail(proof, order.Snapshot, state);
+            }
+            catch (InvalidDataException refusal)
+            {
+                Desk._refused = new RefusedSnapshot(order.Snapshot.Position.Index, refusal.Message);
+                throw;
+            }
         }
 
         /// <summary>A witness goes on from the position; the rest of the snapshot need not travel, nor what has come be kept.</summary>

@@ -434,6 +434,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             {
                 // A shard whose machine is missing does not keep the application from starting.
                 _log.Error("{0}: {1}", _settings.Node, misfit.Message);
+                _core.Replicas.LeaveOut(group.Id, replica, misfit.Message);
             }
         }
 

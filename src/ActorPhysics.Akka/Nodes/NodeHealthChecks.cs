@@ -41,9 +41,12 @@ internal static class NodeHealthChecks
             HealthLevel.Healthy => HealthCheckResult.Healthy(),
             HealthLevel.Degraded => HealthCheckResult.Degraded(health.ToString()),
 
-            // Full disks, and groups below min-in-sync, still serve reads.
-            _ when health.Problems.All(problem => problem.Level != HealthLevel.Unhealthy || problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync) => HealthCheckResult.Degraded(health.ToString()),
+            _ when health.Problems.All(LeavesReady) => HealthCheckResult.Degraded(health.ToString()),
             _ => HealthCheckResult.Unhealthy(health.ToString()),
         };
     }
+
+    /// <summary>Full disks, and groups below min-in-sync, still serve reads. A poisoned group would take every node out of service.</summary>
+    private static bool LeavesReady(HealthProblem problem) =>
+        problem.Level != HealthLevel.Unhealthy || problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup;
 }

@@ -147,7 +147,7 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
     public override void ActorFailed(ActorFailure failure)
     {
         // The failure may come about while another actor runs, so the child is woken to notice it.
-        Failure = failure;
+        (Failure, Fault) = (failure, failure.Fault);
         Child?.Tell(Done.Instance, ActorRefs.NoSender);
     }
 

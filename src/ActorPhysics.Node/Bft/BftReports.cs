@@ -37,6 +37,7 @@ internal static class BftReports
             IsConfigurationCommitted = true,
             Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key" : "",
             HighestReplicaHere = member.Stream.Replica,
+            Fitness = member.Fitness,
             SizeBytes = (ulong)(driver?.SizeBytes ?? 0),
             StateBytes = (ulong)member.StateBytes,
             QuotaReached = member.QuotaReached ?? "",

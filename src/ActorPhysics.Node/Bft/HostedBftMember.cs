@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Wire.Bft;
@@ -24,6 +25,7 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
     private readonly SigningKey _key;
     private readonly BirthRecorder _births = new();
     private string _lastWarning = "";
+    private PoisonCheck? _poison;
 
     /// <exception cref="NodeStartException">The keys or the machine cannot be used.</exception>
     public HostedBftMember(NodeCore node, GroupSettings group)
@@ -63,6 +65,11 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
     public BftDriver? Driver { get; private set; }
 
     public string? EndedBecause { get; private set; }
+
+    /// <summary>A member that is barred waits for a new key, whatever its build.</summary>
+    public ReplicaFitness Fitness => EndedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
+        : Driver is { HasCaughtUp: true } or { Bar: not null } ? ReplicaFitness.Fit
+        : ReplicaFitness.CatchingUp;
 
     public Action<Exception?>? OnEnded { get; set; }
 
@@ -171,6 +178,12 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
         BftDriver? ended = Driver;
         (EndedBecause, Driver) = (reason, null);
         ended?.Stop();
+        if (ended is not null && CommandFailure.IsCause(fault))
+        {
+            _poison = new PoisonCheck(_node, Founding, new CommandFailure(Applied: null, ended.HasCaughtUp, ended.HasCaughtUp), isCurrent: _ => true);
+            _poison.Start();
+        }
+
         if (fault is not null || mayRestart)
         {
             LogStopped(_node.Logger, Name, reason);

@@ -32,6 +32,9 @@ internal enum ProblemKind
     SilentGroup,
     Starting,
     Stopped,
+
+    /// <summary>A group has no leader, because a command halted all its replicas.</summary>
+    PoisonedGroup,
     Repairing,
     FullDisk,
     NoRoomOnQuorum,
@@ -52,16 +55,20 @@ public sealed class Health
 
     public HealthLevel Level => Problems.IsEmpty ? HealthLevel.Healthy : Problems[0].Level;
 
-    /// <summary>A node is unhealthy while it starts, while one of its running replicas knows no leader, and if all of its replicas are out of service.</summary>
+    /// <summary>
+    /// A node is unhealthy until it has started and caught up, while one of its running replicas knows no leader, while its build cannot run one of its
+    /// replicas, and if all of them are out of service. A command on which every member of a group has failed only degrades it.
+    /// </summary>
     public static Health OfNode(NodeStatus status)
     {
         ArgumentNullException.ThrowIfNull(status);
         LocalReplica[] replicas = [.. LocalReplica.AllOf(status)];
-        HealthLevel outage = replicas.Any(replica => replica.Outage is null) ? HealthLevel.Degraded : HealthLevel.Unhealthy;
+        bool isAnyFit = replicas.Any(replica => replica.Outage is null || replica.Group.Fitness == ReplicaFitness.Poisoned);
         return new Health(
         [
             .. Starting(status, HealthLevel.Unhealthy),
-            .. Outages(replicas, outage),
+            .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
+            .. Behind(replicas),
             .. Leaderless(replicas, HealthLevel.Unhealthy),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
@@ -93,7 +100,7 @@ public sealed class Health
             .. answers.SelectMany(Shortages),
             .. Divergences(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
-            .. Outages(replicas, HealthLevel.Degraded),
+            .. Outages(replicas, _ => HealthLevel.Degraded),
         ]);
     }
 
@@ -106,7 +113,8 @@ public sealed class Health
     {
         if (group.Leader is null)
         {
-            return [new(HealthLevel.Unhealthy, $"group '{group.Name}' has no leader with a quorum{Because(group.Obstacle)}")];
+            ProblemKind kind = group.Replicas.Any(replica => replica.Group.Fitness == ReplicaFitness.Poisoned) ? ProblemKind.PoisonedGroup : ProblemKind.Other;
+            return [new(HealthLevel.Unhealthy, $"group '{group.Name}' has no leader with a quorum{Because(group.Obstacle)}") { Kind = kind }];
         }
 
         IEnumerable<HealthProblem> problems = Leaderless(group.Replicas, HealthLevel.Degraded).Concat(OutOfSync(group.Leader, HealthLevel.Unhealthy));
@@ -146,9 +154,14 @@ public sealed class Health
         ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups") { Kind = ProblemKind.Starting, Node = status.Node }]
         : [];
 
-    private static IEnumerable<HealthProblem> Outages(IEnumerable<LocalReplica> replicas, HealthLevel level) =>
+    private static IEnumerable<HealthProblem> Outages(IEnumerable<LocalReplica> replicas, Func<LocalReplica, HealthLevel> levelOf) =>
         replicas.Where(replica => replica.Outage is not null)
-            .Select(replica => About(replica, level, replica.Status.Role == ReplicaRole.Repairing ? ProblemKind.Repairing : ProblemKind.Stopped, replica.Outage!));
+            .Select(replica => About(replica, levelOf(replica), replica.Status.Role == ReplicaRole.Repairing ? ProblemKind.Repairing : ProblemKind.Stopped, replica.Outage!));
+
+    /// <summary>Replicas that look sound, and have not shown that this build can apply their log.</summary>
+    private static IEnumerable<HealthProblem> Behind(IEnumerable<LocalReplica> replicas) => replicas
+        .Where(replica => replica is { Outage: null, KnowsLeader: true, Group.Fitness: not ReplicaFitness.Fit })
+        .Select(replica => About(replica, HealthLevel.Unhealthy, ProblemKind.Starting, $"has not caught up: it has applied entry {replica.Status.Applied.Value}"));
 
     private static IEnumerable<HealthProblem> Leaderless(IEnumerable<LocalReplica> replicas, HealthLevel level) =>
         replicas.Where(replica => replica is { Outage: null, KnowsLeader: false }).Select(replica => new HealthProblem(level, $"{replica} has no leader{Because(replica.Group.Obstacle)}"));

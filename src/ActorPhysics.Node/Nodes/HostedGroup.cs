@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
@@ -10,6 +11,7 @@ using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
@@ -17,6 +19,7 @@ namespace ActorPhysics.Hosting.Nodes;
 internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSettings settings) : ISupervisionListener
 {
     private bool _isStarted;
+    private PoisonCheck? _poison;
 
     public NodeCore Node { get; } = node;
 
@@ -45,6 +48,18 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>Why the replica failed or halted; null while it runs.</summary>
     public string? StoppedBecause { get; set; }
+
+    /// <summary>Whether the node had the replica when it started. One that joins later does not make a serving node unready while it catches up.</summary>
+    public bool IsResident { get; set; }
+
+    public ReplicaFitness Fitness =>
+        StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
+        : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
+        : IsResident && Actor is not { HasCaughtUp: true } ? ReplicaFitness.CatchingUp
+        : ReplicaFitness.Fit;
+
+    /// <summary>What the replica's actor failed with; null while it runs.</summary>
+    protected Exception? Fault { get; set; }
 
     /// <summary>Why the replica left its group; null while it is a member.</summary>
     public string? RetiredBecause { get; set; }
@@ -92,7 +107,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
             Mailbox = new MailboxBounds(Node.Options.Limits.MailboxCapacity, PeerReserve: 4096, SignalReserve: 1024),
         };
         var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, queued ?? (IReplicaObserver)observer, Node.Clock) { Latency = Node.Evidence.Journal };
-        Replies = replies;
+        (Replies, Fault) = (replies, null);
         Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
         Digests = Node.Audit.Watch(Actor);
         Node.Control?.Settled(Actor);
@@ -106,6 +121,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public virtual void ActorFailed(ActorFailure failure)
     {
+        Fault = failure.Fault;
         Node.ActorFailed(failure);
         OnStopped(failure.ToString());
     }
@@ -115,10 +131,29 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     {
         StoppedBecause = reason;
         NodeLog.GroupStopped(Node.Logger, Name, reason);
+        _poison = Actor is { } replica && CommandFailureOf(replica) is { } failure
+            ? new PoisonCheck(Node, replica.Configurations.Newest, failure, check => check == _poison && StoppedBecause is not null && Node.Replicas.Find(Id) == this)
+            : null;
+        _poison?.Start();
     }
 
     public abstract void OnRoleChanged(GroupConfiguration configuration, RoleChanged change);
 
     /// <summary>What an operator runs to quarantine an entry.</summary>
     public abstract string QuarantineCommand(LogIndex entry);
+
+    /// <summary>Null if the replica halted or stopped for another reason than a command that may be poisoned.</summary>
+    private CommandFailure? CommandFailureOf(ReplicaActor replica)
+    {
+        if (!replica.IsHalted)
+        {
+            // A replica that stopped at its halt has seen the log grow, so others went on.
+            return replica.Engine.Halt is null && CommandFailure.IsCause(Fault) ? new CommandFailure(Applied: null, replica.HasCaughtUp, replica.HasCaughtUp) : null;
+        }
+
+        LogIndex applied = replica.Boundaries.Applied;
+        InvariantViolationException? fault = replica.Engine.Halt!.Fault;
+        bool isAtCommand = CommandFailure.IsCause(fault) || fault?.Invariant == "EntryDecodable" || replica.Engine.ScanQuarantines().PendingFor(applied.Next) is not null;
+        return isAtCommand ? new CommandFailure(applied, replica.Engine.Stepper.NeverAppliedNext, replica.HasCaughtUp) : null;
+    }
 }

@@ -27,6 +27,8 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     // Orders are repeated, and a refused state machine is logged once per group.
     private readonly HashSet<GroupId> _refused = [];
 
+    private readonly Dictionary<GroupId, (ReplicaId Replica, string Reason)> _leftOut = [];
+
     /// <summary>In the order of their groups.</summary>
     public IReadOnlyCollection<HostedGroup> All => _groups.Values;
 
@@ -72,6 +74,12 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
             group.Open();
         }
     }
+
+    /// <summary>The node starts without one of its <see cref="Residents"/>, because it cannot run it.</summary>
+    public void LeaveOut(GroupId group, ReplicaId replica, string reason) => _leftOut[group] = (replica, reason);
+
+    /// <summary>The replica that was left out, for as long as the node holds it.</summary>
+    public (ReplicaId Replica, string Reason)? LeftOutOf(GroupOrigin group) => _leftOut.TryGetValue(group.Id, out var left) && ResidentOf(group) == left.Replica ? left : null;
 
     /// <summary>Starts a loaded replica in place of the group's present one.</summary>
     public void Replace(HostedGroup group)

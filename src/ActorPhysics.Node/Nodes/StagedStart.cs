@@ -38,6 +38,7 @@ internal sealed class StagedStart(NodeCore node) : ITimerTarget
     public void Begin(MonotonicTime? since)
     {
         (_groups, _since) = ([.. node.Replicas.All], since);
+        Array.ForEach(_groups, group => group.IsResident = true);
         _beganAt = _loggedAt = node.Loop.Now;
         StartMore();
     }

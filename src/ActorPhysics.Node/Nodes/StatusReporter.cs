@@ -69,26 +69,34 @@ internal sealed class StatusReporter(NodeCore node)
             return StatusOf(group, actor, inactive, requester);
         }
 
+        ReplicaFitness fitness = group?.Fitness ?? ReplicaFitness.Fit;
         if (group is not null)
         {
             inactive = inactive.Insert(0, Inactive(group.Replica, group.StoppedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped, group.StoppedBecause ?? ""));
+        }
+        else if (node.Replicas.LeftOutOf(origin) is var (replica, reason))
+        {
+            (inactive, fitness) = (inactive.Insert(0, Inactive(replica, ReplicaRole.Stopped, reason)), ReplicaFitness.Unfit);
         }
 
         // Without a running replica the configuration is unknown.
         return inactive.IsEmpty ? null : new GroupStatus(origin.Id, origin.Founding.Incarnation, origin.Name, default, default, ReplicaId.None, default, "", inactive)
         {
             HighestReplicaHere = node.Replicas.HighestOf(origin.Id),
+            Fitness = fitness,
         };
     }
 
     private GroupStatus StatusOf(HostedGroup group, ReplicaActor actor, ImmutableArray<ReplicaStatus> retired, Requester? requester)
     {
-        GroupStatus status = ReplicaReport.StatusOf(actor, node.Id, group.Name, group.StoppedBecause ?? group.RetiredBecause ?? "");
+        string? refusal = actor.Snapshots.Refusal is { } reason ? $"it cannot restore its leader's snapshot. {reason}" : null;
+        GroupStatus status = ReplicaReport.StatusOf(actor, node.Id, group.Name, group.StoppedBecause ?? group.RetiredBecause ?? refusal ?? "");
         return status with
         {
             Replicas = status.Replicas.AddRange(retired.Where(replica => replica.Replica != actor.Replica)),
             LeaderAddress = node.Directory.TextOf(status.LeaderNode, requester),
             HighestReplicaHere = node.Replicas.HighestOf(status.Group),
+            Fitness = group.Fitness,
             Activity = new((ulong)group.Commands, group.Traffic.Reads, group.Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
             Divergence = group.Digests?.Divergence ?? "",
         };

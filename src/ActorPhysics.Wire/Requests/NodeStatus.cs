@@ -127,6 +127,8 @@ public sealed record GroupStatus(
 
     /// <summary>Null while the replica does not run, and from older nodes.</summary>
     internal GroupActivity? Activity { get; init; }
+
+    internal ReplicaFitness Fitness { get; init; }
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -244,6 +246,7 @@ internal static class StatusMapping
             Assignment = AssignmentMapping.ToMessage(status.Assignment),
             Obstacle = status.Obstacle,
             Activity = status.Activity?.ToMessage(),
+            Fitness = (uint)status.Fitness,
             Divergence = status.Divergence,
             Evidence = status.Evidence?.ToMessage(),
             Design = { status.Design ?? [] },
@@ -276,6 +279,7 @@ internal static class StatusMapping
         Assignment = AssignmentMapping.FromMessage(message.Assignment),
         Obstacle = message.Obstacle,
         Activity = GroupActivity.FromMessage(message.Activity),
+        Fitness = (ReplicaFitness)message.Fitness,
         Divergence = message.Divergence,
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),
         Design = message.Design.Count == 0 ? null : message.Design,
