@@ -70,6 +70,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
         _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
+        CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
     }
 
     public PhysicsSettings Settings { get; }
@@ -245,6 +246,17 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     {
         // The actor may be gone already, when the system did not wait for this.
         await Task.WhenAny(_actor.Ask<Done>(LeaveOffice.Instance, Settings.ShutdownTimeout), _ended.Task).ConfigureAwait(false);
+        return Done.Instance;
+    }
+
+    private async Task<Done> TakeFinalSnapshotsAsync()
+    {
+        if (Started.IsCompletedSuccessfully && StorageFailure is null && !_ended.Task.IsCompleted)
+        {
+            NodeCore core = await AskCoreAsync<NodeCore>((own, answer) => answer(own), Settings.Options.Snapshots.StopTimeout + Nearby).ConfigureAwait(false);
+            await FinalSnapshots.TakeAsync(core, work => _actor.Tell(new AskCore(_ => work()))).ConfigureAwait(false);
+        }
+
         return Done.Instance;
     }
 }

@@ -14,6 +14,7 @@ using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging.Abstractions;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
+using CoordinatedShutdown = Akka.Actor.CoordinatedShutdown;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -123,7 +124,13 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     /// <summary>Stops a node as SIGTERM does.</summary>
     public async Task StopAsync(int node)
     {
-        await (_akka is null ? _standalone[node].StopAsync() : global::Akka.Actor.CoordinatedShutdown.Get(_akka[node]).Run(global::Akka.Actor.CoordinatedShutdown.ClrExitReason.Instance));
+        if (_standalone.Remove(node, out Node? running))
+        {
+            await running.StopAsync();
+            return;
+        }
+
+        await CoordinatedShutdown.Get(SystemOf(node)).Run(CoordinatedShutdown.ClrExitReason.Instance);
         await KillAsync(node);
     }
 

@@ -2,6 +2,7 @@ using System.Numerics;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -46,6 +47,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     private readonly BftPorts _ports;
     private readonly BftJournal _journal;
     private readonly BftSnapshots _snapshots;
+    private readonly BftFinalSnapshot _final;
     private readonly StateTransfer _transfer;
     private readonly PendingReplies _replies;
     private readonly Queue<(BftEffect Effect, JournalSequence After)> _held = new();
@@ -55,6 +57,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     private string? _reportedBar;
     private int _snapshotsInProgress;
     private ulong _trimmed;
+    private bool _isStopping;
     private bool _hasBegun;
     private bool _hasTicked;
     private bool _isScheduled;
@@ -67,8 +70,10 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         var stream = new JournalStreamId(state.Group.Id, GroupFounding.ReplicaOn(state.Self));
         (_state, _ports, _journal, _replies) = (state, ports, new BftJournal(stream, ports.Journal), new PendingReplies(state));
         _snapshots = new BftSnapshots(stream, ports.Snapshots, state.Group, machine);
+        _final = new BftFinalSnapshot(stream, ports.Snapshots, state.Group, machine);
         _transfer = new StateTransfer(this, state, _snapshots);
         Executor = Recover() ?? BlockExecutor.Empty(state.Group, machine);
+        Executor = RestoreFinal() ?? Executor;
         Replica = new BftReplica(state);
     }
 
@@ -100,7 +105,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         SnapshotThrough: new LogIndex(_trimmed));
 
     /// <summary>Inputs are dropped while the disk or the machine is far behind, which bounds memory.</summary>
-    private bool IsBusy => Stall is not null || _held.Count + _state.Effects.Count > MaxHeldEffects || _journal.UnwrittenBytes > _state.Options.MaxPoolBytes;
+    private bool IsBusy => _isStopping || Stall is not null || _held.Count + _state.Effects.Count > MaxHeldEffects || _journal.UnwrittenBytes > _state.Options.MaxPoolBytes;
 
     public void Start() => TimerFired(default, 0);
 
@@ -112,6 +117,33 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
             _replies.GiveUp();
         }
     }
+
+    /// <summary>The node stops: the member takes no more input, and saves its state so that its next build does not apply these blocks again.</summary>
+    public void TakeFinalSnapshot(StopMail order) => Step(() =>
+    {
+        (_isStopping, _lastUrgent) = (true, _journal.Last);
+        string? obstacle = Replica.Checkpoints.DivergedAt > 0 ? "its state is not the one that a quorum signed" : Executor.State.ReasonToReplay();
+        if (obstacle is not null || Executor.State.Applied.Index.Value <= Math.Max(_state.StableIndex, _final.RestoredThrough))
+        {
+            order.Outcome.SetResult(obstacle);
+            return;
+        }
+
+        ReplicatedStateCapture capture = Executor.Capture();
+        Action verify = capture.PrepareVerification();
+        ulong stable = _state.StableIndex;
+        RunBlocking(Save, isSaved => order.Outcome.SetResult(isSaved ? null : "its snapshot failed"));
+
+        void Save()
+        {
+            using (capture)
+            {
+                order.Timeout.ThrowIfCancellationRequested();
+                verify();
+                _final.Save(capture, stable, order.Timeout);
+            }
+        }
+    });
 
     /// <summary>Closes the snapshots in transfer. Call it after <see cref="Stop"/>, on the worker.</summary>
     public void Close()
@@ -267,6 +299,19 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         return restored;
     }
 
+    private BlockExecutor? RestoreFinal()
+    {
+        try
+        {
+            return BuiltInMachines.Contains(Executor.State.Machine) ? null : _final.TryRestore(_state.StableIndex);
+        }
+        catch (InvalidDataException refusal)
+        {
+            _ports.Host.Warn($"this build cannot read the snapshot of the last stop, and applies the blocks again. {refusal.Message}");
+            return null;
+        }
+    }
+
     private void Step(Action input)
     {
         Guard(input);
@@ -362,6 +407,11 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
 
     private void Apply(CommittedBlock entry)
     {
+        if (_isStopping || entry.Block.Index <= Math.Min(_final.RestoredThrough, Executor.State.Applied.Index.Value))
+        {
+            return;
+        }
+
         (long bytes, ulong commands) = (Executor.LogBytes, Executor.Commands);
         Executor.Apply(entry.Block, (request, results) => _replies.Add(request.Digest, entry.Certificate, results));
         _ports.Host.Applied(entry, (int)(Executor.Commands - commands));

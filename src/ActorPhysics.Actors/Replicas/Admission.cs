@@ -63,6 +63,9 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         }
     }
 
+    /// <summary>Whether this build's machine version is not in force yet, or a connected member runs an earlier one.</summary>
+    public bool IsRollingOut => engine.State.AwaitsRaise || MembersWithState.Select(VersionOn).Any(version => version > 0 && version < engine.State.Definition.Version);
+
     private IEnumerable<Member> MembersWithState => engine.Configurations.Newest.Members.Where(member => member.Role != MemberRole.Witness);
 
     private IEnumerable<ReplicaId> PeersWithRoom => _peers.Where(peer => peer.Value.HasRoom).Select(peer => peer.Key);

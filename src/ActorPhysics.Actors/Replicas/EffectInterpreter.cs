@@ -285,6 +285,7 @@ internal sealed class EffectInterpreter(
             Invariant.Require(_results.Count == entry.CommandCount, "EntryDecodable", (at, entry, _results),
                 static x => $"entry {x.at} holds {x._results.Count} commands and says {x.entry.CommandCount}");
             commands += entry.CommandCount;
+            engine.LastCommandEntry = at.Index;
             engine.EntryApplied?.Invoke(before);
             engine.BlockedReads.Retry(State);
             engine.LocalReads?.RetryLocked();

@@ -45,6 +45,11 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
     /// <summary>Whether the last append that was answered found the disk full. It stays true during retries.</summary>
     public bool IsDiskFull { get; private set; }
 
+    /// <summary>The last record that was appended in this run.</summary>
+    public JournalSequence Last { get; private set; }
+
+    public bool IsDurable(JournalSequence record) => !_open.TryPeek(out (JournalSequence First, JournalRecord[] Records) oldest) || oldest.First > record;
+
     public void Append(RecordNumber first, IReadOnlyList<HistoryEvent> records)
     {
         var sequence = new JournalSequence(first.Value);
@@ -77,7 +82,8 @@ internal sealed class JournalRecordLog(ReplicaActor replica, IJournal journal, J
             HandOver(first, records);
         }
 
-        return LastOf((first, records)).Next;
+        Last = LastOf((first, records));
+        return Last.Next;
     }
 
     public void DiscardThrough(RecordNumber through) => journal.DeleteThrough(stream, new JournalSequence(through.Value));

@@ -67,6 +67,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly ITransport<LineMessage> _transport;
     private readonly SortedSet<NodeId> _unreachable = [];
     private GroupConfiguration _members;
+    private FinalSnapshot? _final;
     private bool _doorOpen;
     private bool _waitsToApply;
 
@@ -313,6 +314,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             case RebuiltMail rebuilt:
                 _halts.OnRebuilt(rebuilt);
                 break;
+            case StopMail stop:
+                _final = new FinalSnapshot(this, _log, Loop, stop);
+                break;
             case DoorMail:
                 _doorOpen = false;
                 break;
@@ -379,6 +383,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
         _halts.Review();
         _catchUp.Review();
+        _final?.Review();
         Pager?.Review();
         _engine.LocalReads?.Retry();
         _load?.SetActive(!IsQuiescent && ConsensusRole is not (LineRole.Starting or LineRole.Retired));
@@ -399,6 +404,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     protected override void OnStopped(Exception? fault)
     {
         _load?.SetActive(false);
+        _final?.OnStopped();
         _timers.CancelAll();
         _compactor?.Stop();
         Pager?.Stop();

@@ -172,7 +172,15 @@ public sealed class ReplicaEngine
     }
 
     private bool HasRoom => _ports.Log.AcceptsCommands && !_replica.IsOverloadedBehind(_intake.Commands, _intake.CommandBytes)
-        && !(IsPaused && _intake.IsHalfFull);
+        && !(IsPaused && _intake.IsHalfFull) && !IsClosed;
+
+    /// <summary>Set when the node stops. A leader then logs no more commands of clients, so that none follows its last snapshot.</summary>
+    internal bool IsStopping { get; set; }
+
+    private bool IsClosed => IsStopping && Role == LineRole.Leader;
+
+    /// <summary>The last entry with commands that was applied in this run.</summary>
+    internal LogIndex LastCommandEntry { get; set; }
 
     /// <summary>How many backups hold commands back in the intake. They leave half of it to reads, which a backup needs to finish.</summary>
     internal int Pauses { get; set; }
@@ -260,7 +268,7 @@ public sealed class ReplicaEngine
         {
             // Whoever needs the next leader waits at the door while leadership is handed over, and is then told who it is. Before, he would have to look for it.
             bool waits = _replica.IsHandingOver;
-            _intake.Drain(_ports.Clock.Now, _ports.Clock.WallTime, withCommands: !waits && !IsPaused, withLeaderReads: !waits || Role == LineRole.Leader, _drained);
+            _intake.Drain(_ports.Clock.Now, _ports.Clock.WallTime, withCommands: !waits && !IsPaused && !IsClosed, withLeaderReads: !waits || Role == LineRole.Leader, _drained);
             foreach (LineInput input in _drained)
             {
                 Step(input);

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Founding;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Halting;
@@ -139,19 +140,46 @@ public static class ReplicaRecovery
     private static ReplicatedState RestoreState(
         ReplicaSettings settings, GroupConfiguration founding, RecoveredReplica replica, ISnapshotStore snapshots, List<string> notices)
     {
-        if (replica.Snapshot is not null)
+        if (replica.Snapshot is null)
         {
-            foreach (SnapshotName name in snapshots.List(founding.Group, settings.Self))
-            {
-                if (TryRestore(settings, replica, snapshots, name, notices) is { } state)
-                {
-                    return state;
-                }
-            }
-
-            replica.LoseSnapshot("no snapshot of the replica could be opened");
+            return StateAtBirth(settings, founding);
         }
 
+        // A build that is put back cannot read what its successor wrote at its stop. It goes on from the snapshot before, as if that stop had been a crash.
+        InvalidDataException? refusal = null;
+        foreach (SnapshotName name in snapshots.List(founding.Group, settings.Self))
+        {
+            ReplicatedState? state = null;
+            try
+            {
+                state = TryRestore(settings, replica, snapshots, name, notices);
+            }
+            catch (InvalidDataException fault)
+            {
+                refusal ??= fault;
+                notices.Add($"snapshot {name}: this build cannot read it, and replays the log from an earlier point. {fault.Message}");
+            }
+
+            if (refusal is not null && state is { RestoreWarning: not null })
+            {
+                // The earlier one opens only in part, so it does not show that this build once ran here.
+                state.Close();
+                ExceptionDispatchInfo.Throw(refusal);
+            }
+
+            if (state is not null)
+            {
+                return state;
+            }
+        }
+
+        // Without a version or an earlier snapshot to show that this build is the older one, it may be a new one that has lost a member.
+        if (refusal is not null && (refusal.InnerException is not LaterVersionException || replica.Log.Base.Index > LogIndex.Zero))
+        {
+            ExceptionDispatchInfo.Throw(refusal);
+        }
+
+        replica.LoseSnapshot("no snapshot of the replica could be opened");
         return StateAtBirth(settings, founding);
     }
 
@@ -183,7 +211,7 @@ public static class ReplicaRecovery
         }
     }
 
-    /// <summary>A sound snapshot that cannot be restored is another matter: this program cannot read it, and must not go on without it.</summary>
+    /// <summary>A sound snapshot that cannot be restored is another matter: this program cannot read it, and must not take it for lost.</summary>
     private static bool IsDamaged(ISnapshotStore snapshots, SnapshotName name, List<string> notices)
     {
         using ISnapshotReader? sound = Open(snapshots.Open, name, notices);

@@ -39,16 +39,22 @@ internal sealed class SnapshotDesk(
     private volatile bool _isHasty;
     private volatile RefusedSnapshot? _refused;
 
+    // Canceled when a stopping node waits for snapshots no longer.
+    private CancellationToken _stopTimeout;
+
     /// <summary>Why this build cannot restore the snapshot that the replica needs from its leader; null if it needs none such.</summary>
     public string? Refusal => _refused is { } refused && replica.Boundaries.Applied < refused.Index ? refused.Reason : null;
 
     public void Save(ReplicatedStateCapture capture, CaptureSnapshot order)
     {
-        _isHasty = false;
+        _isHasty = _stopTimeout.CanBeCanceled;
         worker.Start(new SaveJob(this, capture, capture.PrepareVerification(), order), loop);
     }
 
     public void Hasten() => _isHasty = true;
+
+    /// <summary>Writes this and every later snapshot at full speed, and gives them up after <paramref name="timeout"/>.</summary>
+    public void HurryUntil(CancellationToken timeout) => (_stopTimeout, _isHasty) = (timeout, true);
 
     public void Read(ReadSnapshotChunk order) => worker.Start(new ReadJob(this, order), loop);
 
@@ -113,6 +119,7 @@ internal sealed class SnapshotDesk(
         {
             using (capture)
             {
+                Desk._stopTimeout.ThrowIfCancellationRequested();
                 verify();
                 using ISnapshotWriter writer = Desk.NewWriter(order.Position, order.Configuration);
                 capture.SaveTo(writer, Desk.Rest);
@@ -253,6 +260,7 @@ internal sealed class SnapshotDesk(
 
     private void Rest()
     {
+        _stopTimeout.ThrowIfCancellationRequested();
         if (!_isHasty)
         {
             worker.Rest();

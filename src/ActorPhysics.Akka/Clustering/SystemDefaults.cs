@@ -1,4 +1,5 @@
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using Akka.Configuration;
 
@@ -17,10 +18,10 @@ internal static class SystemDefaults
         }
         """;
 
-    /// <summary>Whatever the application has set stays; only its list of roles is extended.</summary>
+    /// <summary>Whatever the application has set stays; only its lists of roles and of shutdown phases are extended.</summary>
     public static Config AddTo(Config application)
     {
-        Config config = application.WithFallback(Remoting);
+        Config config = FinalSnapshotPhase.AddTo(application.WithFallback(Remoting));
 
         // A singleton may load its lease before the node has added the reference file.
         config = config.WithFallback(PhysicsSettings.Reference.GetConfig("akka.coordination").Root.AtKey("coordination").Root.AtKey("akka"));

@@ -20,6 +20,9 @@ namespace ActorPhysics.Hosting.Nodes;
 /// </summary>
 public sealed class Node : IAsyncDisposable, IMonitoredNode
 {
+    // After the final snapshots have timed out: for a thread that is about to give its snapshot up.
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(3);
+
     private readonly NodeOptions _options;
     private readonly StateMachineRegistry _machines;
     private readonly ILogger _logger;
@@ -77,7 +80,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }
     }
 
-    /// <summary>Hands leadership over, says goodbye, flushes and ends. Safe to call more than once.</summary>
+    /// <summary>Hands leadership over, snapshots the application's machines, says goodbye, flushes and ends. Safe to call more than once.</summary>
     public async Task StopAsync()
     {
         if (Interlocked.Exchange(ref _stopping, 1) == 1)
@@ -87,12 +90,26 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         }
 
         NodeLog.Stopping(_logger, _options.OwnNode.Name);
+        bool isInTime = true;
         if (_loop is { } loop)
         {
             await InvokeAsync(loop, () => LeadershipHandover.RunAsync(Core)).Unwrap().ConfigureAwait(false);
+            isInTime = await FinalSnapshots.TakeAsync(Core, work => _ = InvokeAsync(loop, () =>
+            {
+                work();
+                return true;
+            })).ConfigureAwait(false);
         }
 
-        await ReleaseAsync().ConfigureAwait(false);
+        try
+        {
+            await Task.Run(ReleaseAsync).WaitAsync(isInTime ? Timeout.InfiniteTimeSpan : ReleaseTimeout, _time).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            NodeLog.StopAbandoned(_logger);
+        }
+
         NodeLog.Stopped(_logger, _options.OwnNode.Name);
         _ended.TrySetResult();
     }

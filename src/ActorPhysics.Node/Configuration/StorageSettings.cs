@@ -69,4 +69,8 @@ public sealed record SnapshotSettings
     /// <summary>How often replicas compare digests of a state of up to 16 MiB. Larger states are compared less often. Null: never.</summary>
     [Within("100 ms", "30 d")]
     public TimeSpan? DigestInterval { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long an orderly stop waits for the snapshots that spare the next start a replay of the application's machines. Zero: none are taken.</summary>
+    [Within("0 ms", "1 h")]
+    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
 }

@@ -74,6 +74,15 @@ internal static partial class NodeLog
     [LoggerMessage(1040, LogLevel.Information, "The halted replica of group '{Group}' applies its log again")]
     public static partial void GroupResumed(ILogger logger, string group);
 
+    [LoggerMessage(1060, LogLevel.Warning, "Group '{Group}' stops without a final snapshot, so the next start replays its log after entry {Entry}: {Reason}")]
+    public static partial void LeftToReplay(ILogger logger, string group, ulong entry, string reason);
+
+    [LoggerMessage(1061, LogLevel.Warning, "The final snapshots were not finished within {Timeout} (snapshots.stop-timeout)")]
+    public static partial void FinalSnapshotsTimedOut(ILogger logger, TimeSpan timeout);
+
+    [LoggerMessage(1062, LogLevel.Warning, "A state machine's code has not returned. The data folder stays locked until it does, or the process ends")]
+    public static partial void StopAbandoned(ILogger logger);
+
     [LoggerMessage(1012, LogLevel.Information, "The cluster has node {Node} ({Name}) at {Address}")]
     public static partial void NodeLearned(ILogger logger, string node, string name, string address);
 

@@ -1,0 +1,77 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Hosting.Bft;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>The last step of an orderly stop: each replica of an application's machine takes a snapshot, so that the next build has no commands to replay.</summary>
+internal static class FinalSnapshots
+{
+    /// <summary>Ends within <c>snapshots.stop-timeout</c>, also if a machine blocks the loop.</summary>
+    /// <param name="onLoop">Runs something on the node's loop.</param>
+    /// <returns>False if the time ran out, so that a thread may still be in a machine's code.</returns>
+    public static async Task<bool> TakeAsync(NodeCore node, Action<Action> onLoop)
+    {
+        TimeSpan limit = node.Options.Snapshots.StopTimeout;
+        if (limit == TimeSpan.Zero)
+        {
+            return true;
+        }
+
+        using var timeout = new CancellationTokenSource(limit, node.Ports.Time);
+        CancellationToken token = timeout.Token;
+        var ordered = new TaskCompletionSource<List<Order>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        onLoop(() => ordered.SetResult(OrderAll(node, token)));
+        List<Order> orders = [];
+        try
+        {
+            orders = await ordered.Task.WaitAsync(token).ConfigureAwait(false);
+            await Task.WhenAll(orders.Select(order => order.Outcome)).WaitAsync(token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            NodeLog.FinalSnapshotsTimedOut(node.Logger, limit);
+        }
+
+        foreach (Order order in orders)
+        {
+            if ((order.Outcome.IsCompleted ? await order.Outcome.ConfigureAwait(false) : "its snapshot was not finished in time") is { } reason)
+            {
+                NodeLog.LeftToReplay(node.Logger, order.Group, order.SnapshotThrough, reason);
+            }
+        }
+
+        return !token.IsCancellationRequested;
+    }
+
+    private static List<Order> OrderAll(NodeCore node, CancellationToken timeout)
+    {
+        List<Order> orders = [];
+
+        // One worker writes them in turn, and a large state must not use up the time of many small ones.
+        foreach (HostedGroup group in node.Replicas.All.Where(WillReplay).OrderBy(group => group.Actor!.IsStopped ? 0 : group.Actor.Engine.StateBytes))
+        {
+            var mail = new StopMail(timeout);
+            ReplicaActor replica = group.Actor!;
+            orders.Add(new Order(group.Name, replica.Boundaries.SnapshotThrough.Value, replica.IsStopped ? Task.FromResult<string?>("the replica has stopped") : mail.Outcome.Task));
+            replica.Signal(mail);
+        }
+
+        foreach (HostedBftMember member in node.Byzantine.Members().Where(member => member.Driver is { } driver && IsOfApplication(driver.Executor.State)))
+        {
+            var mail = new StopMail(timeout);
+            orders.Add(new Order(member.Name, member.Driver!.Boundaries.SnapshotThrough.Value, mail.Outcome.Task));
+            member.Driver.TakeFinalSnapshot(mail);
+        }
+
+        return orders;
+    }
+
+    /// <summary>A crash-stop replica never runs again.</summary>
+    private static bool WillReplay(HostedGroup group) => group is { Actor: { } replica, RetiredBecause: null, Origin.IsCrashStop: false } && IsOfApplication(replica.Engine.State);
+
+    private static bool IsOfApplication(ReplicatedState state) => !state.IsLogOnly && !BuiltInMachines.Contains(state.Machine);
+
+    private sealed record Order(string Group, ulong SnapshotThrough, Task<string?> Outcome);
+}
