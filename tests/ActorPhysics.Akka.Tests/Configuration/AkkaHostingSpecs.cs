@@ -21,7 +21,7 @@ public sealed class AkkaHostingSpecs
     {
         await using var nodes = new HostedNodes();
         ActorPhysicsOptions options = new ActorPhysicsOptions().AddGroup<Counter>("counter").AddSpace<Surcharge>("fees", shards: 2);
-        IHost host = await nodes.StartAsync(options);
+        IHost host = await nodes.StartAsync(options, "actorphysics.snapshots.stop-timeout = 0 s");
 
         Assert.Equal(new Total(5, 1), await AskAsync<Counter>(host, new Add(5)));
         Assert.Equal(new Total(107, 1), await AskAsync<Surcharge>(host, new Add(7)));

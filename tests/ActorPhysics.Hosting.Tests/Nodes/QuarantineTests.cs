@@ -157,7 +157,8 @@ public sealed class QuarantineTests : IAsyncLifetime
 
     private async Task StartAsync(int nodes, string settings = WordList.Group)
     {
-        _cluster = new TestCluster(nodes, settings, node => WordList.Register(isBuggy: !_isFixed[node]));
+        // The restarts are there to replay the log.
+        _cluster = new TestCluster(nodes, $"{settings}\nsnapshots.stop-timeout = 0 s", node => WordList.Register(isBuggy: !_isFixed[node]));
         await _cluster.StartAsync();
         _client = await _cluster.ConnectAsync();
         await Words.ApplyAsync("a");

@@ -15,7 +15,7 @@ spec:
       labels: { app: bank }
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 60  # a stop hands leadership over and takes snapshots
       securityContext: { runAsNonRoot: true, fsGroup: 1654 }
       affinity:
         podAntiAffinity:
@@ -49,7 +49,7 @@ spec:
             httpGet: { path: /healthz, port: http }
             timeoutSeconds: 10
             failureThreshold: 6
-          readinessProbe:
+          readinessProbe:         # stops a rollout at the first pod that cannot run its replicas
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
