@@ -2,11 +2,16 @@ using ActorPhysics.Actors.StateMachines;
 
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
-/// <summary>The entry point of this assembly as a child process. Arguments: host, settings, machine version.</summary>
+/// <summary>The entry point of this assembly as a child process. Arguments: host, settings, and the machine version or release.</summary>
 internal static class CurrentNode
 {
-    public static Task Main(string[] args) => LoadedNode.RunAsync(
-        args[0], args[1], machines => _ = args[2] == "1" ? machines.Add("tally", () => new Tally()) : machines.Add("tally", () => new TallyV2(), version: 2));
+    public static Task Main(string[] args) => args[2] switch
+    {
+        "first" => IdleNode.RunAsync(args[1], FirstRelease.Register),
+        "second" => IdleNode.RunAsync(args[1], SecondRelease.Register),
+        "1" => LoadedNode.RunAsync(args[0], args[1], machines => machines.Add("tally", () => new Tally())),
+        _ => LoadedNode.RunAsync(args[0], args[1], machines => machines.Add("tally", () => new TallyV2(), version: 2)),
+    };
 
     private sealed class TallyV2 : Tally, IVersioned<string, NoQuery>
     {
