@@ -2,12 +2,14 @@ using System.Security.Cryptography;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
 
 namespace ActorPhysics.Actors.Bft;
 
 /// <summary>A member's snapshots. All of it streams and blocks, so it runs on the worker.</summary>
+/// <remarks>Members of all releases must write the same content, so its <see cref="StrictMark"/> is the header of the stored file.</remarks>
 internal sealed class BftSnapshots(JournalStreamId stream, ISnapshotStore store, BftGroup group, StateMachineDefinition machine)
 {
     private readonly Dictionary<NodeId, ISnapshotReader> _uploads = [];
@@ -23,7 +25,7 @@ internal sealed class BftSnapshots(JournalStreamId stream, ISnapshotStore store,
             CloseDownload();
         }
 
-        using ISnapshotWriter writer = store.Create(NameOf(view, index), header: default);
+        using ISnapshotWriter writer = store.Create(NameOf(view, index), machine.Verifier.Mark.ToBytes());
         using var hash = SHA256.Create();
         using (var output = new CryptoStream(new SnapshotOutput(writer), hash, CryptoStreamMode.Write))
         {
@@ -44,7 +46,8 @@ internal sealed class BftSnapshots(JournalStreamId stream, ISnapshotStore store,
             return null;
         }
 
-        return BlockExecutor.Restore(group, machine, new SnapshotInput(reader));
+        ReadOnlyMemory<byte> header = reader.Header;
+        return BlockExecutor.Restore(group, machine, new SnapshotInput(reader), StrictMark.TakeFrom(ref header));
     }
 
     /// <summary>A peer's snapshot stays open between chunks, so a newer checkpoint does not break its transfer.</summary>
@@ -77,7 +80,7 @@ internal sealed class BftSnapshots(JournalStreamId stream, ISnapshotStore store,
         if (chunk.Offset == 0)
         {
             CloseDownload();
-            _download = store.Create(NameOf(certified), header: default);
+            _download = store.Create(NameOf(certified), StrictMark.OfUnknownWriter.ToBytes());
         }
 
         _download?.Write(chunk.Content.Span);

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.Sessions;
@@ -34,8 +35,8 @@ internal sealed class BlockExecutor(BftGroup group, ReplicatedState state, long 
 
     public static BlockExecutor Empty(BftGroup group, StateMachineDefinition machine) => new(group, new ReplicatedState(machine, group.Id, SessionLimits.Default), 0);
 
-    public static BlockExecutor Restore(BftGroup group, StateMachineDefinition machine, Stream snapshot) =>
-        new(group, ReplicatedState.Restore(machine, snapshot, out ReadOnlyMemory<byte> trailer), BinaryPrimitives.ReadInt64LittleEndian(trailer.Span));
+    public static BlockExecutor Restore(BftGroup group, StateMachineDefinition machine, Stream snapshot, StrictMark? mark = null) =>
+        new(group, ReplicatedStateFormat.Read(machine, snapshot, out ReadOnlyMemory<byte> trailer, mark: mark), BinaryPrimitives.ReadInt64LittleEndian(trailer.Span));
 
     public ReplicatedStateCapture Capture()
     {

@@ -200,7 +200,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     }
 
     /// <summary>A picture of the applied state, to be hashed or compared elsewhere.</summary>
-    public ReplicatedStateCapture CaptureState() => _engine.State.Capture(default);
+    public ReplicatedStateCapture CaptureState() => _engine.State.CaptureStrict(default);
 
     /// <summary>While it leads, the replica appends no commands until each call is matched by <see cref="ResumeCommands"/>. Reads go on.</summary>
     internal void PauseCommands() => _engine.Pauses++;

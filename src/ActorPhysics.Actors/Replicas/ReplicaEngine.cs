@@ -155,8 +155,7 @@ public sealed class ReplicaEngine
             return false;
         }
 
-        bool isValidated = State.Machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind);
-        return rejection is null && Locks.TryOffer(request, command with { IsValidated = isValidated });
+        return rejection is null && Locks.TryOffer(request, State.ForLog(command));
     }
 
     /// <summary>Goes by the clock, because log time stands still in an idle group. Only the config actor hears the refusal, so each new finding is also logged.</summary>

@@ -30,13 +30,15 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         ReplicaRebirth.Append(journal, replay.Stream, replay.Next, new RepairBegun(new JournalDamage(reason, PromiseLost: true), logGivenUp: false));
 
     /// <param name="former">The group's incarnation when it was backed up.</param>
+    /// <returns>A warning about the state, or null.</returns>
     /// <exception cref="InvalidDataException">The state is damaged, the machine cannot read it, or a space does not fit on the nodes.</exception>
-    public void Write(Stream backup, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
+    public string? Write(Stream backup, GroupIncarnation former, JournalEnd replay, IJournal journal, ISnapshotStore snapshots)
     {
         ReplicatedState state = ReplicatedState.Restore(settings.Machine, backup, out _);
         try
         {
             Write(state, former, replay, journal, snapshots);
+            return state.RestoreWarning;
         }
         finally
         {

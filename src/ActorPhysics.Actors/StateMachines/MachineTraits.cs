@@ -9,6 +9,14 @@ internal interface IMachineWrapper
     object Instance => this;
 }
 
+/// <summary>Takes the members that are not set out of valid requests.</summary>
+internal interface IRequestTrimmer
+{
+    ReadOnlyMemory<byte> TrimCommand(ReadOnlyMemory<byte> command);
+
+    ReadOnlyMemory<byte> TrimQuery(ReadOnlyMemory<byte> query);
+}
+
 /// <summary>A machine's optional interfaces at the level of bytes; null for one that it does not implement.</summary>
 internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Versions, bool IsCanonical)
 {
@@ -28,8 +36,12 @@ internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVe
     }
 
     private sealed class TypedVersions<TCommand, TQuery>(IVersioned<TCommand, TQuery> machine, PayloadDecoder<TCommand> commands, PayloadDecoder<TQuery> queries)
-        : IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>
+        : IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IRequestTrimmer
     {
+        public ReadOnlyMemory<byte> TrimCommand(ReadOnlyMemory<byte> command) => commands.Trim(command);
+
+        public ReadOnlyMemory<byte> TrimQuery(ReadOnlyMemory<byte> query) => queries.Trim(query);
+
         public int VersionOfCommand(ReadOnlySpan<byte> command) => commands.TryPeek(command, out TCommand? decoded, out _) ? machine.VersionOfCommand(decoded) : 1;
 
         public int VersionOfQuery(ReadOnlySpan<byte> query) => queries.TryPeek(query, out TQuery? decoded, out _) ? machine.VersionOfQuery(decoded) : 1;

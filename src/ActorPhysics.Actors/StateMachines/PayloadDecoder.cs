@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Actors.StateMachines;
 
@@ -56,6 +57,13 @@ internal sealed class PayloadDecoder<T>(ICommandCodec<T> codec)
         (value, refusal) = (slot.Value, null);
         slot = default;
         return true;
+    }
+
+    /// <summary>See <see cref="IRequestTrimmer"/>. The user's options may allow JSON that cannot be trimmed, such as comments.</summary>
+    public ReadOnlyMemory<byte> Trim(ReadOnlyMemory<byte> payload)
+    {
+        _ = RoundTrip.Attempt(() => payload = (codec as JsonCommandCodec<T>)?.ForOlderReaders(payload, dropsComputed: true) ?? payload);
+        return payload;
     }
 
     private static ref Slot SlotOf(ReadOnlySpan<byte> payload) =>

@@ -73,6 +73,31 @@ public sealed partial class ReplicatedState
             : versions.VersionOfCommand(command.Payload);
     }
 
+    /// <summary>
+    /// A valid command as it is logged. While replicas may run an earlier version, it goes without what they may not know, whichever client wrote it.
+    /// </summary>
+    internal CommandView ForLog(CommandView command)
+    {
+        if (_machine is not IPayloadValidator || !CommandValidation.HasPayloads(command.Kind))
+        {
+            return command with { IsValidated = command.Kind == CommandKind.TakeIn && MayUseJson };
+        }
+
+        if (AwaitsRaise && Traits.Versions is IRequestTrimmer trimmer)
+        {
+            command = command with { Payload = command.Kind == CommandKind.User ? trimmer.TrimCommand(command.Payload.ToArray()).Span : Trimmed(command.Payload, trimmer) };
+        }
+
+        return command with { IsValidated = true };
+    }
+
+    private static ReadOnlySpan<byte> Trimmed(ReadOnlySpan<byte> payload, IRequestTrimmer trimmer) => !TransactionCodec.TryDecode(payload, out PartOrder? part) ? payload
+        : TransactionCodec.Encode(part with
+        {
+            Commands = [.. part.Commands.Select(trimmer.TrimCommand)],
+            Checks = [.. part.Checks.Select(check => check with { Query = trimmer.TrimQuery(check.Query) })],
+        });
+
     internal PartState StateOf(TransactionPartId part) => Transactions?.StateOf(part, Time, out _, out _) ?? PartState.Unknown;
 
     internal bool IsWriteLocked(SpaceKey[] keys) => Array.Exists(keys, key => Transactions?.WriterOf(key.Bytes) is not null);

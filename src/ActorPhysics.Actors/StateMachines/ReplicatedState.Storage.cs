@@ -7,6 +7,12 @@ namespace ActorPhysics.Actors.StateMachines;
 /// <content>Where a state on disk differs from one in memory. See docs/design/disk-storage.md.</content>
 public sealed partial class ReplicatedState
 {
+    /// <summary>What a snapshot or a parcel of an earlier release held and this build did not read; null if nothing. A new snapshot would drop it for good.</summary>
+    internal string? Unread { get => field ?? _keys?.Unread; init; }
+
+    /// <summary>The built-in machines have formats of their own.</summary>
+    internal bool MayUseJson => _machine is IMachineWrapper || _machine.GetType().Assembly != typeof(ReplicatedState).Assembly;
+
     /// <summary>Restores one of the replica's snapshots.</summary>
     internal static ReplicatedState RestoreSnapshot(StateMachineDefinition definition, ISnapshotReader snapshot)
     {
@@ -15,10 +21,18 @@ public sealed partial class ReplicatedState
         return ReplicatedStateFormat.Read(definition, input, out _, checkpoint);
     }
 
-    /// <summary>As <see cref="Capture"/>, for <see cref="ReplicatedStateCapture.SaveTo"/>.</summary>
-    internal ReplicatedStateCapture CaptureSnapshot(ReadOnlyMemory<byte> configuration)
+    /// <summary>As <see cref="Capture"/>, for bytes that other replicas need not reproduce. They must be read whole.</summary>
+    internal ReplicatedStateCapture CaptureStrict(ReadOnlyMemory<byte> configuration)
     {
         ReplicatedStateCapture capture = Capture(configuration);
+        capture.IsStrict = MayUseJson;
+        return capture;
+    }
+
+    /// <summary>As <see cref="CaptureStrict"/>, for <see cref="ReplicatedStateCapture.SaveTo"/>.</summary>
+    internal ReplicatedStateCapture CaptureSnapshot(ReadOnlyMemory<byte> configuration)
+    {
+        ReplicatedStateCapture capture = CaptureStrict(configuration);
         capture.Checkpoint = Definition.DatabaseOf(_machine)?.BeginCheckpoint();
         return capture;
     }

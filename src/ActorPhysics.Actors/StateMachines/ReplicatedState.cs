@@ -385,7 +385,7 @@ public sealed partial class ReplicatedState
                 CommandKind.HandOut when HandoffCodec.TryDecode(command.Payload, out HandOut? order) =>
                     _keys.Obey(order, Applied.Group, context.Coordinate.ConfigEpoch, _sessions),
                 CommandKind.TakeIn when HandoffCodec.TryDecode(command.Payload, out TakeIn? order, out ReadOnlyMemory<byte> piece) =>
-                    _keys.Obey(order, piece.Span, Applied.Group, _sessions),
+                    _keys.Obey(order, piece.Span, Applied.Group, _sessions, isStrict: command.IsValidated),
                 CommandKind.Release when HandoffCodec.TryDecode(command.Payload, out Release? order) => _keys.Obey(order),
                 _ => null,
             };

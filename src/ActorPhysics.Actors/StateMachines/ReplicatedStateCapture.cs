@@ -58,6 +58,9 @@ public sealed class ReplicatedStateCapture : IDisposable
     /// <summary>The machine's fields that the capture may lack; null if there are none.</summary>
     internal FieldSample? Fields { get; init; }
 
+    /// <summary>Whether it is written with a <see cref="StrictMark"/>.</summary>
+    internal bool IsStrict { get; set; }
+
     /// <summary>Set when a state on disk is captured for a snapshot.</summary>
     internal StateDatabase.PendingCheckpoint? Checkpoint { get; set; }
 

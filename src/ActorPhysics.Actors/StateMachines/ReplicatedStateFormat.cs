@@ -18,14 +18,14 @@ namespace ActorPhysics.Actors.StateMachines;
 /// state    := magic "APSTATE\0"  u32 version  section(header)  section(sessions)  section(session)*  machine  keys?  parts?  u64 state hash
 /// machine  := chunk*  u32 0
 /// keys     := section(ownership)  outgoing parcel: chunk*  u32 0  incoming parcel, as far as it has come: chunk*  u32 0
-/// snapshot := state  section(configuration)  u64 hash of the configuration, seeded with the state hash
+/// snapshot := state  section(configuration  mark?)  u64 hash of that section, seeded with the state hash
 /// header   := u64 group, config epoch, leader epoch, index, digest  u32 machine version  machine name in UTF-8
 /// section, chunk := u32 length  bytes
 /// </code>
 /// Version 1 has neither keys nor parts; it is written for groups outside of any space. Version 2 has keys. Version 3 has parts (see <see cref="StateParts"/>)
 /// and says before them, in an u32, whether there are keys; it is written only when a part is not empty. The machine's bytes are framed in chunks, so that
 /// neither a machine that reads too far nor one that stops too early goes unnoticed. In a checkpoint the machine and the parcels have no
-/// chunks: they are in its other files.
+/// chunks: they are in its other files. The mark is a <see cref="StrictMark"/>.
 /// </summary>
 internal static class ReplicatedStateFormat
 {
@@ -73,14 +73,16 @@ internal static class ReplicatedStateFormat
 
         ulong stateHash = hashed.WriteHash();
         hashed.Restart(stateHash);
-        hashed.Section(capture.Configuration.Span);
+        hashed.Section(capture.IsStrict ? [.. capture.Configuration.Span, .. capture.Definition.Verifier.Mark.ToBytes()] : capture.Configuration.Span);
         hashed.WriteHash();
         return new StateHash(stateHash);
 
         void WriteStored(Action<Stream> write) => WriteChunks(hashed, isCheckpoint ? static _ => { } : write);
     }
 
-    public static ReplicatedState Read(StateMachineDefinition definition, Stream snapshot, out ReadOnlyMemory<byte> configuration, Checkpoint? checkpoint = null)
+    /// <param name="mark">For a snapshot whose mark is kept outside of it.</param>
+    public static ReplicatedState Read(
+        StateMachineDefinition definition, Stream snapshot, out ReadOnlyMemory<byte> configuration, Checkpoint? checkpoint = null, StrictMark? mark = null)
     {
         var hashed = new HashingReader(snapshot);
         Span<byte> magic = stackalloc byte[Magic.Length];
@@ -95,6 +97,7 @@ internal static class ReplicatedStateFormat
         IReplicatedStateMachine machine = definition.CreateOnDisk(applied.Group, checkpoint) ?? definition.Create();
         try
         {
+            UnreadMembers unread = scope.Unread = new UnreadMembers(definition);
             ReadMachine(definition, checkpoint is null ? machine : null, hashed);
             var parts = StateParts.OfNewGroup();
             bool hasKeys = version == VersionWithParts ? hashed.UInt32() != 0 : version == VersionWithKeys;
@@ -108,7 +111,17 @@ internal static class ReplicatedStateFormat
             hashed.Restart(stateHash);
             configuration = hashed.Section(MaxConfigurationBytes).ToArray();
             hashed.CheckHash("configuration");
-            return new ReplicatedState(definition, machine, sessions, applied, digest, keys, parts) { RestoreWarning = scope.Warning };
+            mark = StrictMark.TakeFrom(ref configuration) ?? mark;
+            string? loss = unread.Loss(mark ?? StrictMark.OfUnknownWriter, machine);
+            Refuse(loss is not null && mark is not null, $"State machine '{definition.Name}' would lose data of its snapshot. {loss}");
+            string?[] warnings =
+            [
+                scope.Warning,
+                loss is null ? null : $"is of an earlier release, so it opens although state machine '{definition.Name}' does not read all of it. {loss}",
+                unread.Dropped is { } dropped ? $"was read without {dropped}, as snapshots.drop-members says" : null,
+            ];
+            string warning = string.Join("; it ", warnings.OfType<string>());
+            return new ReplicatedState(definition, machine, sessions, applied, digest, keys, parts) { RestoreWarning = warning.Length > 0 ? warning : null, Unread = loss };
         }
         catch
         {

@@ -60,6 +60,9 @@ public sealed class StateMachineDefinition
     /// <summary>The user's own factory; null if the user vouches that its instances are independent.</summary>
     internal Delegate? FactoryToInspect { get; init; }
 
+    /// <summary>The paths of stored members that an operator has given up.</summary>
+    internal IReadOnlyList<string> DroppedMembers { get; private set; } = [];
+
     internal SnapshotVerifier Verifier => _verifier.Value;
 
     internal ForkCheck Forks { get; } = new();
@@ -152,6 +155,13 @@ public sealed class StateMachineDefinition
 
     internal StateMachineDefinition OnDisk(NodeStore disk) =>
         new(Name, Version, _create) { PayloadProblem = PayloadProblem, PayloadWarning = PayloadWarning, VerifiesSnapshots = false, CreateOnStore = CreateOnStore, Disk = disk };
+
+    internal StateMachineDefinition Dropping(IReadOnlyList<string> members)
+    {
+        var copy = (StateMachineDefinition)MemberwiseClone();
+        copy.DroppedMembers = members;
+        return copy;
+    }
 
     internal IReplicatedStateMachine? CreateOnDisk(GroupId group, Checkpoint? source = null) => Disk?.CreateMachine(this, group, source);
 

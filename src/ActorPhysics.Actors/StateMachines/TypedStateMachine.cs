@@ -44,7 +44,8 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
     {
         if (!Queries.TryTake(query, out TQuery? decoded, out string? refusal))
         {
-            return Refuse(refusal, answer);
+            // Only a transaction replicates the refusal of a query.
+            return Refuse(LossyEncodingScope.IsActive ? refusal : ValidateQuery(query) ?? refusal, answer);
         }
 
         codecs.Answer.Encode(machine.Query(decoded), answer);

@@ -88,7 +88,10 @@ internal sealed class BackupImporter(NodeOptions options)
             {
                 using Stream state = folder.OpenState(source.Id);
                 var import = new ReplicaImport(group.Settings, founding, Generation!.Value, [.. nodes.Order()]);
-                import.Write(state, source.Incarnation, replay, storage.Journal, storage.Snapshots);
+                if (import.Write(state, source.Incarnation, replay, storage.Journal, storage.Snapshots) is { } warning)
+                {
+                    NodeLog.Recovery(group.Node.Logger, $"the backup of group {group.Id.Value} {warning}");
+                }
             }
         }
         catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException or InvalidDataException)

@@ -22,7 +22,7 @@ public readonly ref struct CommandView
     public CommandKind Kind { get; init; }
     public ReadOnlySpan<byte> Payload { get; init; }
 
-    /// <summary>The leader decoded the payloads before it proposed the command, so a replica that cannot decode them must not refuse them.</summary>
+    /// <summary>The leader decoded the payloads before it proposed the command, so a replica that cannot decode them must not refuse them. A parcel must be read whole.</summary>
     public bool IsValidated { get; init; }
 
     /// <summary>Set by the leader on an <c>Execute</c> or <c>Prepare</c>: its adds without a result may share their keys.</summary>

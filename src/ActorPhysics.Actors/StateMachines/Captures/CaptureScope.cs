@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Machines.Json.Members;
 
 namespace ActorPhysics.Actors.StateMachines.Captures;
 
@@ -31,6 +33,12 @@ internal sealed class CaptureScope : IDisposable
 
     /// <summary>The running machine that is being captured, if the capture is written later.</summary>
     public IReplicatedStateMachine? Machine { get; init; }
+
+    /// <summary>Receives the types that are captured as JSON.</summary>
+    public ConcurrentDictionary<Layout, bool>? Captured { get; init; }
+
+    /// <summary>Receives what is not read of stored JSON; null if the same build wrote it.</summary>
+    public UnreadMembers? Unread { get; set; }
 
     /// <summary>Of the values that were written as JSON.</summary>
     public List<Fingerprint> Fingerprints { get; } = [];

@@ -4,6 +4,7 @@ using System.Text.Json;
 using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Machines.Json.Members;
 
 namespace ActorPhysics.Actors.StateMachines.Captures;
 
@@ -25,6 +26,8 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
             return StateCapture.OfBytes(JsonSerializer.SerializeToUtf8Bytes(state, format.Options));
         }
 
+        _ = scope?.Captured?.TryAdd(format.Contract.LayoutOf(typeof(T), JsonForm.Plain), true);
+
         // Written later, it would hold the changes of later commands.
         role = role == ValueRole.ImmutableState && scope?.Machine is { } machine && MachineLayout.CommandsChange(machine, state) ? ValueRole.MutableState : role;
         WrittenJson? now = role == ValueRole.MutableState ? Write(format, state, role, scope) : null;
@@ -44,16 +47,37 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
         ReadOnlySequence<byte> bytes = SegmentedBuffer.ReadAll(snapshot);
         bytes = bytes.FirstSpan.StartsWith("\uFEFF"u8) ? bytes.Slice(3) : bytes;
         ComparerHints hints = scope?.Hints ?? new ComparerHints();
-        bool isPlain = RoundTrip.TrailerOf(bytes).Form == JsonForm.Plain;
+        Layout layout = format.Contract.LayoutOf(typeof(T), RoundTrip.TrailerOf(bytes).Form);
+        bool isPlain = layout.Form == JsonForm.Plain;
+        IReadOnlyList<UnreadMember> unread = [];
+        ReadOnlySequence<byte> stored = bytes;
+        if ((scope?.Unread is not null || layout.HasDeclarations) && layout.HasMembers)
+        {
+            // One array, because the walk looks values up by their offsets.
+            var walk = new ReadingWalk(stored = bytes.Length <= Array.MaxLength ? new(bytes.ToArray()) : bytes) { ForgivesEmpty = true };
+            (bytes, unread) = (walk.Run(layout), walk.Unread);
+        }
 
         // A part that another shard handed over is in the log, and the log replays as it did.
         if (isPlain && format.Findings.HasWrittenOnlyMember && scope is not { IsPart: true } && format.Contract.TryRecover(bytes, hints, out T? recovered))
         {
             scope?.Warning ??= $"is plain JSON: the properties of {TypeShape.NameOf(typeof(T))} without a public setter were recovered, but it holds no other private state";
+            scope?.Unread?.Add(stored, layout, []);
             return recovered;
         }
 
-        T? state = format.Contract.Read<T>(bytes, hints, out bool inferredComparer);
+        T? state;
+        bool inferredComparer;
+        try
+        {
+            state = format.Contract.Read<T>(bytes, hints, out inferredComparer);
+        }
+        catch (JsonException fault)
+        {
+            throw new JsonException($"{fault.Message} {UnreadMembers.RemedyFor(unread, layout)}".TrimEnd(), fault);
+        }
+
+        scope?.Unread?.Add(stored, layout, unread);
         if (isPlain && format.Findings.LostByPlainForm is { } member)
         {
             scope?.Warning ??= $"is plain JSON, which does not restore {member}; if release 0.1.0 wrote it, check that member's value";

@@ -1,10 +1,12 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Inspection;
 using ActorPhysics.Core;
 using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Machines.Json.Members;
 
 namespace ActorPhysics.Actors.StateMachines.Captures;
 
@@ -18,6 +20,7 @@ internal sealed class SnapshotVerifier
     private readonly string _name;
     private readonly Func<IReplicatedStateMachine> _create;
     private readonly ComparerHints _hints = new();
+    private readonly ConcurrentDictionary<Layout, bool> _captured = new();
     private readonly bool _triesRestore;
     private IReplicatedStateMachine? _unused;
     private Lazy<FieldSample?> _initialFields;
@@ -60,15 +63,18 @@ internal sealed class SnapshotVerifier
     /// <summary>Whether a snapshot must also bring back the fields that Capture does not name.</summary>
     public bool ChecksFields { get; init; }
 
+    /// <summary>For a snapshot that has been captured.</summary>
+    public StrictMark Mark => StrictMark.Of(_captured.Keys);
+
     /// <summary>With an <see cref="Obstacle"/>, the instance that showed the initial state goes to the first replica: verification costs no call of the factory.</summary>
     public IReplicatedStateMachine Create() => Interlocked.Exchange(ref _unused, null) ?? _create();
 
-    public CaptureScope Enter(bool isPart = false) => new(_hints) { IsPart = isPart };
+    public CaptureScope Enter(bool isPart = false) => new(_hints) { IsPart = isPart, Captured = isPart ? null : _captured };
 
     /// <summary>A Capture that throws fails the snapshot and not the replica, so the exception is thrown when the capture is written.</summary>
     public IStateCapture Capture(IReplicatedStateMachine machine)
     {
-        using var scope = new CaptureScope(_hints) { Machine = machine };
+        using var scope = new CaptureScope(_hints) { Machine = machine, Captured = _captured };
         try
         {
             return machine.Capture() ?? throw new InvalidOperationException($"Capture of state machine '{_name}' returned null.");

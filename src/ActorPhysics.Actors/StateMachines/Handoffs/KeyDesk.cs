@@ -142,7 +142,9 @@ internal sealed class KeyDesk
                 }
 
                 using Stream input = parcel.Picture().OpenRead();
+                scope.Unread = new UnreadMembers(_definition);
                 ParcelFormat.AbsorbKeys(new HashingReader(input), copy);
+                RequireNoLoss(scope.Unread.Loss(StrictMark.OfUnknownWriter, restored: null));
             }
 
             return null;
@@ -191,8 +193,9 @@ internal sealed class KeyDesk
         return Done(Outgoing.Seal);
     }
 
+    /// <param name="isStrict">Whether the parcel must be read whole. Releases up to 0.2.0 did not ask for that, and their logs replay as they did.</param>
     /// <exception cref="InvalidDataException">The parcel is what the giver sealed, and this build cannot make sense of it.</exception>
-    public HandoffAnswer Obey(TakeIn order, ReadOnlySpan<byte> piece, GroupId self, SessionTable sessions)
+    public HandoffAnswer Obey(TakeIn order, ReadOnlySpan<byte> piece, GroupId self, SessionTable sessions, bool isStrict)
     {
         HandoffVerdict verdict = Ownership.Judge(order, self, piece.Length);
         if (verdict.Refusal != HandoffRefusal.None)
@@ -220,7 +223,7 @@ internal sealed class KeyDesk
 
         Incoming.Append(piece);
         Ownership = next;
-        return next.Incoming.IsWhole ? Absorb(next.Incoming, self, sessions) : Received(next.Incoming);
+        return next.Incoming.IsWhole ? Absorb(next.Incoming, self, sessions, isStrict) : Received(next.Incoming);
     }
 
     public HandoffAnswer Obey(Release order)
@@ -254,10 +257,13 @@ internal sealed class KeyDesk
         Incoming.Clear();
     }
 
+    /// <summary>What was not read of a parcel that an earlier release logged; null if nothing.</summary>
+    public string? Unread { get; private set; }
+
     public KeyDeskCapture Capture() => new(Ownership, Outgoing.Capture(), Incoming.Capture());
 
     /// <summary>The last piece has come: all of it takes effect, or none.</summary>
-    private HandoffAnswer Absorb(IncomingHandoff incoming, GroupId self, SessionTable sessions)
+    private HandoffAnswer Absorb(IncomingHandoff incoming, GroupId self, SessionTable sessions, bool isStrict)
     {
         ParcelSeal seal = Incoming.Seal;
         string? defect = seal != incoming.Seal ? $"what has come is {seal}, what was sealed {incoming.Seal}" : Misdirection(incoming, self);
@@ -272,7 +278,11 @@ internal sealed class KeyDesk
 
         using Stream parcel = Incoming.OpenRead();
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
+        scope.Unread = new UnreadMembers(_definition);
         SessionTable brought = ParcelFormat.Absorb(parcel, _machine!, _parts);
+        string? loss = scope.Unread.Loss(StrictMark.OfUnknownWriter, restored: null);
+        RequireNoLoss(isStrict ? loss : null);
+        Unread ??= loss;
 
         // What the giver has forgotten because of its time, a tombstone for one, must count as past here too.
         sessions.AdvanceTo(brought.Time);
@@ -280,6 +290,14 @@ internal sealed class KeyDesk
         Incoming.Clear();
         Ownership = Ownership.Absorbed();
         return new HandoffAnswer(HandoffRefusal.None, "", seal, seal.LengthBytes, IsOwned: true);
+    }
+
+    private void RequireNoLoss(string? loss)
+    {
+        if (loss is not null)
+        {
+            throw new InvalidDataException($"State machine '{_definition.Name}' would lose data of the keys that it takes over. {loss}");
+        }
     }
 
     /// <summary>Why a parcel that is whole is not the one that the orders spoke of, or is meant for somebody else; null when it is right.</summary>

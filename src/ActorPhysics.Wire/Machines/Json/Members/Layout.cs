@@ -53,6 +53,9 @@ internal sealed class Layout
     /// <summary>This layout and all that it may contain.</summary>
     public Layout[] Reach => _reach.Value;
 
+    /// <summary>Whether an object occurs anywhere in it.</summary>
+    public bool HasMembers => Array.Exists(Reach, each => each.Info is not null);
+
     /// <summary>Whether a rename or a removal is declared anywhere in it.</summary>
     public bool HasDeclarations => _hasDeclarations.Value;
 
