@@ -185,6 +185,21 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     public Task<EntryOrdinal> QuarantineAsync(GroupId group, LogIndex entry, bool acceptLoss = false, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         new RecoveryClient(Client, group).QuarantineAsync(entry, acceptLoss, timeout ?? TimeSpan.FromSeconds(30), cancellation);
 
+    /// <summary>
+    /// Lets a group go on although every replica computes other results or effects than its log records. Callers may have been told otherwise, and the new
+    /// effects are delivered. It covers the whole log so far. See docs/operations/halted-replicas.md.
+    /// </summary>
+    /// <param name="group">The halted group.</param>
+    /// <param name="entry">The entry that the halt message names.</param>
+    /// <param name="force">Go on although a member that does not answer, or is halted at a command, may hold the state that agrees with the log.</param>
+    /// <param name="timeout">30 seconds by default.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <returns>The node whose state all replicas take.</returns>
+    /// <exception cref="RequestRefusedException">A replica agrees with the log, or none differs in that entry.</exception>
+    /// <exception cref="OutcomeUnknownException">The order was sent and not seen in the log in time: call again.</exception>
+    public Task<NodeId> AcceptResultsAsync(GroupId group, LogIndex entry, bool force = false, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        new RecoveryClient(Client, group).AcceptResultsAsync(entry, force, timeout ?? TimeSpan.FromSeconds(30), cancellation);
+
     /// <summary>Returns the status of a node's replica of a group.</summary>
     /// <param name="node"><c>default</c>: this one.</param>
     /// <exception cref="AskTimeoutException">The node cannot be reached.</exception>

@@ -59,6 +59,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     VerifyCommand.Create(),
     KeysCommand.Create(),
     QuarantineCommand.Create(),
+    AcceptCommand.Create(),
     OutboxCommand.Create(),
     NodesCommand.Create(),
     NodesCommand.CreateDrain(),

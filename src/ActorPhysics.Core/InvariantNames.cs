@@ -63,6 +63,9 @@ public static class InvariantNames
     /// <summary>A command of a session takes effect once, however often it is in the log.</summary>
     public const string ExactlyOnce = nameof(ExactlyOnce);
 
+    /// <summary>Whoever applies an entry, at any time and with any build, computes the results and effects that were first given.</summary>
+    public const string ResultsRepeat = nameof(ResultsRepeat);
+
     /// <summary>What was refused as "nothing happened" never happens.</summary>
     public const string TruthfulRefusal = nameof(TruthfulRefusal);
 

@@ -2,7 +2,6 @@ using System.Numerics;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -303,7 +302,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     {
         try
         {
-            return BuiltInMachines.Contains(Executor.State.Machine) ? null : _final.TryRestore(_state.StableIndex);
+            return Executor.State.Definition.IsBuiltIn ? null : _final.TryRestore(_state.StableIndex);
         }
         catch (InvalidDataException refusal)
         {

@@ -187,7 +187,7 @@ internal sealed class LocalReads
             // A new replica learns its lineage while the read waits.
             _host.Refuse(read.Request, ResponseOutcome.BadRequest, objection);
         }
-        else if (IsSatisfied(read, isLate))
+        else if (IsSatisfied(read, isLate) && Engine.Results is not { IsReplaying: true })
         {
             return TryServe(read, isLate);
         }
@@ -248,6 +248,7 @@ internal sealed class LocalReads
         TimeSpan? age = Proof.AgeAt(read.Arrived);
         return read switch
         {
+            _ when Engine.Results is { IsReplaying: true } => "this replica is replaying its log",
             { Poll.HasEnded: true } => $"a voter holds {read.Poll.Highest}, which is not known to be committed or superseded; this replica has applied {applied}",
             { Level: ConsistencyLevel.QuorumRead } when IsAssigned => "the primary did not confirm the quorum read in time",
             { Level: ConsistencyLevel.QuorumRead } => "too few voters answered in time for a quorum read",

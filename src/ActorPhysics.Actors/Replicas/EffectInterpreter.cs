@@ -16,6 +16,7 @@ using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Wire.Buffers;
 using ActorPhysics.Wire.Certificates;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Journal;
 
 namespace ActorPhysics.Actors.Replicas;
@@ -68,6 +69,9 @@ internal sealed class EffectInterpreter(
 
     /// <summary>Null while the replica applies its log.</summary>
     public Halt? Halt { get; private set; }
+
+    /// <summary>As of the last <see cref="ScanQuarantines"/>.</summary>
+    public QuarantineIndex Orders => _quarantines;
 
     public List<(LeaderEpoch Epoch, ReplicaId Leader)> RecentLeaders { get; } = [];
 
@@ -254,6 +258,7 @@ internal sealed class EffectInterpreter(
         ReadOnlyMemory<byte> proof = default;
         Coordinate frontier = apply.Certificate.Coordinate;
         LastCommit = apply.Certificate;
+        engine.Results?.OnCommitted(frontier.Index);
         int commands = 0;
         ScanQuarantines();
         for (int i = 0; i < apply.Entries.Count; i++)
@@ -284,8 +289,12 @@ internal sealed class EffectInterpreter(
 
             Invariant.Require(_results.Count == entry.CommandCount, "EntryDecodable", (at, entry, _results),
                 static x => $"entry {x.at} holds {x._results.Count} commands and says {x.entry.CommandCount}");
-            commands += entry.CommandCount;
-            engine.LastCommandEntry = at.Index;
+            if (engine.Results is null || !IsTimeNote(entry))
+            {
+                commands += entry.CommandCount;
+                engine.LastCommandEntry = at.Index;
+            }
+
             engine.EntryApplied?.Invoke(before);
             engine.BlockedReads.Retry(State);
             engine.LocalReads?.RetryLocked();
@@ -306,6 +315,10 @@ internal sealed class EffectInterpreter(
         engine.Step(new EntriesApplied(ports.Clock.Now, apply.Entries[^1].Entry.Position.Index));
     }
 
+    /// <summary>The entries that carry a leader's digests are not counted as commands.</summary>
+    private static bool IsTimeNote(CommandEntry entry) =>
+        entry.CommandCount == 1 && new CommandBatchReader(entry.Commands.Span).TryRead(out CommandView only) && only.Kind == CommandKind.NoteTime;
+
     /// <returns>Null when the entry was applied.</returns>
     private Halt? TryApply(in Coordinate at, CommandEntry entry)
     {
@@ -316,8 +329,14 @@ internal sealed class EffectInterpreter(
 
         try
         {
-            State.ApplyExcept(at, entry.Time, entry.Commands.Span, _quarantines.QuarantinedIn(at.Index), _results);
-            return null;
+            if (engine.Results is null)
+            {
+                State.ApplyExcept(at, entry.Time, entry.Commands.Span, _quarantines.QuarantinedIn(at.Index), _results);
+                return null;
+            }
+
+            return engine.Results.Check.Apply(State, at, entry, _results) is not { } difference ? null
+                : new Halt(at.Index, default, new InvariantViolationException(InvariantNames.ResultsRepeat, difference.Description), engine.Log.RetainedBytes) { Difference = difference };
         }
         catch (InvariantViolationException fault) when (State.FailedCommand is { } failed && ports.Observer is IHaltObserver)
         {
@@ -387,6 +406,12 @@ internal sealed class EffectInterpreter(
                 continue;
             }
 
+            if (serve.Level == ReadLevel.Follower && engine.Results is { IsReplaying: true })
+            {
+                ports.Replies.Refused(read.Request, Refusal.Unavailable, HintAt(engine.Leader), "the replica is replaying its log");
+                continue;
+            }
+
             if (read is { Level: LevelRequests.CertificateOnly, Query.IsEmpty: true })
             {
                 ports.Replies.Served(read.Request, QueryOutcome.Answered, [], read.Level, frontier, lag, proof);
@@ -447,6 +472,7 @@ internal sealed class EffectInterpreter(
         State = Begun(_prepared[ready].State, _configuration);
         _prepared.RemoveAt(ready);
         (_restored, Halt) = (State.Applied.Index, null);
+        engine.Results?.OnStateReplaced();
     }
 
     private static ReplicatedState Begun(ReplicatedState state, GroupConfiguration configuration)

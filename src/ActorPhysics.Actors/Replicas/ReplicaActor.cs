@@ -6,6 +6,7 @@ using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
 using ActorPhysics.Actors.Replicas.Paging;
+using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -60,6 +61,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly Compactor? _compactor;
     private readonly MachineTimer? _machineTimer;
     private readonly HaltHandler _halts;
+    private readonly LeaderDigests? _digests;
+    private readonly CheckedSnapshots? _checkedSnapshots;
     private readonly QuarantineRequests _quarantines;
     private readonly CatchUpWatch _catchUp;
     private readonly IReplicaClock _clock;
@@ -90,13 +93,19 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _timers = new LoopTimers(this, settings.Loop);
         _lockTimer = new WakeTimer(this, settings.Loop);
         Snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
-        var ports = new ReplicaPorts(_log, Snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock) { Capacity = replica.Capacity };
+        _checkedSnapshots = replica.ResultCheck is { Halts: true } ? new CheckedSnapshots(this, Snapshots, new WakeTimer(this, settings.Loop)) : null;
+        var ports = new ReplicaPorts(_log, (IReplicaSnapshots?)_checkedSnapshots ?? Snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock)
+        {
+            Capacity = replica.Capacity,
+            ResultCheck = replica.ResultCheck,
+        };
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
         _members = recovered.Replica.Configuration;
         Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _catchUp = new CatchUpWatch(_engine);
+        _digests = _engine.Results is null ? null : new LeaderDigests(_engine, replica.Options, new WakeTimer(this, settings.Loop), new WakeTimer(this, settings.Loop));
         _quarantines = new QuarantineRequests(Replica, _engine, host);
         _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
         _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica, new WakeTimer(this, settings.Loop)) : null;
@@ -307,6 +316,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 _engine.OnMessage(new MessageArrived(_clock.Now, peer.Message), peer.From);
                 _halts.OnMessage(peer.Message);
                 _catchUp.OnMessage(peer.Message);
+                _digests?.OnMessage(peer.Message);
                 break;
             case QuarantineMail quarantine:
                 _quarantines.Answer(quarantine);
@@ -338,6 +348,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 break;
             case PeerLinkMail link:
                 OnLink(link);
+                break;
+            case TransferMail transfer when _digests is not null:
+                _digests.Transfer(transfer.Request, ReplicasOn(transfer.Target).LastOrDefault());
                 break;
             case TransferMail transfer:
                 _engine.Step(new TransferRequested(Loop.Now, transfer.Request, ReplicasOn(transfer.Target).LastOrDefault()));
@@ -375,6 +388,13 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         }
 
         _engine.Dispatch();
+        if (_digests is not null)
+        {
+            _digests.Review();
+            _checkedSnapshots?.Review();
+            _engine.Dispatch();
+        }
+
         if (!ReferenceEquals(_engine.Configurations.Newest, _members))
         {
             TellOfUnreachableNewcomers();
@@ -408,9 +428,11 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _timers.CancelAll();
         _compactor?.Stop();
         Pager?.Stop();
+        _checkedSnapshots?.Drop();
         if (fault is null)
         {
             // After a fault nobody knows what the stepper's own books are worth; who waits then finds out by himself.
+            _digests?.HandOver();
             _engine.Abandon();
         }
 

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Replicas.Locks;
+using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -48,6 +49,7 @@ public sealed class ReplicaEngine
         Locks = new LockQueue(this, _intake, ports);
         BlockedReads = new BlockedReads(ports, _replica);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
+        Results = ports.ResultCheck is { } check ? new ReplicaResults(this, self, check, _interpreter.Orders) : null;
         Admission = new Admission(this, self, ports);
         Admission.RefreshReport();
     }
@@ -56,6 +58,13 @@ public sealed class ReplicaEngine
     internal LockQueue Locks { get; }
     internal BlockedReads BlockedReads { get; }
     internal Admission Admission { get; }
+
+    /// <summary>Null if the replica neither logs nor checks digests.</summary>
+    internal ReplicaResults? Results { get; }
+
+    /// <summary>Commands wait in the intake, because the leader is about to hand over.</summary>
+    internal bool IsPreparingHandover { get; set; }
+
     internal ReplicaPorts Ports => _ports;
 
     /// <summary>Null until the replica needs one.</summary>
@@ -128,7 +137,18 @@ public sealed class ReplicaEngine
         {
             var batch = new CommandBatchWriter();
             batch.Add(new CommandView { Kind = kind, Payload = payload });
-            Step(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, batch.Take(), [EffectInterpreter.Unanswered]));
+            StepWithDigests(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, Results is null ? batch.Take() : batch.Take(Results.Offer()), [EffectInterpreter.Unanswered]));
+        }
+    }
+
+    /// <summary>The stepper may refuse the entry. Its digests are then offered to the next one.</summary>
+    private void StepWithDigests(LineInput write)
+    {
+        LogIndex end = Log.End;
+        Step(write);
+        if (Log.End > end)
+        {
+            Results?.OnAppended();
         }
     }
 
@@ -267,10 +287,18 @@ public sealed class ReplicaEngine
         {
             // Whoever needs the next leader waits at the door while leadership is handed over, and is then told who it is. Before, he would have to look for it.
             bool waits = _replica.IsHandingOver;
-            _intake.Drain(_ports.Clock.Now, _ports.Clock.WallTime, withCommands: !waits && !IsPaused && !IsClosed, withLeaderReads: !waits || Role == LineRole.Leader, _drained);
-            foreach (LineInput input in _drained)
+            bool withCommands = !waits && !IsPaused && !IsClosed && !IsPreparingHandover;
+            _intake.Drain(_ports.Clock.Now, _ports.Clock.WallTime, withCommands, withLeaderReads: !waits || Role == LineRole.Leader, _drained, Results);
+            for (int i = 0; i < _drained.Count; i++)
             {
-                Step(input);
+                if (i == 0 && _drained[i] is WriteRequested)
+                {
+                    StepWithDigests(_drained[i]);
+                }
+                else
+                {
+                    Step(_drained[i]);
+                }
             }
 
             _drained.Clear();

@@ -36,6 +36,9 @@ public sealed record ReplicaPorts(
 {
     /// <inheritdoc cref="ReplicaSettings.Capacity"/>
     internal INodeCapacity? Capacity { get; init; }
+
+    /// <inheritdoc cref="ReplicaSettings.ResultCheck"/>
+    internal Results.ResultCheckSettings? ResultCheck { get; init; }
 }
 
 /// <summary>"Append these records, tell me when they are durable": a write-ahead journal's stream, or <c>PersistAllAsync</c>.</summary>

@@ -53,7 +53,7 @@ public static class ReplicaRebirth
         ArgumentNullException.ThrowIfNull(journal);
         ArgumentNullException.ThrowIfNull(snapshots);
         ReplicaId newcomer = recovery.Configuration.Members[0].Replica;
-        ApplyAll(survivor.Replica, survivor.State, survivor.PageReader);
+        ApplyAll(survivor.Replica, survivor.State, survivor.PageReader, survivor.Settings);
         survivor.State.BeginIncarnation(recovery.Configuration.Epoch, survivor.Replica.Configurations.Newest.Incarnation);
         SnapshotDescription snapshot = Save(survivor.State, recovery.At, recovery.Configuration, newcomer, snapshots);
 
@@ -83,11 +83,12 @@ public static class ReplicaRebirth
         outcome.Wait();
     }
 
-    private static void ApplyAll(RecoveredReplica survivor, ReplicatedState state, PageReader? reader)
+    private static void ApplyAll(RecoveredReplica survivor, ReplicatedState state, PageReader? reader, ReplicaSettings? settings)
     {
         var quarantines = new QuarantineIndex(survivor.Log);
         quarantines.Refresh(state.Applied.Index, state.Applied.Index, committed: survivor.Log.End);
-        new LogReplay(survivor.Log, survivor.Configurations, quarantines, state.Applied.Index, survivor.Log.End, reader).ApplyTo(state);
+        Results.ResultCheck? check = settings?.ResultCheck is { } rules ? new(settings.Self, rules, quarantines) : null;
+        new LogReplay(survivor.Log, survivor.Configurations, quarantines, state.Applied.Index, survivor.Log.End, reader) { Check = check }.ApplyTo(state);
     }
 
     internal static SnapshotDescription Save(ReplicatedState state, LogPosition at, GroupConfiguration configuration, ReplicaId newcomer, ISnapshotStore snapshots)

@@ -24,6 +24,9 @@ public sealed record RecoveredState(RecoveredReplica Replica, ReplicatedState St
     /// <summary>Whether the snapshot under the log is missing, so that the replica's first record will discard the log.</summary>
     internal bool DiscardsLog => Replica.Corrections.Exists(record => record is RepairBegun { LogGivenUp: true });
 
+    /// <summary>What it was read with; null for a replica without a journal.</summary>
+    internal ReplicaSettings? Settings { get; init; }
+
     /// <summary>Null if the whole log stays in memory.</summary>
     internal PageReader? PageReader { get; init; }
 }
@@ -86,7 +89,7 @@ public static class ReplicaRecovery
                 $"{stream}: {found.Reason}; what survives knows no other voter from whom to repair it. If there is none, restore the data folder from a copy, or give the group up");
         }
 
-        return new RecoveredState(replica, state, notices) { PageReader = reader };
+        return new RecoveredState(replica, state, notices) { PageReader = reader, Settings = settings };
     }
 
     /// <summary>Whether an empty replica gets data from others: it joins a running group, or its shard takes over keys.</summary>

@@ -28,6 +28,9 @@ public sealed record ReplicaSettings(
     /// <summary>Null: no quotas and no early compaction.</summary>
     internal INodeCapacity? Capacity { get; init; }
 
+    /// <summary>Null: the replica neither logs nor checks digests of results.</summary>
+    internal Results.ResultCheckSettings? ResultCheck { get; init; }
+
     /// <summary>Null: the whole log stays in memory.</summary>
     internal LogCache? LogCache { get; init; }
 }

@@ -179,12 +179,13 @@ internal sealed class RequestIntake(IntakeBounds bounds)
     /// <summary>What waits at the door, as the stepper's inputs.</summary>
     /// <param name="withCommands">Or they wait on.</param>
     /// <param name="withLeaderReads">Or all reads but those that any replica may answer wait on.</param>
-    public void Drain(MonotonicTime now, LogTime wallTime, bool withCommands, bool withLeaderReads, List<LineInput> inputs)
+    /// <param name="results">Its digests go into the first entry; null if the replica logs none.</param>
+    public void Drain(MonotonicTime now, LogTime wallTime, bool withCommands, bool withLeaderReads, List<LineInput> inputs, Results.ReplicaResults? results = null)
     {
         _holdsCommands = !withCommands;
         if (withCommands)
         {
-            DrainCommands(now, wallTime, inputs);
+            DrainCommands(now, wallTime, inputs, results);
         }
 
         if (withLeaderReads)
@@ -196,12 +197,13 @@ internal sealed class RequestIntake(IntakeBounds bounds)
         Drain(now, ReadLevel.Follower, _follower, inputs);
     }
 
-    private void DrainCommands(MonotonicTime now, LogTime wallTime, List<LineInput> inputs)
+    private void DrainCommands(MonotonicTime now, LogTime wallTime, List<LineInput> inputs, Results.ReplicaResults? results)
     {
         foreach (Batch batch in _batches)
         {
             _lastBatchBytes = batch.Writer.ByteCount;
-            inputs.Add(new WriteRequested(now, wallTime, batch.Writer.Take(), batch.Requests.ToArray()));
+            byte[] commands = results is null ? batch.Writer.Take() : batch.Writer.Take(batch == _batches[0] ? results.Offer() : []);
+            inputs.Add(new WriteRequested(now, wallTime, commands, batch.Requests.ToArray()));
             batch.Requests.Clear();
             _spare.Push(batch);
         }

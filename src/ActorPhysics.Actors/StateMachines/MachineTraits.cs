@@ -20,6 +20,12 @@ internal interface IRequestTrimmer
 /// <summary>A machine's optional interfaces at the level of bytes; null for one that it does not implement.</summary>
 internal sealed record MachineTraits(IQuotaAware<ReadOnlySpan<byte>>? Quota, IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Versions, bool IsCanonical)
 {
+    /// <summary>Null unless results are JSON with objects.</summary>
+    public Results.JsonMemberNames? ResultNames { get; init; }
+
+    /// <summary>The name of a command's type; null where the machine has no types.</summary>
+    public Func<ReadOnlySpan<byte>, string?>? CommandType { get; init; }
+
     public static MachineTraits Of(IReplicatedStateMachine machine) => (machine as IMachineWrapper)?.Traits
         ?? new(machine as IQuotaAware<ReadOnlySpan<byte>>, machine as IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, machine is ICanonicalState);
 

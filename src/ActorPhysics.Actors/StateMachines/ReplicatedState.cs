@@ -173,7 +173,8 @@ public sealed partial class ReplicatedState
     public void ApplyCommands(Coordinate at, LogTime time, ReadOnlySpan<byte> commands, AppliedBatch results) => ApplyExcept(at, time, commands, [], results);
 
     /// <summary>Applies an entry, but refuses its <paramref name="quarantined"/> commands without showing them to the machine.</summary>
-    internal void ApplyExcept(Coordinate at, LogTime time, ReadOnlySpan<byte> commands, ReadOnlySpan<EntryOrdinal> quarantined, AppliedBatch results)
+    internal void ApplyExcept(
+        Coordinate at, LogTime time, ReadOnlySpan<byte> commands, ReadOnlySpan<EntryOrdinal> quarantined, AppliedBatch results, Results.ResultDigester? digester = null)
     {
         RequireSound();
         RequireNext(at);
@@ -188,6 +189,7 @@ public sealed partial class ReplicatedState
         }
 
         results.Clear();
+        _digester = digester;
         _parts.Outbox.Enter(at);
         KeyOwnership? before = _keys?.Ownership;
         LogTime last = _sessions.Time;
@@ -207,6 +209,8 @@ public sealed partial class ReplicatedState
             {
                 ApplyOrHalt(context, command, results);
             }
+
+            DigestOutcome(command, results[reader.Ordinal]);
         }
 
         Applied = at;
@@ -423,7 +427,7 @@ public sealed partial class ReplicatedState
             using var json = new PlainJsonScope(!command.IsValidated && _machine is IPayloadValidator && CommandValidation.HasPayloads(command.Kind));
             using var lossy = new LossyEncodingScope(isActive: true);
             int start = results.Results.Count;
-            CommandStatus status = OpenTransactions().Obey(context, command, _keys, _sessions, results.Results);
+            CommandStatus status = OpenTransactions().Obey(context, command, _keys, _sessions, results.Results, _digester);
             if (results.Results.Count <= AppliedBatch.MaxResultBytes)
             {
                 return status;

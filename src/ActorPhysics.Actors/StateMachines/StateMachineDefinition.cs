@@ -63,6 +63,9 @@ public sealed class StateMachineDefinition
     /// <summary>The paths of stored members that an operator has given up.</summary>
     internal IReadOnlyList<string> DroppedMembers { get; private set; } = [];
 
+    /// <summary>Whether it ships with ActorPhysics, so that no deployment of an application changes it.</summary>
+    internal bool IsBuiltIn => Array.Exists(StateMachineRegistry.BuiltIns, builtIn => ReferenceEquals(builtIn._create, _create));
+
     internal SnapshotVerifier Verifier => _verifier.Value;
 
     internal ForkCheck Forks { get; } = new();

@@ -15,10 +15,11 @@ public sealed class StateMachineRegistry
 {
     private readonly SortedDictionary<string, StateMachineDefinition> _byName = new(StringComparer.Ordinal);
 
+    internal static StateMachineDefinition[] BuiltIns { get; } =
+        [KvMachine.Definition, RegisterMachine.Definition, StreamMachine.Definition, EscrowMachine.Definition, ControlPlane.ConfigMachine.Definition];
+
     /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, <c>escrow</c>, and that of the config group.</summary>
-    public static StateMachineRegistry WithBuiltIns() =>
-        new StateMachineRegistry().Add(KvMachine.Definition).Add(RegisterMachine.Definition).Add(StreamMachine.Definition).Add(EscrowMachine.Definition)
-            .Add(ControlPlane.ConfigMachine.Definition);
+    public static StateMachineRegistry WithBuiltIns() => BuiltIns.Aggregate(new StateMachineRegistry(), static (registry, definition) => registry.Add(definition));
 
     /// <summary>In ordinal order.</summary>
     public IReadOnlyCollection<string> Names => _byName.Keys;

@@ -17,7 +17,11 @@ internal sealed class TypedStateMachine<TCommand, TResult, TQuery, TAnswer>(
 
     public PayloadDecoder<TQuery> Queries { get; private init; } = new(codecs.Query);
 
-    public MachineTraits Traits => MachineTraits.OfTyped(machine, Commands, Queries);
+    public MachineTraits Traits => MachineTraits.OfTyped(machine, Commands, Queries) with
+    {
+        ResultNames = Results.JsonMemberNames.Of(codecs.Result),
+        CommandType = command => Commands.TryPeek(command, out TCommand? decoded, out _) ? decoded?.GetType().Name : null,
+    };
 
     public object Instance => machine;
 

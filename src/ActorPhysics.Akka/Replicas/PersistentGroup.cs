@@ -165,4 +165,6 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
     }
 
     public override string QuarantineCommand(LogIndex entry) => $"ActorPhysics.Get(system).QuarantineAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
+
+    public override string AcceptCommand(LogIndex entry) => $"ActorPhysics.Get(system).AcceptResultsAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
 }

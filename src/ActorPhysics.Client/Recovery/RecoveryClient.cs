@@ -6,7 +6,7 @@ namespace ActorPhysics.Client.Recovery;
 
 /// <summary>
 /// Recovers a group that has permanently lost its quorum, from one surviving replica. Committed entries that the survivor lacks are lost. Also
-/// quarantines a command that has halted the group. Thread-safe.
+/// ends a halt of the group: it quarantines a command, or accepts other results. Thread-safe.
 /// </summary>
 /// <param name="client">The connection to the cluster; one node that answers is enough.</param>
 /// <param name="group">Which group.</param>
@@ -45,14 +45,37 @@ public sealed class RecoveryClient(ActorPhysicsClient client, GroupId group)
     public async Task<EntryOrdinal> QuarantineAsync(LogIndex entry, bool acceptLoss = false, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
         var deadline = new TimeLimit(client.Options.Clock, timeout ?? client.Options.RequestTimeout);
+        ReplicaSurvey survey = await BeginSurveyAsync(entry, deadline, cancellation).ConfigureAwait(false);
+        return await new QuarantineRun(survey, group, entry, acceptLoss, client.Options.Clock).RunAsync(deadline.Remaining, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Lets a group go on although every replica computes other results or effects than its log records. Callers may have been told otherwise, and the new
+    /// effects are delivered. It covers the whole log so far. Calling it again is harmless. See docs/operations/halted-replicas.md.
+    /// </summary>
+    /// <param name="entry">The entry that the halt message names.</param>
+    /// <param name="force">Go on although a member that does not answer, or is halted at a command, may hold the state that agrees with the log.</param>
+    /// <param name="timeout"><see cref="ClientOptions.RequestTimeout"/> by default.</param>
+    /// <param name="cancellation">Ends the wait.</param>
+    /// <returns>The node whose state all replicas take.</returns>
+    /// <exception cref="RequestRefusedException">A replica agrees with the log, or none differs in that entry.</exception>
+    /// <exception cref="OutcomeUnknownException">The order was sent and not seen in the log in time: call again.</exception>
+    public async Task<NodeId> AcceptResultsAsync(LogIndex entry, bool force = false, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    {
+        var deadline = new TimeLimit(client.Options.Clock, timeout ?? client.Options.RequestTimeout);
+        ReplicaSurvey survey = await BeginSurveyAsync(entry, deadline, cancellation).ConfigureAwait(false);
+        return await new AcceptanceRun(survey, group, entry, force, client.Options.Clock).RunAsync(deadline.Remaining, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<ReplicaSurvey> BeginSurveyAsync(LogIndex entry, TimeLimit deadline, CancellationToken cancellation)
+    {
         Dictionary<NodeId, NodeAddress> addresses;
         while ((addresses = await FindNodesAsync(cancellation).ConfigureAwait(false)).Count == 0 && !deadline.IsPast)
         {
-            await Task.Delay(QuarantineRun.PollInterval, client.Options.Clock, cancellation).ConfigureAwait(false);
+            await Task.Delay(ReplicaSurvey.PollInterval, client.Options.Clock, cancellation).ConfigureAwait(false);
         }
 
-        var run = new QuarantineRun(AskAsync, group, entry, acceptLoss, client.Options.Clock);
-        return await run.RunAsync(addresses.Keys, deadline.Remaining, cancellation).ConfigureAwait(false);
+        return new ReplicaSurvey(AskAsync, entry, addresses.Keys);
 
         Task<ReadOnlyMemory<byte>> AskAsync(NodeId node, byte[] order, TimeSpan patience, CancellationToken token) => addresses.TryGetValue(node, out NodeAddress known)
             ? client.OrderAsync(known, RequestKind.Quarantine, group, order, patience, token)

@@ -141,6 +141,8 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
 
         public override string QuarantineCommand(LogIndex entry) => $"actorphysics quarantine {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
 
+        public override string AcceptCommand(LogIndex entry) => $"actorphysics accept {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
+
         /// <summary>Marks all replicas that began in this turn of the loop, with one sync.</summary>
         void IRunnable.Run()
         {

@@ -36,6 +36,8 @@ public sealed record NodeOptions
 
     public required SnapshotSettings Snapshots { get; init; }
 
+    public ResultCheckOptions ResultCheck { get; init; } = new();
+
     public StoreSettings Store { get; init; } = new();
 
     /// <summary>The spaces that the config group creates when they are missing.</summary>

@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Hosting.Bft;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -71,7 +70,7 @@ internal static class FinalSnapshots
     /// <summary>A crash-stop replica never runs again.</summary>
     private static bool WillReplay(HostedGroup group) => group is { Actor: { } replica, RetiredBecause: null, Origin.IsCrashStop: false } && IsOfApplication(replica.Engine.State);
 
-    private static bool IsOfApplication(ReplicatedState state) => !state.IsLogOnly && !BuiltInMachines.Contains(state.Machine);
+    private static bool IsOfApplication(ReplicatedState state) => !state.IsLogOnly && !state.Definition.IsBuiltIn;
 
     private sealed record Order(string Group, ulong SnapshotThrough, Task<string?> Outcome);
 }

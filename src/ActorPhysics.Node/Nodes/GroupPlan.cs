@@ -50,6 +50,8 @@ public static class GroupPlan
         return new ReplicaSettings(self, definition, SessionLimitsOf(options), LineOptionsOf(options), IntakeOf(options), options.Snapshots.Keep, keys)
         {
             UnrecordedSessions = options.UnrecordedSessions,
+            ResultCheck = definition.IsBuiltIn || options.ResultCheck.Mode == ResultCheckMode.Off ? null
+                : new(Halts: options.ResultCheck.Mode == ResultCheckMode.Halt, options.ResultCheck.Delay),
         };
     }
 

@@ -142,6 +142,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     /// <summary>What an operator runs to quarantine an entry.</summary>
     public abstract string QuarantineCommand(LogIndex entry);
 
+    /// <summary>What an operator runs to accept other results than the log records.</summary>
+    public abstract string AcceptCommand(LogIndex entry);
+
     /// <summary>Null if the replica halted or stopped for another reason than a command that may be poisoned.</summary>
     private CommandFailure? CommandFailureOf(ReplicaActor replica)
     {

@@ -71,6 +71,9 @@ internal static partial class NodeLog
     [LoggerMessage(1011, LogLevel.Information, "Group '{Group}' was removed: {Reason}. Its local replica is stopped and its data deleted")]
     public static partial void GroupEnded(ILogger logger, string group, string reason);
 
+    [LoggerMessage(1099, LogLevel.Warning, "The replica of group '{Group}' differs: {Description}. It goes on with its own state, because result-check.mode is warn")]
+    public static partial void KeptDifference(ILogger logger, string group, string description);
+
     [LoggerMessage(1040, LogLevel.Information, "The halted replica of group '{Group}' applies its log again")]
     public static partial void GroupResumed(ILogger logger, string group);
 

@@ -58,6 +58,10 @@ internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group
 
     public string QuarantineCommand(LogIndex entry) => observer.QuarantineCommand(entry);
 
+    public string AcceptCommand(LogIndex entry) => observer.AcceptCommand(entry);
+
+    public void KeptDifference(string description) => loop.RunOnNode(() => observer.KeptDifference(description));
+
     public void Ask(AskConfigGroup request) => loop.RunOnNode(() => observer.Ask(request));
 
     public void Halted(string reason) => loop.RunOnNode(() => observer.Halted(reason));

@@ -66,6 +66,10 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     public string QuarantineCommand(LogIndex entry) => group.QuarantineCommand(entry);
 
+    public string AcceptCommand(LogIndex entry) => group.AcceptCommand(entry);
+
+    public void KeptDifference(string description) => NodeLog.KeptDifference(node.Logger, group.Name, description);
+
     public void Halted(string reason) => group.OnStopped(reason);
 
     public void Resumed()

@@ -17,7 +17,7 @@ public sealed partial class LineReplica
         _voter = new Voter(_state, this);
         _gateway = other._gateway.Fork(_state);
         _retainer = other._retainer.Fork(_state, _applier);
-        _snapshots = other._snapshots.Fork(_state);
+        _snapshots = other._snapshots.Fork(_state, _applier);
         _repair = other._repair.Fork(_state);
         _receiver = other._receiver?.Fork(_state);
         _role = other._role?.Fork(new RoleParts(_state, this, _receiver, _snapshots, _repair));

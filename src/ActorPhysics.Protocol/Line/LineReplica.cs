@@ -67,7 +67,7 @@ public sealed partial class LineReplica : IRoleSwitch
         _voter = new Voter(_state, this);
         _gateway = new Gateway(_state);
         _retainer = new Retainer(_state, _applier);
-        _snapshots = new SnapshotReceiver(_state);
+        _snapshots = new SnapshotReceiver(_state, _applier);
         _repair = new RepairSeeker(_state);
     }
 
@@ -176,6 +176,12 @@ public sealed partial class LineReplica : IRoleSwitch
                 break;
             case ApplyResumed:
                 _applier.Resume();
+                break;
+            case StateWanted:
+                _applier.WantState(true);
+                break;
+            case ReseedRequested reseed:
+                (_role as LeaderRole)?.Reseed(reseed.Peer);
                 break;
             case EntriesLoaded:
                 (_role as LeaderRole)?.FeedAll();
@@ -461,35 +467,6 @@ public sealed partial class LineReplica : IRoleSwitch
         else
         {
             _role.OnRead(read);
-        }
-    }
-
-    private void OnSnapshotChunkRead(SnapshotChunkRead chunk)
-    {
-        if (chunk.Bytes.IsEmpty && chunk.OffsetBytes < chunk.Snapshot.Header.LengthBytes && chunk.Snapshot.IsSameAs(_state.Snapshot))
-        {
-            // The newest snapshot cannot be read: whoever is beyond the cliff would wait for the next one, perhaps for ever.
-            _retainer.Recapture();
-        }
-
-        _role?.OnSnapshotChunkRead(chunk);
-    }
-
-    private void OnSnapshotPrepared(SnapshotPrepared prepared)
-    {
-        // Meanwhile the replica may have caught up by other means; going back is never right (Pitfall 21).
-        LogPosition position = prepared.Snapshot.Position;
-        if (_role is FollowerRole follower && position.Index > _state.Boundaries.Committed && !_applier.IsBusy)
-        {
-            _state.InstallSnapshot(prepared.Proof, prepared.Snapshot);
-            _state.Emit(new AdoptSnapshot(prepared.Snapshot));
-            _applier.OnInstalled();
-            _retainer.OnInstalled(prepared.Snapshot);
-            follower.OnSnapshotInstalled(position);
-        }
-        else
-        {
-            _snapshots.Abandon();
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -144,11 +145,16 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
 
     public void OnCaptureFailed() => (_capturing, _hastened) = (false, false);
 
-    public void OnInstalled(SnapshotDescription snapshot)
+    /// <param name="wasWanted">A replica that takes state after state makes no snapshot of its own, so the install must free what it replaces.</param>
+    public void OnInstalled(SnapshotPrepared installed, bool wasWanted)
     {
         _appliedBytes = 0;
         _appliedEntries = 0;
-        _previousSnapshot = snapshot.Position;
+        _previousSnapshot = installed.Snapshot.Position;
+        if (wasWanted && state.Damage is null)
+        {
+            TrimThrough(_previousSnapshot, installed.Proof);
+        }
     }
 
     public void OnDurable()
@@ -177,9 +183,13 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
             return;
         }
 
-        LogPosition through = state.Log.PositionAt(target);
+        TrimThrough(state.Log.PositionAt(target), captured.Proof);
+    }
+
+    private void TrimThrough(LogPosition through, VerifiedStateSnapshot snapshot)
+    {
         var evidence = new TrimEvidence(
-            state.Configuration.Group, state.Configuration.Incarnation, state.Configuration.Epoch, through, captured.Proof, Reaches(through));
+            state.Configuration.Group, state.Configuration.Incarnation, state.Configuration.Epoch, through, snapshot, Reaches(through));
         if (TrimCertificate.TryProve(evidence, state.Configuration) is { } certificate)
         {
             _checkpoint = (state.Trim(certificate, through), through);

@@ -12,7 +12,7 @@ namespace ActorPhysics.Protocol.Retention;
 /// Receives a state snapshot in chunks, written aside as they come; a lost or repeated chunk is answered with where to go on. Nothing of
 /// the replica changes before the whole is verified and durable.
 /// </summary>
-internal sealed class SnapshotReceiver(ReplicaState state)
+internal sealed class SnapshotReceiver(ReplicaState state, Applier applier)
 {
     private SnapshotDescription? _receiving;
     private ulong _nextOffset;
@@ -23,7 +23,7 @@ internal sealed class SnapshotReceiver(ReplicaState state)
     {
         _sender = chunk.Envelope.From;
         LogPosition position = chunk.Snapshot.Position;
-        if (position.Index <= state.Boundaries.Committed)
+        if (!applier.Needs(position.Index))
         {
             // The trunk here reaches it already; installing it would go back (Pitfall 21).
             state.SendWhenDurable(new SnapshotInstalled(state.EnvelopeTo(_sender), position));
@@ -65,6 +65,12 @@ internal sealed class SnapshotReceiver(ReplicaState state)
             return;
         }
 
+        if (stored.NextOffsetBytes == 0)
+        {
+            // The snapshot was of no use. The leader sends no entries meanwhile, so a replica that has the log stops asking and goes on replicating.
+            applier.WantState(false);
+        }
+
         _storing = false;
         _nextOffset = stored.NextOffsetBytes;
         state.SendNow(new SnapshotProgress(state.EnvelopeTo(_sender), stored.Snapshot.Position, _nextOffset));
@@ -84,8 +90,8 @@ internal sealed class SnapshotReceiver(ReplicaState state)
         state.SendWhenDurable(new SnapshotInstalled(state.EnvelopeTo(_sender), position));
     }
 
-    public SnapshotReceiver Fork(ReplicaState forked) =>
-        new(forked) { _receiving = _receiving, _nextOffset = _nextOffset, _storing = _storing, _sender = _sender };
+    public SnapshotReceiver Fork(ReplicaState forked, Applier forkedApplier) =>
+        new(forked, forkedApplier) { _receiving = _receiving, _nextOffset = _nextOffset, _storing = _storing, _sender = _sender };
 
     public void DigestTo(StateDigest digest)
     {

@@ -7,7 +7,7 @@ namespace ActorPhysics.Wire.Commands;
 
 /// <summary>
 /// Builds an entry's payload: message CommandBatch { repeated Command commands = 1; }. Payloads are copied as they came.
-/// Reused batch after batch; what it hands out is valid until <see cref="Clear"/> or <see cref="Take"/>.
+/// Reused batch after batch; what it hands out is valid until <see cref="Clear"/> or <see cref="Take()"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandBatchWriter
@@ -55,6 +55,23 @@ public sealed class CommandBatchWriter
     {
         byte[] batch = LogMemory.Allocate(_bytes.Count);
         _bytes.WrittenSpan.CopyTo(batch);
+        _bytes.Dispose();
+        Count = 0;
+        return batch;
+    }
+
+    /// <summary>As <see cref="Take()"/>, with a <see cref="LoggedDigests"/> in front of the first command's fields.</summary>
+    internal byte[] Take(ReadOnlySpan<byte> digests)
+    {
+        var commands = new ProtoReader(_bytes.WrittenSpan);
+        int first = commands.Next(out _) ? commands.Bytes().Length : throw new InvalidOperationException("An empty batch cannot carry digests.");
+        ReadOnlySpan<byte> fromFirstField = _bytes.WrittenSpan[(commands.Position - first)..];
+        int longer = first + ProtoSize.Delimited(LoggedDigests.Field, digests.Length);
+        byte[] batch = LogMemory.Allocate(CostBytes(longer) + fromFirstField.Length - first);
+        var writer = new ProtoWriter(batch);
+        writer.Delimiter(CommandField, longer);
+        writer.PresentBytes(LoggedDigests.Field, digests);
+        fromFirstField.CopyTo(batch.AsSpan(writer.Position));
         _bytes.Dispose();
         Count = 0;
         return batch;

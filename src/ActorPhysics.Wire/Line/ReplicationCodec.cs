@@ -122,7 +122,7 @@ internal readonly struct ReplicationCodec : IProtoEncoder<LineMessage>
 
     private static HeartbeatAnswer? ReadHeartbeatAnswer(in Envelope envelope, ProtoReader reader)
     {
-        ulong round = 0;
+        ulong round = 0, wanted = 0, applied = 0;
         bool isHalted = false;
         while (reader.Next(out int field))
         {
@@ -130,11 +130,13 @@ internal readonly struct ReplicationCodec : IProtoEncoder<LineMessage>
             {
                 case 1: round = reader.UInt64(); break;
                 case 2: isHalted = reader.Bool(); break;
+                case 3: wanted = reader.UInt64(); break;
+                case 4: applied = reader.UInt64(); break;
                 default: reader.Skip(); break;
             }
         }
 
-        return reader.Failed ? null : new HeartbeatAnswer(envelope, new ReadRound(round)) { IsHalted = isHalted };
+        return reader.Failed ? null : new HeartbeatAnswer(envelope, new ReadRound(round)) { IsHalted = isHalted, WantedState = new LogIndex(wanted), Applied = new LogIndex(applied) };
     }
 
     private static ulong? ReadNumber(ReadOnlySpan<byte> body)
@@ -197,6 +199,8 @@ internal readonly struct ReplicationCodec : IProtoEncoder<LineMessage>
         {
             sink.UInt64(1, message.Round.Value);
             sink.UInt64(2, message.IsHalted ? 1u : 0u);
+            sink.UInt64(3, message.WantedState.Value);
+            sink.UInt64(4, message.Applied.Value);
         }
     }
 

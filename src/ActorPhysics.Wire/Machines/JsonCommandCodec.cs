@@ -57,6 +57,8 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <summary>The member of type <see cref="object"/>, with the remedy; null if there is none.</summary>
     internal string? UntypedMember => RoundTrip.IsAvailable(_options) ? Contract.UntypedMemberOf(typeof(TValue)) : null;
 
+    internal JsonSerializerOptions Options => _options;
+
     private bool DefersRefusal { get; init; }
 
     private bool WritesRequests { get; init; }

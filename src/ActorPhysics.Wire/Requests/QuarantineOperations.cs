@@ -12,18 +12,32 @@ internal enum QuarantineStep
     Propose = 1,
     Confirm = 2,
     Cancel = 3,
+
+    /// <summary>Not part of a quarantine: accepts the state of a replica that differs from the log.</summary>
+    Accept = 4,
 }
 
 /// <summary>Message QuarantineOrder of quarantine.proto.</summary>
 internal sealed record QuarantineOrder(QuarantineStep Step, LogIndex Entry, EntryOrdinal Ordinal = default, LogIndex Proposal = default)
 {
+    public ReplicaId Replica { get; init; }
+
     public static QuarantineOrder? Decode(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(Protos.QuarantineOrder.Parser, bytes, out Protos.QuarantineOrder? message) && Enum.IsDefined((QuarantineStep)message.Step)
             ? new QuarantineOrder((QuarantineStep)message.Step, new LogIndex(message.Entry), new EntryOrdinal(message.Ordinal), new LogIndex(message.Proposal))
+            {
+                Replica = new ReplicaId(message.Replica),
+            }
             : null;
 
-    public byte[] Encode() =>
-        new Protos.QuarantineOrder { Step = (Protos.QuarantineOrder.Types.Step)Step, Entry = Entry.Value, Ordinal = Ordinal.Value, Proposal = Proposal.Value }.ToByteArray();
+    public byte[] Encode() => new Protos.QuarantineOrder
+    {
+        Step = (Protos.QuarantineOrder.Types.Step)Step,
+        Entry = Entry.Value,
+        Ordinal = Ordinal.Value,
+        Proposal = Proposal.Value,
+        Replica = Replica.Value,
+    }.ToByteArray();
 }
 
 /// <summary>Message QuarantineReport of quarantine.proto, which describes the fields.</summary>
@@ -39,6 +53,10 @@ internal sealed record QuarantineReport(
     bool HoldsProposal,
     ImmutableArray<EntryOrdinal> Quarantined)
 {
+    public LogIndex DiffersAt { get; init; }
+    public (LogIndex At, ReplicaId Replica) Accepted { get; init; }
+    public bool IsLearner { get; init; }
+
     public static QuarantineReport? Decode(ReadOnlySpan<byte> bytes) => GeneratedMessages.TryParse(Protos.QuarantineReport.Parser, bytes, out Protos.QuarantineReport? message)
         ? new QuarantineReport(
             new ReplicaId(message.Replica),
@@ -51,6 +69,11 @@ internal sealed record QuarantineReport(
             new LogIndex(message.Proposal),
             message.HoldsProposal,
             [.. message.Quarantined.Select(ordinal => new EntryOrdinal(ordinal))])
+        {
+            DiffersAt = new LogIndex(message.DiffersAt),
+            Accepted = (new LogIndex(message.AcceptedAt), new ReplicaId(message.AcceptedReplica)),
+            IsLearner = message.IsLearner,
+        }
         : null;
 
     /// <summary>The command of the entry at which the replica is halted; null when it is not halted at that entry.</summary>
@@ -69,6 +92,10 @@ internal sealed record QuarantineReport(
             Proposal = Proposal.Value,
             HoldsProposal = HoldsProposal,
             Quarantined = { Quarantined.Select(ordinal => ordinal.Value) },
+            DiffersAt = DiffersAt.Value,
+            AcceptedAt = Accepted.At.Value,
+            AcceptedReplica = Accepted.Replica.Value,
+            IsLearner = IsLearner,
         };
         if (HaltedOrdinal is { } halted)
         {

@@ -1,6 +1,8 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
@@ -13,9 +15,17 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
     // A halted replica cannot trim its log. Growth beyond what was in flight shows that others went on, which rules a quarantine out.
     private const long MostGrowthBytes = 64L * 1024 * 1024;
 
+    // A replica that differs may wait for several seconds of a busy log before the leader gives it a state.
+    private const long MostGrowthWhileDifferingBytes = 4 * MostGrowthBytes;
+
+    // After a snapshot that could not be read.
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(30);
+
     private readonly IHaltObserver? _observer = host.Observer as IHaltObserver;
     private Halt? _reported;
     private Halt? _rebuilding;
+    private LogIndex? _acceptedAt;
+    private (Halt? Halt, MonotonicTime At) _asked;
 
     /// <summary>Why the replica is halted and what to do about it; null while there is nothing for an operator to do.</summary>
     public string? Reason { get; private set; }
@@ -31,11 +41,16 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
 
         if (engine.Halt is not { } halt)
         {
+            SaveAccepted();
             return;
         }
 
         QuarantineIndex quarantines = engine.ScanQuarantines();
-        if (halt.Fault is not null)
+        if (halt.Difference is { } difference)
+        {
+            ReviewDifference(halt, difference, quarantines);
+        }
+        else if (halt.Fault is not null)
         {
             Report(halt);
             if (quarantines.QuarantinedIn(halt.Entry).Contains(halt.Ordinal))
@@ -80,6 +95,54 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
         }
     }
 
+    private void ReviewDifference(Halt halt, Difference difference, QuarantineIndex orders)
+    {
+        if (orders.AcceptsStateOf(settings.Self, halt.Entry))
+        {
+            engine.Results!.OnAccepted();
+            _acceptedAt = orders.LastAcceptance.At;
+            if (difference.IsHalfApplied)
+            {
+                Rebuild(halt, orders);
+            }
+            else
+            {
+                engine.Resume(engine.State);
+            }
+
+            return;
+        }
+
+        if (orders.LastAcceptance.At >= halt.Entry && orders.LastAcceptance.At <= engine.Boundaries.Committed)
+        {
+            engine.Results!.OnAccepted();
+        }
+
+        Report(halt);
+        MonotonicTime now = host.Clock.Now;
+        if (!engine.Stepper.WantsState && (!ReferenceEquals(_asked.Halt, halt) || now.Since(_asked.At) >= AskAgainAfter))
+        {
+            _asked = (halt, now);
+            engine.Step(new StateWanted(now));
+        }
+
+        if (engine.Log.RetainedBytes - halt.RetainedBytes - MostGrowthWhileDifferingBytes > settings.Options.MaximumUncommittedBytes)
+        {
+            ExceptionDispatchInfo.Throw(halt.Fault!);
+        }
+    }
+
+    /// <summary>No digest guards the accepted entries, so they must not be replayed again.</summary>
+    private void SaveAccepted()
+    {
+        if (engine.Boundaries.Applied >= _acceptedAt)
+        {
+            _acceptedAt = null;
+            engine.Step(new SnapshotRequested(host.Clock.Now, isUrgent: true));
+            engine.Dispatch();
+        }
+    }
+
     private void Rebuild(Halt halt, QuarantineIndex quarantines)
     {
         if (ReferenceEquals(_rebuilding, halt))
@@ -101,10 +164,17 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
         }
 
         string command = _observer.QuarantineCommand(halt.Entry);
-        string advice = halt.Fault is { } fault
-            ? $"Restart with code that handles the command or, if every replica halted here, run `{command}`. {fault.Message}"
-            : $"Its quarantine was begun and not finished: run `{command}` again.";
-        (_reported, Reason) = (halt, $"halted at entry {halt.Entry.Value}. {advice}");
+        _reported = halt;
+        Reason = halt switch
+        {
+            { Difference: { IsOverruled: true } overruled } => $"halted until it has the group's state: {overruled.Description}.",
+            { Difference: { } difference } => $"halted, because {difference.Description}. It takes the state from a replica that agrees with the log, if there is one. "
+                + "Otherwise roll the build back, and put the change behind a new machine version. "
+                + $"To keep the new results although callers were told the old ones, run `{_observer.AcceptCommand(difference.Entry)}`.",
+            { Fault: { } fault } =>
+                $"halted at entry {halt.Entry.Value}. Restart with code that handles the command or, if every replica halted here, run `{command}`. {fault.Message}",
+            _ => $"halted at entry {halt.Entry.Value}. Its quarantine was begun and not finished: run `{command}` again.",
+        };
         _observer.Halted(Reason);
     }
 }

@@ -9,10 +9,11 @@ namespace ActorPhysics.Actors.Replicas.Halting;
 /// <summary>A quarantine order and the index of the entry that holds it.</summary>
 internal sealed record LoggedOrder(LogIndex At, QuarantineOrder Order);
 
-/// <summary>The quarantine orders in a replica's log. They follow the entry that they concern, so the log is scanned ahead of the state machine.</summary>
+/// <summary>The quarantine and acceptance orders in a replica's log. They follow the entry that they concern, so the log is scanned ahead of the state machine.</summary>
 internal sealed class QuarantineIndex(HistoryLog log)
 {
     private readonly List<LoggedOrder> _orders = [];
+    private readonly List<(LogIndex At, ReplicaId Replica)> _acceptances = [];
     private LogPosition _scanned = log.Base;
     private LogIndex _committed;
 
@@ -26,6 +27,7 @@ internal sealed class QuarantineIndex(HistoryLog log)
         {
             // The uncommitted tail was pruned, or a snapshot replaced the log.
             _orders.RemoveAll(logged => logged.At > _committed);
+            _acceptances.RemoveAll(acceptance => acceptance.At > _committed);
             from = LogIndex.Max(_committed, log.Base.Index);
         }
 
@@ -36,6 +38,10 @@ internal sealed class QuarantineIndex(HistoryLog log)
                 Invariant.Require(order.Step != QuarantineStep.Confirm || order.Entry <= restored || order.Entry > applied, InvariantNames.StateMachineSafety, order,
                     static x => $"this replica applied entry {x.Entry.Value}, which the group has quarantined; replace it by a new member");
                 _orders.Add(new LoggedOrder(index, order));
+            }
+            else if (AcceptedIn(log[index]) is { IsNone: false } replica)
+            {
+                _acceptances.Add((index, replica));
             }
         }
 
@@ -56,8 +62,42 @@ internal sealed class QuarantineIndex(HistoryLog log)
     /// <summary>A copy of <see cref="QuarantinedIn"/> for every entry that an order names.</summary>
     public Dictionary<LogIndex, EntryOrdinal[]> AllQuarantined() => _orders.Select(logged => logged.Order.Entry).Distinct().ToDictionary(entry => entry, QuarantinedIn);
 
+    /// <summary>The newest order to accept a replica's state, committed or not; its index is zero if there is none.</summary>
+    public (LogIndex At, ReplicaId Replica) LastAcceptance => _acceptances.LastOrDefault();
+
+    /// <summary>Whether a committed order, in this entry or a later one, makes the replica's state the group's.</summary>
+    public bool AcceptsStateOf(ReplicaId replica, LogIndex entry)
+    {
+        foreach ((LogIndex at, ReplicaId accepted) in _acceptances)
+        {
+            if (accepted == replica && at >= entry && at <= _committed)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether an entry's digest was logged before a command in it, or before it, was quarantined. It then describes a history that was given up.</summary>
+    public bool Voids(LogIndex entry, LogIndex carrier)
+    {
+        foreach (LoggedOrder logged in _orders)
+        {
+            if (logged.Order.Step == QuarantineStep.Confirm && logged.Order.Entry <= entry && logged.At >= carrier && logged.At <= _committed)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>The log must keep such entries in memory, because the scan skips evicted ones.</summary>
-    public static bool IsOrder(CommandEntry entry) => TryReadOrder(entry, out _);
+    public static bool IsOrder(CommandEntry entry) => TryReadOrder(entry, out _) || !AcceptedIn(entry).IsNone;
+
+    private static ReplicaId AcceptedIn(LogEntry entry) =>
+        entry is CommandEntry { CommandCount: 1 } single && LoggedDigests.TryFind(single.Commands.Span, out LoggedDigests digests) ? digests.Accepted : ReplicaId.None;
 
     private static bool TryReadOrder(LogEntry entry, out CommandView command)
     {

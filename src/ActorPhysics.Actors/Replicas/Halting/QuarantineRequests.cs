@@ -16,7 +16,7 @@ internal sealed class QuarantineMail(RequestToken request, QuarantineOrder order
 }
 
 /// <summary>
-/// A replica's side of a quarantine. Every order is answered with a report; the leader also logs the orders that fit its log and ignores the others, so an
+/// A replica's side of a quarantine or an acceptance. Every order is answered with a report; the leader also logs the orders that fit its log and ignores the others, so an
 /// order may be repeated or delayed.
 /// </summary>
 internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, ReplicaHost host)
@@ -24,12 +24,27 @@ internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, R
     public void Answer(QuarantineMail mail)
     {
         engine.Dispatch();
-        if (engine.Role == LineRole.Leader && ToLog(mail.Order) is { } order)
+        if (engine.Role == LineRole.Leader && mail.Order.Step == QuarantineStep.Accept)
+        {
+            Accept(mail.Order.Replica);
+        }
+        else if (engine.Role == LineRole.Leader && ToLog(mail.Order) is { } order)
         {
             engine.Propose(CommandKind.Quarantine, order.Encode());
         }
 
         host.Replies.Served(mail.Request, QueryOutcome.Answered, ReportOn(mail.Order.Entry).Encode(), ConsistencyLevel.None, frontier: default, knownLagEntries: 0, proof: default);
+    }
+
+    private void Accept(ReplicaId replica)
+    {
+        // A repeated order is logged once.
+        (LogIndex at, ReplicaId accepted) = engine.ScanQuarantines().LastAcceptance;
+        if (engine.Halt is { Difference: not null } halt && engine.Configurations.Newest.MayLead(replica)
+            && (at < halt.Entry || at <= engine.Boundaries.Committed) && (at != engine.Log.End || accepted != replica))
+        {
+            engine.Results!.LogAcceptance(replica);
+        }
     }
 
     private QuarantineOrder? ToLog(QuarantineOrder order)
@@ -62,14 +77,19 @@ internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, R
             [.. WithState(engine.Configurations.InForceAt(boundaries.Committed))],
             boundaries.Applied,
             boundaries.Appended,
-            engine.Halt?.Ordinal,
+            engine.Halt is { Difference: null } halt ? halt.Ordinal : null,
             NeverApplied: engine.Stepper.NeverAppliedNext && !HasMemberLeftSince(boundaries.Applied),
             proposal?.At ?? LogIndex.Zero,
             HoldsProposal: proposal is not null && IsHaltedAt(proposal.Order) && proposal.At <= LogIndex.Min(boundaries.Durable, boundaries.Committed),
-            [.. quarantines.QuarantinedIn(entry)]);
+            [.. quarantines.QuarantinedIn(entry)])
+        {
+            DiffersAt = engine.Halt?.Difference?.Entry ?? LogIndex.Zero,
+            Accepted = quarantines.LastAcceptance.At <= boundaries.Committed ? quarantines.LastAcceptance : default,
+            IsLearner = engine.Configurations.Newest.Find(self) is { Role: MemberRole.Learner },
+        };
     }
 
-    private bool IsHaltedAt(QuarantineOrder order) => engine.Halt is { } halt && halt.Entry == order.Entry && halt.Ordinal == order.Ordinal;
+    private bool IsHaltedAt(QuarantineOrder order) => engine.Halt is { Difference: null } halt && halt.Entry == order.Entry && halt.Ordinal == order.Ordinal;
 
     private bool HasMemberLeftSince(LogIndex index)
     {

@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Actors.StateMachines.Past;
+using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -26,6 +27,9 @@ internal sealed class TransactionDesk(
 
     /// <summary>Takes what nobody is told.</summary>
     private readonly ArrayBufferWriter<byte> _elsewhere = new();
+
+    // Of the entry that is being applied.
+    private ResultDigester? _digester;
 
     public TransactionTable Table { get; } = table;
 
@@ -61,8 +65,10 @@ internal sealed class TransactionDesk(
     /// <param name="keys">What the group owns; null outside of any space.</param>
     /// <param name="sessions">Its clock is the log's.</param>
     /// <param name="result">Receives the answer.</param>
-    public CommandStatus Obey(in ApplyContext context, in CommandView command, KeyDesk? keys, SessionTable sessions, IBufferWriter<byte> result)
+    /// <param name="digester">Receives the votes and results.</param>
+    public CommandStatus Obey(in ApplyContext context, in CommandView command, KeyDesk? keys, SessionTable sessions, IBufferWriter<byte> result, ResultDigester? digester = null)
     {
+        _digester = digester;
         if (command.Kind == CommandKind.Conclude)
         {
             return Conclude(context, command.Payload, keys, sessions, result);
@@ -151,6 +157,7 @@ internal sealed class TransactionDesk(
         complaint ??= writes.FindConflict(order.Snapshot, keys.Written, now);
         ImmutableArray<ReadOnlyMemory<byte>> results = [];
         complaint ??= _judge.Apply(call.Context, order, keys, out results);
+        _digester?.AddVote(complaint?.Reason, results.AsSpan());
         writes.RecordAll(complaint is null ? keys.Written : [], now);
         FinishedPart end = complaint is null
             ? FinishedPart.Committed(order.Id, order.Key, now, KeySharing.WithoutSums(results, keys.Shared))
@@ -177,6 +184,7 @@ internal sealed class TransactionDesk(
         complaint ??= writes.FindConflict(order.Snapshot, keys.Written, now);
         ImmutableArray<ReadOnlyMemory<byte>> results = [];
         complaint ??= _judge.Try(call.Context, order, keys, out results);
+        _digester?.AddVote(complaint?.Reason, results.AsSpan());
         if (complaint is not null)
         {
             // The vote is no, for good: were nothing kept of it, a copy of this command could be prepared later.
@@ -263,8 +271,11 @@ internal sealed class TransactionDesk(
 
         // A shared add has no result to compare, and the length of its sum may change which other results fit the size limit.
         bool isAsPromised = complaint is null && results.Zip(part.Results).All(pair =>
-            pair.First.Span.SequenceEqual(pair.Second.Span) || (!part.Shared.IsEmpty && (pair.First.IsEmpty || pair.Second.IsEmpty)));
-        Invariant.Require(isAsPromised, "TransactionAtomicity", (part, complaint), static x =>
+            pair.First.Span.SequenceEqual(pair.Second.Span) || (!part.Shared.IsEmpty && (pair.First.IsEmpty || pair.Second.IsEmpty))
+            || _digester?.IsExtensionOf(pair.First.Span, pair.Second.Span) == true);
+
+        // The vote may have come with a snapshot of an earlier build.
+        Invariant.Require(isAsPromised || _digester is { IsAccepted: true }, _digester is null ? "TransactionAtomicity" : InvariantNames.ResultsRepeat, (part, complaint), static x =>
             $"{x.part.Id} was prepared at {x.part.Place} and its commands result in something else when it commits, although nobody could change its keys: {x.complaint?.Detail}");
         return FinishedPart.Committed(part.Id, part.Key, time, part.Results);
     }

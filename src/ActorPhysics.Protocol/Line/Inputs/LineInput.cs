@@ -81,6 +81,15 @@ internal sealed class ApplyHalted(MonotonicTime now, LogIndex through) : LineInp
 /// <summary>The state machine is ready for the entry at which it halted.</summary>
 internal sealed class ApplyResumed(MonotonicTime now) : LineInput(now);
 
+/// <summary>The halted replica gives its state up, and asks its leader for a snapshot.</summary>
+internal sealed class StateWanted(MonotonicTime now) : LineInput(now);
+
+/// <summary>The leader is to send its newest snapshot to a peer that asked for it.</summary>
+internal sealed class ReseedRequested(MonotonicTime now, ReplicaId peer) : LineInput(now)
+{
+    public ReplicaId Peer { get; } = peer;
+}
+
 /// <summary>The host has loaded evicted entries into the log.</summary>
 internal sealed class EntriesLoaded(MonotonicTime now) : LineInput(now);
 

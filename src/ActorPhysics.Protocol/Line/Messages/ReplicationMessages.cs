@@ -62,4 +62,10 @@ public sealed class HeartbeatAnswer(Envelope envelope, ReadRound round) : LineMe
 
     /// <summary>The sender applies no entries now, so a halted leader gains nothing by handing over to it.</summary>
     internal bool IsHalted { get; init; }
+
+    /// <summary>The sender's state differs from the log, and it asks for a snapshot of this index or a later one; zero otherwise.</summary>
+    internal LogIndex WantedState { get; init; }
+
+    /// <summary>How far the sender has applied the log; zero from earlier releases.</summary>
+    internal LogIndex Applied { get; init; }
 }

@@ -40,6 +40,15 @@ internal sealed class Replicator(ReplicaState state)
         }
     }
 
+    public void Reseed(PeerProgress peer)
+    {
+        if (state.Snapshot is { } snapshot)
+        {
+            peer.SendSnapshot(snapshot, state.Now);
+            RequestChunk(peer, 0);
+        }
+    }
+
     public void OnAccepted(PeerProgress peer, AppendAccepted accepted)
     {
         Invariant.Require(accepted.Matched <= state.Log.End, "LogMatching", (peer, accepted, state),

@@ -342,7 +342,12 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
         }
 
         receiver.Learn(heartbeat.Commit);
-        State.SendNow(new HeartbeatAnswer(State.EnvelopeTo(heartbeat.Envelope.From), heartbeat.Round) { IsHalted = Roles.Applier.IsHalted || State.Damage is not null });
+        State.SendNow(new HeartbeatAnswer(State.EnvelopeTo(heartbeat.Envelope.From), heartbeat.Round)
+        {
+            IsHalted = Roles.Applier.IsHalted || State.Damage is not null,
+            WantedState = Roles.Applier.WantedState,
+            Applied = State.Boundaries.Applied,
+        });
     }
 
     /// <summary>Nobody feeds a replica that was removed while it was away, and it may not stand: so it asks.</summary>

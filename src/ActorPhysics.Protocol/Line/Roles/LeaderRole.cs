@@ -320,6 +320,16 @@ internal sealed partial class LeaderRole : Role
         }
     }
 
+    /// <summary>A peer gets no entries while it takes a snapshot. So those that have the log take turns, and the others go on committing.</summary>
+    public void Reseed(ReplicaId replica)
+    {
+        if (_peers.Of(replica) is { Connected: true, Mode: not ReplicationMode.Snapshot } peer
+            && !_peers.Exists(other => other is { Connected: true, Snapshot: not null } && other.IsLive(State.Now, State.PeerTimeout)))
+        {
+            _replicator.Reseed(peer);
+        }
+    }
+
     private void OnConfirmation(PeerProgress peer, HeartbeatAnswer answer)
     {
         if (answer.Round > peer.ConfirmedRound && answer.Round <= _reads.Sent)

@@ -145,7 +145,15 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
         }
     }
 
-    public void Resume() => IsHalted = false;
+    public void Resume() => (IsHalted, WantedState) = (false, LogIndex.Zero);
+
+    /// <summary>From which index on a snapshot may replace the state, although the log here reaches it; zero if none is wanted. Invariant: only while halted.</summary>
+    public LogIndex WantedState { get; private set; }
+
+    public void WantState(bool isWanted) => WantedState = isWanted && IsHalted ? state.Boundaries.Committed : LogIndex.Zero;
+
+    /// <summary>Whether a snapshot would move the state on. Otherwise the log does that, and going back is never right (Pitfall 21).</summary>
+    public bool Needs(LogIndex snapshot) => snapshot > (WantedState == LogIndex.Zero ? state.Boundaries.Committed : state.Boundaries.Applied);
 
     public void OnApplied(LogIndex through)
     {
@@ -159,7 +167,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
     /// <summary>The applied state became a snapshot's. The results of the entries that it skips are not known here.</summary>
     public void OnInstalled()
     {
-        IsHalted = false;
+        Resume();
         _handedOut = state.Boundaries.Applied;
         while (_writes.TryPeek(out (LogIndex Index, IReadOnlyList<RequestToken> Requests) skipped) && skipped.Index <= _handedOut)
         {
@@ -256,7 +264,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
 
     public Applier Fork(ReplicaState forked)
     {
-        var fork = new Applier(forked, _history) { _handedOut = _handedOut, _withdrawal = _withdrawal, IsHalted = IsHalted };
+        var fork = new Applier(forked, _history) { _handedOut = _handedOut, _withdrawal = _withdrawal, IsHalted = IsHalted, WantedState = WantedState };
         foreach ((LogIndex Index, IReadOnlyList<RequestToken> Requests) waiting in _writes)
         {
             fork._writes.Enqueue(waiting);
@@ -270,6 +278,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
     {
         digest.Add(_handedOut);
         digest.Add(IsHalted);
+        digest.Add(WantedState);
         digest.Add(state.NeverAppliedFrom);
         digest.Add(state.Journal.Awaited(_withdrawal));
         digest.Add(_writes.Count);

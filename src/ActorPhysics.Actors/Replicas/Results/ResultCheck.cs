@@ -1,0 +1,136 @@
+using System.Buffers;
+using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Results;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line.Log;
+using ActorPhysics.Wire.Commands;
+
+namespace ActorPhysics.Actors.Replicas.Results;
+
+/// <summary>Applies entries, and keeps the digest of each until a later entry says what the leader computed. See docs/design/deployments.md.</summary>
+internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, QuarantineIndex orders)
+{
+    // Well within the room that frames and journal records keep beside the largest command.
+    private const int MaxLoggedBytes = 16 * 1024;
+
+    // Ascending by entry.
+    private readonly Queue<(CommandEntry Entry, byte[] Digest)> _unchecked = new();
+    private ResultDigester? _digester;
+    private LogIndex _lastDigested;
+
+    public ResultCheckSettings Settings => settings;
+
+    /// <summary>Told of each difference, also where the replica goes on.</summary>
+    public Action<Difference>? Found { get; init; }
+
+    /// <summary>The oldest applied entry whose digest the log has not shown yet; null if there is none.</summary>
+    public LogIndex? OldestUnchecked => _unchecked.TryPeek(out (CommandEntry Entry, byte[]) oldest) ? oldest.Entry.Position.Index : null;
+
+    /// <summary>The newest such entry; zero if there is none.</summary>
+    public LogIndex NewestUnchecked => _unchecked.Count == 0 ? LogIndex.Zero : _lastDigested;
+
+    /// <summary>How many entries have agreed with the log.</summary>
+    public long Agreed { get; private set; }
+
+    /// <summary>Compares the digests that an entry carries, and then applies it.</summary>
+    /// <returns>Why the replica must halt before this entry; null if the entry was applied.</returns>
+    public Difference? Apply(ReplicatedState state, in Coordinate at, CommandEntry entry, AppliedBatch results)
+    {
+        ResultDigester? digester = null;
+        if (LoggedDigests.TryFind(entry.Commands.Span, out LoggedDigests logged))
+        {
+            bool isAccepted = orders.AcceptsStateOf(self, at.Index);
+            if (Compare(state, logged, at.Index) is { } difference && !isAccepted)
+            {
+                Found?.Invoke(difference);
+                if (settings.Halts)
+                {
+                    return difference;
+                }
+            }
+
+            digester = _digester ??= state.NewDigester();
+            digester.Begin(isAccepted);
+        }
+        else
+        {
+            // This entry's leader logs no digests, not for the entries before it either.
+            _unchecked.Clear();
+        }
+
+        try
+        {
+            state.ApplyExcept(at, entry.Time, entry.Commands.Span, orders.QuarantinedIn(at.Index), results, digester);
+        }
+        catch (InvariantViolationException fault) when (fault.Invariant == InvariantNames.ResultsRepeat)
+        {
+            var broken = new Difference(at.Index, $"this build commits a transaction in entry {at.Index.Value} with other results than its vote promised") { IsHalfApplied = true };
+            Found?.Invoke(broken);
+            return broken;
+        }
+
+        if (digester?.Finish(at.Index) is { } digest)
+        {
+            _unchecked.Enqueue((entry, digest));
+            _lastDigested = at.Index;
+        }
+
+        return null;
+    }
+
+    /// <summary>The state was replaced by a snapshot.</summary>
+    public void Forget() => _unchecked.Clear();
+
+    /// <summary>Writes the oldest digests after an entry, as many as one entry carries.</summary>
+    /// <returns>The last entry written, or <paramref name="after"/>.</returns>
+    public LogIndex WriteAfter(LogIndex after, ArrayBufferWriter<byte> message)
+    {
+        foreach ((CommandEntry entry, byte[] digest) in _unchecked)
+        {
+            if (entry.Position.Index > after && message.WrittenCount < MaxLoggedBytes)
+            {
+                LoggedDigests.Add(message, digest);
+                after = entry.Position.Index;
+            }
+        }
+
+        return after;
+    }
+
+    private Difference? Compare(ReplicatedState state, LoggedDigests logged, LogIndex carrier)
+    {
+        if (logged.Accepted is { IsNone: false } accepted)
+        {
+            _unchecked.Clear();
+            return accepted == self ? null : new Difference(carrier, $"an operator accepted the state of replica {accepted} in entry {carrier.Value}") { IsOverruled = true };
+        }
+
+        Difference? first = null;
+        while (logged.TryRead(out ReadOnlySpan<byte> bytes))
+        {
+            var theirs = new EntryDigest(bytes);
+            while (OldestUnchecked <= theirs.Entry)
+            {
+                // A leader that came from a snapshot has no digests for the entries in it.
+                (CommandEntry entry, byte[] own) = _unchecked.Dequeue();
+                if (entry.Position.Index != theirs.Entry || orders.Voids(theirs.Entry, carrier))
+                {
+                    continue;
+                }
+
+                if (new EntryDigest(own).DifferenceFrom(theirs) is not { } what)
+                {
+                    Agreed++;
+                    continue;
+                }
+
+                first ??= new Difference(
+                    theirs.Entry, $"this build gives other {what} for entry {theirs.Entry.Value} ({state.CommandTypesIn(entry.Commands.Span)}) than the log records");
+            }
+        }
+
+        return first;
+    }
+}
