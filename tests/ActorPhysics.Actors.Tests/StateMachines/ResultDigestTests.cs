@@ -75,7 +75,9 @@ public sealed class ResultDigestTests
     /// <summary>Logs keep these bytes, so a later release must compute the same.</summary>
     [Fact]
     public void The_stored_form_of_a_digest_stays() =>
-        Assert.Equal("PINNED", Convert.ToHexString([.. Of<NotedAnswer>(new NotedNo("empty")), .. Emitting(new("mail", "a", new byte[] { 1 }))]));
+        Assert.Equal(
+            "0700000000000000C07672CE00000000543C44FFCD912AAD000000008E0F4ACC0FC59BC648C9232E" + "0700000000000000C07672CE217715590000000000000000",
+            Convert.ToHexString([.. Of<NotedAnswer>(new NotedNo("empty")), .. Emitting(new("mail", "a", new byte[] { 1 }))]));
 
     [Theory]
     [InlineData(1)]

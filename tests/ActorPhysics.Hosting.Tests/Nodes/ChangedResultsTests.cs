@@ -218,7 +218,7 @@ public sealed class ChangedResultsTests : IAsyncLifetime
         await CrashIntoAsync(TillBuild.Fixed, $"result-check.mode = {mode}");
 
         await AssertAllHoldAsync(0);
-        Assert.Equal(warns, _cluster.Log.Count("goes on with its own state") > 0);
+        await TestCluster.UntilAsync(() => Task.FromResult(_cluster.Log.Count("goes on with its own state") == (warns ? 1 : 0)));
     }
 
     [Fact]

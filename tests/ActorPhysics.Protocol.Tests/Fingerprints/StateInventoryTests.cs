@@ -103,6 +103,7 @@ public sealed class StateInventoryTests
         ["Retainer.state"] = "wiring",
         ["Role.Roles"] = "wiring",
         ["Role.State"] = "wiring",
+        ["SnapshotReceiver.applier"] = "wiring",
         ["SnapshotReceiver.state"] = "wiring",
         ["SplitMix64._state"] = "chance is one more input",
         ["WetCommands.Bytes"] = "the sum over the queue",
@@ -113,7 +114,7 @@ public sealed class StateInventoryTests
 
     private static readonly string[] Hashed =
     [
-        "Applier._handedOut", "Applier._reads", "Applier._writes", "Applier._withdrawal", "Applier.IsHalted", "ReplicaState.NeverAppliedFrom",
+        "Applier._handedOut", "Applier._reads", "Applier._writes", "Applier._withdrawal", "Applier.IsHalted", "Applier.WantedState", "ReplicaState.NeverAppliedFrom",
         "Boundaries._at",
         "CandidateRole._granted", "CandidateRole._ownVote", "CandidateRole._ownVoteCounted", "CandidateRole._refused",
         "FollowerRole._asleep", "FollowerRole._electionDue", "FollowerRole._reads", "FollowerRole._waitsInTurn",

@@ -25,7 +25,7 @@ public sealed class ClosedHierarchyTests
     private static readonly Type[] AfterOperatorMistakes = [typeof(RollbackSuspected), typeof(ReplacementHosted), typeof(PeerRejected)];
 
     /// <summary>Scenarios have no state machine that fails; see <see cref="HaltTests"/>.</summary>
-    private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed)];
+    private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed), typeof(StateWanted), typeof(ReseedRequested)];
 
     /// <summary>Scenarios have no host that measures load, memory or disk space; see <see cref="OverloadTests"/>.</summary>
     private static readonly Type[] OfOverload = [typeof(LoadChanged), typeof(SnapshotRequested), typeof(EntriesLoaded)];
@@ -158,6 +158,8 @@ public sealed class ClosedHierarchyTests
         yield return new ReadRequested(now, ReadLevel.Strong, [Token]);
         yield return new TransferRequested(now, Token, new ReplicaId(2));
         yield return new MembershipRequested(now, Token, replica.Configuration.Epoch, new MembershipTarget(replica.Configuration.Members, replica.Configuration.Quorums.Rule));
+        yield return new StateWanted(now);
+        yield return new ReseedRequested(now, new ReplicaId(2));
         yield return new EntriesLoaded(now);
         yield return new LoadChanged(now, default);
         yield return new ConfigGroupAnswered(now, new AskConfigGroup(Groups.Id, Groups.Incarnation), assignment: null);

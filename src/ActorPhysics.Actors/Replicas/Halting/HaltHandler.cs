@@ -19,7 +19,7 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
     private const long MostGrowthWhileDifferingBytes = 4 * MostGrowthBytes;
 
     // After a snapshot that could not be read.
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(5);
 
     private readonly IHaltObserver? _observer = host.Observer as IHaltObserver;
     private Halt? _reported;
