@@ -47,6 +47,32 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
         Assert.True(Version.Parse(lines[2]) >= new Version(3, 51, 3), $"SQLite {lines[2]} can corrupt a database when it resets its write-ahead log");
     }
 
+    [Theory]
+    [InlineData("ActorPhysics.Akka", "-p:ActorPhysicsWarnings=true", "")]
+    [InlineData("ActorPhysics.Hosting", "-p:ActorPhysicsWarnings=false", "dotnet_analyzer_diagnostic.category-ActorPhysics.severity = warning")]
+    public async Task The_analyzer_reaches_an_application_and_warns_only_if_asked(string package, string property, string line)
+    {
+        Application application = await feed.RestoreAsync([package]);
+        await application.WriteAsync("Program.cs", """
+            using ActorPhysics.Actors.StateMachines;
+
+            return;
+
+            sealed class Clock : StateMachine<int, DateTime>
+            {
+                public override DateTime Apply(in ApplyContext context, int command) => DateTime.UtcNow;
+                public override IStateCapture Capture() => StateCapture.Json(0);
+                public override void Restore(Stream snapshot) { }
+            }
+            """);
+
+        await application.WriteAsync(".editorconfig", "[*.cs]\ndotnet_analyzer_diagnostic.severity = warning");
+        Assert.Empty(await application.CompileAsync("-p:AnalysisLevel=latest-all"));
+
+        await application.WriteAsync(".editorconfig", $"[*.cs]\n{line}");
+        Assert.Contains("warning AP0001", Assert.Single(await application.CompileAsync(property)), StringComparison.Ordinal);
+    }
+
     private async Task AssertSameVersionsAsync(string[] withoutOurs, string[] withOurs)
     {
         Dictionary<string, string> before = (await feed.RestoreAsync(withoutOurs)).Versions;

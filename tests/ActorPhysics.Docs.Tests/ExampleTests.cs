@@ -1,8 +1,10 @@
 using System.Xml.Linq;
+using ActorPhysics.Analyzers;
 using Markdig.Syntax;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
+using Microsoft.CodeAnalysis.Diagnostics;
 
 namespace ActorPhysics.Docs.Tests;
 
@@ -44,6 +46,16 @@ public sealed class ExampleTests
             .Where(diagnostic => diagnostic.Severity == DiagnosticSeverity.Error)];
 
         Assert.True(errors.Length == 0, string.Join<Diagnostic>('\n', errors));
+    }
+
+    [Fact]
+    public async Task The_machines_of_the_pages_and_the_template_keep_the_rules()
+    {
+        foreach (string page in Pages.All.Where(page => Blocks(page).Any(block => block.ToString().Contains("StateMachine", StringComparison.Ordinal))))
+        {
+            CSharpCompilation project = (page == "README.md" ? EmptyProject : ProjectWithContext).AddSyntaxTrees(Blocks(page));
+            Assert.Empty(await project.WithAnalyzers([new MachineAnalyzer()], new AnalyzerOptions([])).GetAnalyzerDiagnosticsAsync());
+        }
     }
 
     [Fact]

@@ -66,7 +66,7 @@ internal sealed class Checkout(string root)
     public IReadOnlyList<string> ReferencesOf(string project)
     {
         var found = new List<string>();
-        foreach (XElement reference in Items(project, "ProjectReference"))
+        foreach (XElement reference in Items(project, "ProjectReference").Where(each => each.Attribute("ReferenceOutputAssembly")?.Value != "false"))
         {
             string name = Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value);
             found.AddRange(ReferencesOf(name).Append(name).Where(other => !found.Contains(other)));

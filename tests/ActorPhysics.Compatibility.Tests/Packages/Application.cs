@@ -13,6 +13,13 @@ internal sealed class Application(string folder)
     public IEnumerable<string> DependenciesOfOurs =>
         _packages.Where(package => PackedFeed.IsOurs(package.Key)).SelectMany(package => package.Value!["dependencies"]?.AsObject() ?? []).Select(dependency => dependency.Key);
 
+    public Task WriteAsync(string file, string text) => File.WriteAllTextAsync(Path.Combine(folder, file), text);
+
+    /// <returns>The warnings of our analyzer, and those about analyzers that failed or were not loaded.</returns>
+    public async Task<string[]> CompileAsync(params string[] options) =>
+        [.. (await Sdk.RunAsync(folder, ["build", "--no-restore", "-v", "quiet", "-t:Compile", "-tl:off", .. options])).Split('\n')
+            .Where(line => ((string[])["AP", "AD", "CS8032", "CS9057"]).Any(code => line.Contains($": warning {code}", StringComparison.Ordinal))).Distinct(StringComparer.Ordinal)];
+
     /// <returns>The lines that the program prints.</returns>
     public async Task<string[]> RunAsync(string program)
     {

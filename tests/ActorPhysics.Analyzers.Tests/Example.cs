@@ -1,0 +1,56 @@
+using ActorPhysics.Testing;
+using Microsoft.CodeAnalysis;
+
+namespace ActorPhysics.Analyzers.Tests;
+
+/// <summary>Wraps a few lines into a machine. A finding is expected at each <c>[|span|]</c>, and nowhere else.</summary>
+internal static class Example
+{
+    private const string Usings = """
+        using System.Buffers;
+        using System.Diagnostics;
+        using System.Diagnostics.Metrics;
+        using System.Runtime.InteropServices;
+        using System.Security.Cryptography;
+        using System.Text;
+        using ActorPhysics.Core.Space;
+        using Microsoft.Extensions.Logging;
+        using Base = ActorPhysics.Actors.StateMachines.StateMachine<string, object?, string, object?>;
+        """;
+
+    /// <summary>A machine whose snapshot holds all its fields, with these statements in Apply.</summary>
+    public static string Applying(string statements, string members = "") => Machine($$"""
+        {{members}}
+        public override object? Apply(in ApplyContext context, string command) { {{statements}} return null; }
+        public override IStateCapture Capture() => StateCapture.JsonNow(this);
+        public override void Restore(Stream snapshot) => GC.KeepAlive(this);
+        """);
+
+    /// <summary>A machine with these members. The methods that they leave out do nothing.</summary>
+    public static string Machine(string members, string header = "class M : Base")
+    {
+        string Unless(string name, string method) => members.Contains($" {name}(", StringComparison.Ordinal) ? "" : method;
+        return $$"""
+            {{header}}
+            {
+                {{members}}
+                {{Unless("Apply", "public override object? Apply(in ApplyContext context, string command) => null;")}}
+                {{Unless("Query", "public override object? Query(string query) => null;")}}
+                {{Unless("Capture", "public override IStateCapture Capture() => StateCapture.Json(0);")}}
+                {{Unless("Restore", "public override void Restore(Stream snapshot) { }")}}
+            }
+            """;
+    }
+
+    public static string Source(string marked) => $"{Usings}\n{marked.Replace("[|", "", StringComparison.Ordinal).Replace("|]", "", StringComparison.Ordinal)}";
+
+    public static async Task VerifyAsync(string rule, params string[] files)
+    {
+        IEnumerable<string> expected = files.SelectMany(file => file.Split("[|").Skip(1)).Select(rest => $"{rule} at {rest[..rest.IndexOf("|]", StringComparison.Ordinal)]}");
+        Diagnostic[] found = await MachineSource.AnalyzeAsync([.. files.Select(Source)]);
+        Assert.Equal(string.Join('\n', expected.Order(StringComparer.Ordinal)), string.Join('\n', found.Select(Describe).Order(StringComparer.Ordinal)));
+    }
+
+    private static string Describe(Diagnostic found) =>
+        found.Id is "AP0000" or "AD0001" ? found.ToString() : $"{found.Id} at {found.Location.SourceTree!.GetText().ToString(found.Location.SourceSpan)}";
+}
