@@ -93,6 +93,7 @@
     - href: design/space.md
     - href: design/space-runtime.md
     - href: design/speed.md
+    - href: design/state-checks.md
     - href: design/streams.md
     - href: design/transactions.md
     - href: design/wire-and-client.md

@@ -15,6 +15,8 @@ public sealed class EffectDeliverers
 
     private readonly SortedDictionary<string, IEffectDeliverer> _byName = new(StringComparer.Ordinal);
 
+    internal IEnumerable<string> Names => _byName.Keys;
+
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public EffectDeliverers Add(string destination, IEffectDeliverer deliverer)
     {

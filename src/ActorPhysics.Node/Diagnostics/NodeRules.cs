@@ -32,6 +32,7 @@ internal static class NodeRules
             ProblemKind.Repairing => As("Damaged log", "The replica fetches what it lost from the leader, and does not vote until then. Check its disk.").IfLasting(problem.Node),
             ProblemKind.FullDisk => As("Disk full", "Free space or enlarge the volume; the node resumes by itself. Never delete files of its journal.").AtOnce(),
             ProblemKind.Quota => As("Quota reached", "Delete data, split the shard or raise the quota. See docs/operations/capacity.md.").AtOnce(),
+            ProblemKind.Warning => As("Mistake in the application", "Do what it says, and deploy. See docs/operations/diagnosis.md.").AtOnce(),
             ProblemKind.OutOfSync => As("Backup out of sync", "Bring it back; it rejoins when it has caught up. Until then, stop no in-sync member.").IfLasting(),
             ProblemKind.BelowMinInSync => As("Below min-in-sync", "Bring the other members back, or replace them with 'actorphysics members'. Commands commit again when they have enough copies.").AtOnce(),
 

@@ -23,6 +23,7 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
 
     private WeakReference<ReplicatedState>? _digested;
     private long _cost;
+    private long _logBytes;
     private bool _isHashing;
     private LogIndex _lastSeen;
     private LogIndex _lastTaken;
@@ -44,17 +45,19 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
     /// <summary>False once a capture has shown that equal states may have different digests.</summary>
     public bool IsComparable { get; private set; } = true;
 
-    public string? Divergence => Difference?.ToString();
-
     private ReplicatedState State => replica.Engine.State;
 
-    // Powers of two, so that replicas which judge the size differently still share the longer period's entries.
-    private TimeSpan Period => interval * BitOperations.RoundUpToPowerOf2((ulong)(Math.Max(_cost, replica.Engine.StateBytes) / BytesPerInterval) + 1);
+    private TimeSpan Period => PeriodAfter(growthBytes: 0);
+
+    // Under load a state may have grown by as much as the log has. Once it has a snapshot, it hardly doubles before the next.
+    private TimeSpan BusyPeriod => PeriodAfter(!IsJson ? 0 : Math.Clamp(replica.Engine.Log.RetainedBytes - _logBytes, 0, replica.Engine.StateBytes is > 0 and var known ? known : long.MaxValue));
+
+    private bool IsJson => State.Definition.Verifier.UsesJson;
 
     public void OnEntryApplied(LogTime before)
     {
         // The log's old entries pass through many periods during a replay.
-        if (BeginsPeriod(before, interval) && BeginsPeriod(before, Period)
+        if (BeginsPeriod(before, interval) && BeginsPeriod(before, BusyPeriod)
             && State.Time.UnixMilliseconds + (2 * Period.TotalMilliseconds) > node.Clock.WallTime.UnixMilliseconds)
         {
             Take();
@@ -79,6 +82,13 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
         }
     }
 
+    // Powers of two, so that replicas which judge the size differently still share the longer period's entries.
+    private TimeSpan PeriodAfter(long growthBytes)
+    {
+        int weight = IsJson ? StateContent.JsonCostPerByte : 1;
+        return interval * BitOperations.RoundUpToPowerOf2((ulong)((Math.Max(_cost, replica.Engine.StateBytes * weight) + (growthBytes * weight)) / BytesPerInterval) + 1);
+    }
+
     private bool BeginsPeriod(LogTime before, TimeSpan period)
     {
         // Each group has its own phase, so that a node does not hash all at once.
@@ -94,7 +104,7 @@ internal sealed class ReplicaDigests(NodeCore node, ReplicaActor replica, TimeSp
         }
 
         (_lastTaken, _takenAt, _isHashing) = (State.Applied.Index, node.Loop.Now, true);
-        _digested ??= new(State);
+        (_digested, _logBytes) = (_digested ?? new(State), replica.Engine.Log.RetainedBytes);
         try
         {
             SnapshotVerifier verifier = State.Definition.Verifier;

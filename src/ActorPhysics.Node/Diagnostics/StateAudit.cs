@@ -138,7 +138,7 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
         digests.Difference = found is null ? null : found with { From = known?.From ?? found.From, Since = known?.Since ?? node.Clock.WallTime };
         if (found is not null && known is null)
         {
-            LogDiverged(node.Logger, group.Name, found.ToString());
+            LogDiverged(node.Logger, group.Name, digests.Difference!.ToString());
             digests.CompareAt ??= node.Loop.Now + Interval!.Value;
         }
 

@@ -41,6 +41,7 @@ internal enum ProblemKind
     Quota,
     OutOfSync,
     BelowMinInSync,
+    Warning,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -73,6 +74,7 @@ public sealed class Health
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
             .. Divergences(replicas),
+            .. Warnings(replicas),
         ]);
     }
 
@@ -99,6 +101,7 @@ public sealed class Health
             .. groups.SelectMany(OfGroup),
             .. answers.SelectMany(Shortages),
             .. Divergences(replicas),
+            .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
             .. Outages(replicas, _ => HealthLevel.Degraded),
         ]);
@@ -149,6 +152,9 @@ public sealed class Health
     private static IEnumerable<HealthProblem> Divergences(IEnumerable<LocalReplica> replicas) => replicas
         .Where(replica => replica.Group.Divergence.Length > 0).DistinctBy(replica => replica.Group.Group)
         .Select(replica => new HealthProblem(HealthLevel.Degraded, $"group '{replica.Group.Name}': {replica.Group.Divergence}"));
+
+    private static IEnumerable<HealthProblem> Warnings(IEnumerable<LocalReplica> replicas) =>
+        replicas.SelectMany(replica => replica.Group.Warnings.Select(warning => About(replica, HealthLevel.Degraded, ProblemKind.Warning, $"warns: {warning}")));
 
     private static IEnumerable<HealthProblem> Starting(NodeStatus status, HealthLevel level) => status.GroupsStarted < status.GroupsToStart
         ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups") { Kind = ProblemKind.Starting, Node = status.Node }]

@@ -31,6 +31,9 @@ internal sealed class NodeGauges(NodeCore node)
         Add("outbox.pending", "{effect}", "Effects not yet delivered.", Enumerable.Sum, sample => sample.Pending);
         Add("outbox.dead", "{effect}", "Effects that were given up.", Enumerable.Sum, sample => sample.Dead);
         Add("outbox.age", "s", "The age of the effect that has waited longest.", Enumerable.Max, sample => sample.OutboxAgeSeconds);
+        Add("diverged", "{replica}", "Replicas whose state differs from their peers', or whose results differed from the log's.", Enumerable.Sum, sample => sample.DivergedSeconds is null ? 0 : 1);
+        Add("diverged.age", "s", "How long ago that was first seen.", Enumerable.Max, sample => sample.DivergedSeconds ?? 0);
+        Add("warnings", "{warning}", "Mistakes of the application that degrade a replica's health.", Enumerable.Sum, sample => sample.Warnings);
         meter.CreateObservableGauge("actorphysics.disk.available", DiskAvailable, "By", "Free space on the volume of the node's data.");
         meter.CreateObservableGauge("actorphysics.memory.used", () => Environment.WorkingSet, "By", "The working set of the process.");
         meter.CreateObservableGauge("actorphysics.memory.limit", () => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, "By", "The memory that the heap may take.");
@@ -78,16 +81,20 @@ internal sealed class NodeGauges(NodeCore node)
         }
     }
 
-    private Sample[] Take() => [.. node.Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => SampleOf(group.Name, group.Actor!)), .. node.Byzantine.Members().Select(SampleOf)];
+    private Sample[] Take() => [.. node.Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => SampleOf(group, group.Actor!)), .. node.Byzantine.Members().Select(SampleOf)];
 
-    private Sample SampleOf(string group, ReplicaActor replica)
+    private Sample SampleOf(HostedGroup group, ReplicaActor replica)
     {
         double now = node.Clock.WallTime.UnixMilliseconds;
         double oldest = replica.Outbox.Pending.IsEmpty ? now : replica.Outbox.Pending.Values.First().Effect.EmittedAt.UnixMilliseconds;
         (LineStatus status, bool isStopped) = (replica.Status, replica.IsStopped || replica.IsHalted);
         return new Sample(
-            new("group", group), status.Boundaries, !isStopped && status.Role == LineRole.Leader, isStopped || status.Leader == ReplicaId.None,
-            status.Peers.Select(peer => peer.LagEntries).DefaultIfEmpty().Max(), status.SizeBytes, replica.Outbox.Pending.Count, replica.Outbox.Dead.Count, Math.Max(0, now - oldest) / 1000);
+            new("group", group.Name), status.Boundaries, !isStopped && status.Role == LineRole.Leader, isStopped || status.Leader == ReplicaId.None,
+            status.Peers.Select(peer => peer.LagEntries).DefaultIfEmpty().Max(), status.SizeBytes, replica.Outbox.Pending.Count, replica.Outbox.Dead.Count, Math.Max(0, now - oldest) / 1000)
+        {
+            DivergedSeconds = group.Warnings.DivergedSince(replica) is { } since ? Math.Max(0, now - since.UnixMilliseconds) / 1000 : null,
+            Warnings = group.Warnings.Read(replica).Length,
+        };
     }
 
     private Sample SampleOf(HostedBftMember member)
@@ -95,9 +102,16 @@ internal sealed class NodeGauges(NodeCore node)
         GroupStatus status = BftReports.StatusOf(node, member, requester: null);
         return new Sample(
             new("group", member.Name), member.Driver?.Boundaries ?? default, status.LeaderNode == node.Id, status.LeaderNode == default,
-            status.Replicas.Max(peer => peer.LagEntries), status.SizeBytes, member.Driver?.Executor.State.Outbox.Pending.Count ?? 0, Dead: 0, OutboxAgeSeconds: 0);
+            status.Replicas.Max(peer => peer.LagEntries), status.SizeBytes, member.Driver?.Executor.State.Outbox.Pending.Count ?? 0, Dead: 0, OutboxAgeSeconds: 0)
+        {
+            DivergedSeconds = status.Divergence.Length > 0 ? 0 : null,
+        };
     }
 
     private sealed record Sample(
-        KeyValuePair<string, object?> Tag, BoundariesView Boundaries, bool Leads, bool IsLeaderless, double Lag, double SizeBytes, int Pending, int Dead, double OutboxAgeSeconds);
+        KeyValuePair<string, object?> Tag, BoundariesView Boundaries, bool Leads, bool IsLeaderless, double Lag, double SizeBytes, int Pending, int Dead, double OutboxAgeSeconds)
+    {
+        public double? DivergedSeconds { get; init; }
+        public int Warnings { get; init; }
+    }
 }

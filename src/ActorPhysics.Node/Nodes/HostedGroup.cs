@@ -67,6 +67,8 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     /// <summary>Null if the state is not compared with other replicas.</summary>
     public ReplicaDigests? Digests { get; private set; }
 
+    public ReplicaWarnings Warnings => field ??= new ReplicaWarnings(this);
+
     /// <summary>Null until the replica has effects to deliver.</summary>
     public OutboxActor? Outbox { get; set; }
 

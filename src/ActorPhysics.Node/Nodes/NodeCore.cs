@@ -33,6 +33,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// </summary>
 internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 {
+    private readonly EffectDeliverers[] _deliverers;
     private readonly LinkNotifier _links;
     private readonly TransactionWarden _warden;
     private readonly ReplicaReplacer _replacer;
@@ -76,6 +77,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             () => Directory.Nodes.Select(node => node.Node).OrderBy(node => node != Id));
 
         var supervisor = new Supervisor(this);
+        _deliverers = [registered, configured];
         var carrier = new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
@@ -143,6 +145,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public EvidenceCollector Evidence { get; }
 
     public StateAudit Audit { get; }
+
+    /// <summary>The names to which this node can deliver effects.</summary>
+    public string[] Destinations => [.. _deliverers.SelectMany(each => each.Names).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
 
     public WriteTelemetry Writes { get; }
 

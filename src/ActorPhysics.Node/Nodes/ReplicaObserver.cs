@@ -53,6 +53,7 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
         if (commands > 0)
         {
             node.Levels.OnCommandsApplied(Actor);
+            group.Warnings.LogNew(Actor);
         }
 
         UpdateLeaderTasks();
@@ -78,7 +79,11 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
         NodeLog.GroupResumed(node.Logger, group.Name);
     }
 
-    public void SnapshotFailed(Exception fault) => NodeLog.SnapshotFailed(node.Logger, fault, group.Name);
+    public void SnapshotFailed(Exception fault)
+    {
+        NodeLog.SnapshotFailed(node.Logger, fault, group.Name);
+        group.Warnings.OnSnapshotFailed(fault);
+    }
 
     private void UpdateLeaderTasks()
     {

@@ -98,7 +98,8 @@ internal sealed class StatusReporter(NodeCore node)
             HighestReplicaHere = node.Replicas.HighestOf(status.Group),
             Fitness = group.Fitness,
             Activity = new((ulong)group.Commands, group.Traffic.Reads, group.Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
-            Divergence = group.Digests?.Divergence ?? "",
+            Divergence = group.Digests?.Difference?.ToString() ?? "",
+            Warnings = group.Warnings.Read(actor),
         };
     }
 

@@ -110,6 +110,9 @@ public sealed record GroupStatus(
     /// <summary>How the replica's state differs from another member's at one index; empty if no difference is known.</summary>
     public string Divergence { get; init; } = "";
 
+    /// <summary>Mistakes of the application that do not stop the replica, each with its remedy.</summary>
+    internal IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <inheritdoc cref="NodeStatus.Evidence"/>
     internal ReplicaEvidence? Evidence { get; init; }
 
@@ -248,6 +251,7 @@ internal static class StatusMapping
             Activity = status.Activity?.ToMessage(),
             Fitness = (uint)status.Fitness,
             Divergence = status.Divergence,
+            Warnings = { status.Warnings },
             Evidence = status.Evidence?.ToMessage(),
             Design = { status.Design ?? [] },
             MachineVersion = status.MachineVersion,
@@ -281,6 +285,7 @@ internal static class StatusMapping
         Activity = GroupActivity.FromMessage(message.Activity),
         Fitness = (ReplicaFitness)message.Fitness,
         Divergence = message.Divergence,
+        Warnings = message.Warnings.Count == 0 ? [] : message.Warnings,
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),
         Design = message.Design.Count == 0 ? null : message.Design,
         MachineVersion = message.MachineVersion,

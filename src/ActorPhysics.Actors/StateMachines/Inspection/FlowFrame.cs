@@ -1,5 +1,7 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using System.Text;
 using ActorPhysics.Actors.StateMachines.Captures;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -12,9 +14,9 @@ namespace ActorPhysics.Actors.StateMachines.Inspection;
 internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] arguments, FieldSet callerControl)
 {
     private readonly IList<LocalVariableInfo> _variables = method.GetMethodBody()?.LocalVariables ?? [];
-    private readonly Dictionary<int, FlowValue> _locals = [];
-    private readonly Dictionary<int, FlowValue[]> _stacksAtTargets = [];
+    private readonly Dictionary<int, (FlowValue[] Stack, FlowValue[] Locals)> _atTargets = [];
     private readonly List<Region> _regions = [];
+    private FlowValue[] _locals = new FlowValue[method.GetMethodBody()?.LocalVariables.Count ?? 0];
     private List<FlowValue> _stack = [];
     private bool _fallsThrough = true;
 
@@ -41,11 +43,15 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
 
     private static int CountOf(StackBehaviour behaviour) => behaviour is StackBehaviour.Pop0 or StackBehaviour.Push0 ? 0 : behaviour.ToString().Split('_').Length;
 
+    private static FlowValue[] Merge(IReadOnlyList<FlowValue> values, FlowValue[] others) =>
+        values.Count == others.Length ? [.. values.Zip(others, (one, other) => one == other ? one : FlowValue.Join(one, other))] : others;
+
     private void Arrive(int offset)
     {
-        if (_stacksAtTargets.Remove(offset, out FlowValue[]? other))
+        if (_atTargets.Remove(offset, out (FlowValue[] Stack, FlowValue[] Locals) other))
         {
-            _stack = _fallsThrough && other.Length == _stack.Count ? [.. _stack.Zip(other, (one, two) => one == two ? one : FlowValue.Join(one, two))] : [.. other];
+            _stack = [.. _fallsThrough ? Merge(_stack, other.Stack) : other.Stack];
+            _locals = _fallsThrough ? Merge(_locals, other.Locals) : other.Locals;
         }
         else if (!_fallsThrough)
         {
@@ -78,14 +84,14 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
                 _stack.Add(arguments.ElementAtOrDefault(index) with { Local = null });
                 break;
             case "ldloc":
-                _stack.Add(_locals.GetValueOrDefault(index) with { Local = index });
+                _stack.Add(_locals[index] with { Local = index });
                 break;
             case "ldloca":
-                FlowValue local = _locals.GetValueOrDefault(index);
+                FlowValue local = _locals[index];
                 _stack.Add(local with { Local = index, IsExisting = local.IsExisting && _variables[index].LocalType.IsByRefLike });
                 break;
             case "stloc":
-                Store(index, Pop().With(Control));
+                _locals[index] = Pop().With(Control);
                 break;
             case "dup":
                 FlowValue top = Pop();
@@ -137,9 +143,9 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
 
         foreach (int target in instruction.Targets.Where(target => target > instruction.Offset))
         {
-            _stacksAtTargets[target] = _stacksAtTargets.TryGetValue(target, out FlowValue[]? other) && other.Length == _stack.Count
-                ? [.. _stack.Zip(other, (one, two) => FlowValue.Join(one, two))]
-                : [.. _stack];
+            _atTargets[target] = _atTargets.TryGetValue(target, out (FlowValue[] Stack, FlowValue[] Locals) other)
+                ? (Merge(_stack, other.Stack), Merge(_locals, other.Locals))
+                : ([.. _stack], [.. _locals]);
         }
 
         if (instruction.Targets is not [_, ..])
@@ -171,7 +177,7 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         _fallsThrough = false;
     }
 
-    private void Store(int local, FlowValue value) => _locals[local] = FlowValue.Join(_locals.GetValueOrDefault(local), value);
+    private void Store(int local, FlowValue value) => _locals[local] = FlowValue.Join(_locals[local], value);
 
     private void Load(FieldInfo field, FlowValue owner, bool isAddress)
     {
@@ -235,12 +241,12 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         else if (!method.IsSpecialName)
         {
             // The caller of a constructor or a setter does this for it.
-            Fill(target, data);
+            Fill(target, type, data);
         }
     }
 
     /// <summary>A new object takes data in. It is in a variable, or still on the stack for an initializer; anything else may be the result's buffer.</summary>
-    private void Fill(FlowValue target, FieldSet data)
+    private void Fill(FlowValue target, Type type, FieldSet data)
     {
         data |= Control;
         if (target.Local is { } local)
@@ -252,7 +258,10 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
             _stack[^1] = _stack[^1].With(data);
         }
 
-        flow.Output |= (target.Local is null && _stack.Count == 0) || flow.Machine.IsAssignableTo(typeof(IReplicatedStateMachine)) ? data : default;
+        // A machine of bytes writes its result through spans and writers.
+        bool isWriter = target.Data.Overlaps(FieldSet.Arguments) && flow.Machine.IsAssignableTo(typeof(IReplicatedStateMachine))
+            && type != typeof(DefaultInterpolatedStringHandler) && type != typeof(StringBuilder);
+        flow.Output |= isWriter || (target.Local is null && _stack.Count == 0) ? data : default;
     }
 
     private void Call(MethodBase called, OpCode code)
@@ -273,7 +282,7 @@ internal sealed class FlowFrame(FieldFlow flow, MethodBase method, FlowValue[] a
         bool returns = called is MethodInfo info && info.ReturnType != typeof(void);
         if (targets.Length == 0)
         {
-            result = LibraryCalls.IsDiagnostic(owner) ? default : CallUnread(called, passed, data, returns);
+            result = LibraryCalls.IsDiagnostic(called) ? default : CallUnread(called, passed, data, returns);
         }
         else if (!returns && called.IsSpecialName && !called.IsStatic && !passed[0].IsExisting)
         {

@@ -12,9 +12,13 @@ internal sealed class ForkCheck
     private const int MaxForksBetweenThorough = 1024;
 
     private long _forks;
+    private bool _isTaken;
 
     /// <summary>What was wrong with a fork; null while none was.</summary>
     public string? Problem { get; private set; }
+
+    /// <summary>Returns <see cref="Problem"/> to one caller only.</summary>
+    public string? TakeNewProblem() => Problem is not null && !Interlocked.Exchange(ref _isTaken, true) ? Problem : null;
 
     public bool Accepts(IReplicatedStateMachine machine, IReplicatedStateMachine fork)
     {
@@ -32,9 +36,13 @@ internal sealed class ForkCheck
 
     private static bool Differ(object? one, object? other, int maxObjects)
     {
+        if (ReferenceEquals(one, other) || one is StateStore || (one is ValueType && one.Equals(other)))
+        {
+            return false;
+        }
+
         (GraphWalk first, GraphWalk second) = (new(maxObjects), new(maxObjects));
-        return !ReferenceEquals(one, other) && (GraphWalk.IsBlank(one) != GraphWalk.IsBlank(other)
-            || (one is not StateStore && first.Hash(one) != second.Hash(other) && !(first.IsCut && second.IsCut)));
+        return first.Hash(one) != second.Hash(other) && !(first.IsCut && second.IsCut);
     }
 
     private string? Compare(MachineLayout layout, object original, object copy)

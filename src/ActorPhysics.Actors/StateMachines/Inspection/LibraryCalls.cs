@@ -27,6 +27,10 @@ internal static class LibraryCalls
     /// <summary>Logs and metrics: nothing that goes there comes back.</summary>
     public static bool IsDiagnostic(Type type) => IsIn(type, Diagnostics);
 
+    /// <summary>Generated logging methods pass their logger to a delegate.</summary>
+    public static bool IsDiagnostic(MethodBase method) => IsDiagnostic(method.DeclaringType!)
+        || (method.DeclaringType!.IsAssignableTo(typeof(Delegate)) && method.GetParameters().Any(parameter => IsDiagnostic(parameter.ParameterType)));
+
     /// <summary>Whether the result is a new object that nobody else holds.</summary>
     public static bool Copies(MethodBase method) => Copiers.Contains(method.Name, StringComparer.Ordinal);
 

@@ -19,8 +19,9 @@ internal readonly record struct ContentDigest(ulong Value, ulong Basis, long Cos
 /// <summary>Digests the captures of one machine class so that equal states get equal digests on every node that runs the same build.</summary>
 internal sealed class StateContent
 {
-    // Writing and parsing JSON is about this much slower than hashing bytes.
-    private const int JsonCostPerByte = 16;
+    /// <summary>Writing and parsing JSON is about this much slower than hashing bytes.</summary>
+    public const int JsonCostPerByte = 16;
+
     private const int MaxDepth = 256;
 
     private static readonly ConcurrentDictionary<Type, StateContent> ByType = new();

@@ -1,7 +1,10 @@
+using System.Buffers;
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Tests.StateMachines.Transactions;
 
 namespace ActorPhysics.Actors.Tests.StateMachines.Inspection;
 
@@ -34,6 +37,18 @@ public sealed class FieldCheckTests
     [InlineData(typeof(ForgetsAMemberOfItsAccounts), "Account.Payments")]
     public void A_second_instance_shows_what_does_not_come_back(Type machine, string field) =>
         Assert.Contains(field, Used(Subject.Of(machine)).SnapshotRefusal(), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_machine_of_bytes_may_forget_a_counter_but_not_what_it_answers()
+    {
+        var replica = new TransactionReplica(1, machine: new StateMachineDefinition("bytes", 1, () => new OfBytes()));
+        replica.Plain([1]);
+        replica.Shard.State.Capture(default).PrepareVerification().Invoke();
+
+        replica.Plain([1, 2]);
+
+        Assert.Contains("OfBytes._long", Assert.Throws<UnrestorableStateException>(replica.Shard.State.Capture(default).PrepareVerification()).Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_field_beside_a_store_is_missed() =>
@@ -89,6 +104,32 @@ public sealed class FieldCheckTests
         subject.Pay("a", 5).Ask("a");
         subject.Pay("b", 7).Ask("b");
         return subject.Pay("a", 0);
+    }
+
+    private sealed class OfBytes : IReplicatedStateMachine
+    {
+        private int _commands;
+        private int _long;
+        private byte _last;
+
+        public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+        {
+            Trace.WriteLine($"{command.Length} bytes in command {++_commands}");
+            (_last, _long) = (command[0], _long + command.Length - 1);
+            return MachineOutcome.Done;
+        }
+
+        public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
+        {
+            Span<byte> room = answer.GetSpan(sizeof(int));
+            BinaryPrimitives.WriteInt32LittleEndian(room, _long + _last);
+            answer.Advance(sizeof(int));
+            return MachineOutcome.Done;
+        }
+
+        public IStateCapture Capture() => StateCapture.OfBytes(new[] { _last });
+
+        public void Restore(Stream snapshot) => _last = (byte)snapshot.ReadByte();
     }
 
     private abstract class Sum : Machine
