@@ -56,6 +56,8 @@ internal static class SimulateCommand
         command.Options.Add(escrow);
         var logCache = new Option<bool>("--log-cache") { Description = "In runs of groups or spaces, keep only a few log entries in memory and read the others from the journal." };
         command.Options.Add(logCache);
+        var differences = new Option<bool>("--differences") { Description = "In runs of groups, log result digests, and let one node differ from them and take the leader's state." };
+        command.Options.Add(differences);
         mutants.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
@@ -72,10 +74,16 @@ internal static class SimulateCommand
                 throw new ArgumentException($"{alone.Name} cannot be combined with {misfit.Name}");
             }
 
-            if (parsed.GetValue(logCache) && command.Options.Except([.. ofSearch, logCache, measured, spaces, levels, trace, shiviz, shrink])
+            if (parsed.GetValue(logCache) && command.Options.Except([.. ofSearch, logCache, differences, measured, spaces, levels, trace, shiviz, shrink])
                 .FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } unsupported)
             {
                 throw new ArgumentException($"--log-cache cannot be combined with {unsupported.Name}");
+            }
+
+            if (parsed.GetValue(differences) && command.Options.Except([.. ofSearch, differences, logCache, measured, levels, trace, shiviz, shrink])
+                .FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } other)
+            {
+                throw new ArgumentException($"--differences cannot be combined with {other.Name}");
             }
 
             if (parsed.GetValue(assigned) && command.Options.Except([assigned, seed, seeds, minutes, threads, json, trace]).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } extra)
@@ -111,7 +119,8 @@ internal static class SimulateCommand
             bool withLevels = parsed.GetValue(levels);
             Func<ulong, SimulationPlan> swarm = parsed.GetValue(measured) ? Swarm.Measured : Swarm.Draw;
             bool withLogCache = parsed.GetValue(logCache);
-            Func<ulong, SimulationPlan> draw = seed => Extend(swarm(seed), withLevels, withLogCache);
+            bool withDifferences = parsed.GetValue(differences);
+            Func<ulong, SimulationPlan> draw = seed => Extend(withDifferences ? Swarm.WithDifferences(swarm(seed)) : swarm(seed), withLevels, withLogCache);
             if (parsed.GetValue(scenario) is { } file)
             {
                 return SingleRun.OfScenario(file, parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(json));
@@ -169,6 +178,7 @@ internal static class SimulateCommand
             kind += parsed.GetValue(takeover) ? " --takeover" : "";
             kind += withLevels ? " --levels" : parsed.GetValue(assigned) ? " --assigned" : "";
             kind += withLogCache ? " --log-cache" : "";
+            kind += withDifferences ? " --differences" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
         });
         return command;

@@ -31,6 +31,11 @@ public sealed record SimulationPlan
     /// <summary>The log cache of each replica; 0: whole logs stay in memory.</summary>
     public int LogCacheBytes { get; init; }
 
+    /// <summary>
+    /// Of a hundred result digests, the first node finds so many to differ until the faults end, and takes the leader's state. 0: no digests are logged.
+    /// </summary>
+    public int DifferencesPercent { get; init; }
+
     /// <summary>By time.</summary>
     public required ImmutableArray<Fault> Faults { get; init; }
 
@@ -49,6 +54,7 @@ public sealed record SimulationPlan
             .Equals((other.Seed, other.Group, other.Options, other.Network, other.Disk, other.Clients, other.MaximumIntakeBatchBytes, other.FaultPhase, other.LivenessLimit, other.CalmPhase))
         && EffectsPercent == other.EffectsPercent
         && LogCacheBytes == other.LogCacheBytes
+        && DifferencesPercent == other.DifferencesPercent
         && Clocks.SequenceEqual(other.Clocks)
         && Faults.SequenceEqual(other.Faults);
 

@@ -44,6 +44,13 @@ public static class Swarm
         return plan with { LogCacheBytes = 100 << (int)(plan.Seed % 7) };
     }
 
+    /// <summary>The same plan with result digests in the log, from which the first node differs now and then.</summary>
+    public static SimulationPlan WithDifferences(SimulationPlan plan)
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        return plan with { DifferencesPercent = (plan.Seed % 3) switch { 0 => 1, 1 => 10, _ => 100 } };
+    }
+
     /// <summary>The same plan with causal sessions that use every read and write level.</summary>
     public static SimulationPlan WithLevels(SimulationPlan plan)
     {

@@ -13,6 +13,9 @@ internal sealed record SimulatedGroup(GroupConfiguration Founding, ReplicaSettin
     /// <inheritdoc cref="Plans.SimulationPlan.LogCacheBytes"/>
     public int LogCacheBytes { get; init; }
 
+    /// <summary>Null if no result digests are logged.</summary>
+    public Runs.DifferingBuild? DifferingBuild { get; init; }
+
     /// <summary>Commands pass the leader's validation and admission.</summary>
     public bool Admits { get; init; }
 

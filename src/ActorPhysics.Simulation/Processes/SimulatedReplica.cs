@@ -62,6 +62,7 @@ internal sealed class SimulatedReplica : ISupervisionListener
         }
 
         _settings = _settings with { LogCache = Group.LogCacheBytes == 0 ? null : new LogCache(Group.LogCacheBytes, _node) };
+        _settings = _settings with { ResultCheck = Group.DifferingBuild?.SettingsOf(this) };
         RecoveredState recovered = Recover(face);
         _ranBefore |= Group.IsCrashStop;
         var host = new ReplicaHost(face, Disk.Snapshots, _node, _ports, _node.Levels?.Before(_ports) ?? _ports, _ports, _node.Clock);

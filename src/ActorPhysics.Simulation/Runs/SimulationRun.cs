@@ -71,7 +71,12 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
             default, EmittingMachine.Around(workload.Machine, plan.EffectsPercent), SessionLimits.Default, plan.Options, IntakeBounds.Default with { MaximumBatchBytes = plan.MaximumIntakeBatchBytes }, KeptSnapshots: 2);
         _wire = plan.Network.Encodes ? new WireTrip() : null;
         _network = new SimulatedNetwork(Events, plan.Network, _random.Fork(), plan.Group.AllNodes, _wire is null ? null : Carry, (from, to, message) => _processes![to].Deliver(message, _processes[from].Node)) { Carried = trace is null ? null : trace.Carried };
-        var group = new SimulatedGroup(Configuration, settings, Observatory) { LogCacheBytes = plan.LogCacheBytes, Admits = workload is IAdmittedWorkload };
+        var group = new SimulatedGroup(Configuration, settings, Observatory)
+        {
+            LogCacheBytes = plan.LogCacheBytes,
+            Admits = workload is IAdmittedWorkload,
+            DifferingBuild = plan.DifferencesPercent == 0 ? null : new DifferingBuild(plan, isMended: () => _healedAt != WorldTime.Never),
+        };
         _outside = plan.EffectsPercent == 0 ? null : new OutsideWorld(Events, SeededRandom.For(plan.Seed, 10), _ => Observatory);
         SeededRandom effects = SeededRandom.For(plan.Seed, 11);
         _processes =

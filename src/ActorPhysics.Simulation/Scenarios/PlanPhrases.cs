@@ -74,5 +74,6 @@ internal static class PlanPhrases
         .Then("calm", TextForms.Duration, p => p.CalmPhase, (p, v) => p with { CalmPhase = v })
         .Then("intake-bytes", TextForms.Count, p => p.MaximumIntakeBatchBytes, (p, v) => p with { MaximumIntakeBatchBytes = v })
         .Then("log-cache-bytes", TextForms.Count, p => p.LogCacheBytes, (p, v) => p with { LogCacheBytes = v })
+        .Then("differences", TextForms.Percent, p => p.DifferencesPercent, (p, v) => p with { DifferencesPercent = v })
         .Then("effects", TextForms.Percent, p => p.EffectsPercent, (p, v) => p with { EffectsPercent = v });
 }

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
@@ -6,7 +7,14 @@ namespace ActorPhysics.Actors.Replicas.Results;
 /// <summary>How a replica checks its results against the digests in the log.</summary>
 /// <param name="Halts">False: a difference is only reported.</param>
 /// <param name="Delay">How long a leader waits for an entry that can carry its digests, before it logs one for them.</param>
-internal sealed record ResultCheckSettings(bool Halts, TimeSpan Delay);
+internal sealed record ResultCheckSettings(bool Halts, TimeSpan Delay)
+{
+    /// <summary>
+    /// What differs between the replica's digest and the logged one; null if nothing does. The simulator lets a replica with the right state differ, so that its
+    /// monitors can judge all that follows.
+    /// </summary>
+    public Func<EntryDigest, EntryDigest, string?> Compare { get; init; } = static (own, logged) => own.DifferenceFrom(logged);
+}
 
 /// <summary>Why a replica's state is not the one that the log stands for.</summary>
 /// <param name="Entry">The first entry that is known to differ.</param>

@@ -120,7 +120,7 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
                     continue;
                 }
 
-                if (new EntryDigest(own).DifferenceFrom(theirs) is not { } what)
+                if (settings.Compare(new EntryDigest(own), theirs) is not { } what)
                 {
                     Agreed++;
                     continue;
