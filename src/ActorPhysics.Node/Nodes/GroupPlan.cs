@@ -47,7 +47,8 @@ public static class GroupPlan
     {
         StateMachineDefinition definition = machines.Find(machine, keys, out string? complaint)
             ?? throw new NodeStartException($"group '{group}' cannot be hosted: {complaint}");
-        return new ReplicaSettings(self, definition, SessionLimitsOf(options), LineOptionsOf(options), IntakeOf(options), options.Snapshots.Keep, keys)
+        LineOptions line = LineOptionsOf(options) with { SeedsFromSnapshot = !definition.IsBuiltIn };
+        return new ReplicaSettings(self, definition, SessionLimitsOf(options), line, IntakeOf(options), options.Snapshots.Keep, keys)
         {
             UnrecordedSessions = options.UnrecordedSessions,
             ResultCheck = definition.IsBuiltIn || options.ResultCheck.Mode == ResultCheckMode.Off ? null

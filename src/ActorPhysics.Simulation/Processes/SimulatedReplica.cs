@@ -62,7 +62,8 @@ internal sealed class SimulatedReplica : ISupervisionListener
         }
 
         _settings = _settings with { LogCache = Group.LogCacheBytes == 0 ? null : new LogCache(Group.LogCacheBytes, _node) };
-        _settings = _settings with { ResultCheck = Group.DifferingBuild?.SettingsOf(this) };
+        _settings = Group.DifferingBuild is not { } build ? _settings
+            : _settings with { ResultCheck = build.SettingsOf(this), Options = _settings.Options with { SeedsFromSnapshot = true } };
         RecoveredState recovered = Recover(face);
         _ranBefore |= Group.IsCrashStop;
         var host = new ReplicaHost(face, Disk.Snapshots, _node, _ports, _node.Levels?.Before(_ports) ?? _ports, _ports, _node.Clock);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text.Json;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Membership;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
@@ -113,6 +114,21 @@ public sealed class ChangedResultsTests : IAsyncLifetime
         await CrashIntoAsync(TillBuild.First, "", [.. _cluster.Running.Where(node => node != follower)]);
         await AssertAllHoldAsync(500);
         Assert.Empty(_payouts);
+    }
+
+    [Fact]
+    public async Task A_member_that_joins_after_an_orderly_deployment_replays_nothing_of_the_earlier_build()
+    {
+        await StartAsync(2, "groups = [ { id = 1, name = till, machine = till, members = [1] } ]");
+        await Till.ApplyAsync(new PayOut(500));
+        await Task.WhenAll(_cluster.StopAsync(1), _cluster.StopAsync(2));
+        Array.Fill(_builds, TillBuild.Fixed);
+        await _cluster.StartAsync();
+
+        await new MembershipClient(_client, TestCluster.FirstGroup).AddAsync(new NodeId(2));
+
+        await AssertAllHoldAsync(500);
+        Assert.Equal(0, _cluster.Log.Count("than the log records"));
     }
 
     [Fact]

@@ -17,7 +17,8 @@ public sealed class UndecodableCommandTests
     [Fact]
     public async Task Bad_commands_and_queries_are_refused_with_the_reason_and_never_logged()
     {
-        await using TestCluster cluster = await new TestCluster(nodes: 1, WordList.Group, _ => WordList.Register(isBuggy: false)).StartAsync();
+        // Without digests the log holds nothing but the commands.
+        await using TestCluster cluster = await new TestCluster(nodes: 1, $"{WordList.Group}, result-check.mode = off", _ => WordList.Register(isBuggy: false)).StartAsync();
         var words = WordList.Of(await cluster.ConnectAsync());
         Reply<string> first = await words.ApplyAsync("a");
 

@@ -81,6 +81,12 @@ internal sealed class Replicator(ReplicaState state)
             return;
         }
 
+        if (conflict.Hint.Index == LogIndex.Zero && state.Options.SeedsFromSnapshot && state.Snapshot is not null)
+        {
+            Reseed(peer);
+            return;
+        }
+
         LogPosition agreed = state.Log.GreatestAtMost(conflict.Hint);
         bool beyondTheCliff = conflict.Hint.Index < state.Log.Base.Index || (conflict.Hint.Index == state.Log.Base.Index && conflict.Hint != state.Log.Base);
         peer.Probe(beyondTheCliff ? conflict.Hint.Index : agreed.Index.Next);
