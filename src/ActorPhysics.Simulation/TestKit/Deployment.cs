@@ -111,7 +111,7 @@ internal sealed class Deployment<TCommand, TResult, TQuery, TAnswer>
             if (_setup.Previous is { } previous)
             {
                 Script? earlier = previous.Clients is { } clients ? Script.Draw(clients, plan with { Seed = ~plan.Seed }, TriedCommands) : null;
-                new UpgradeTrial(machine, script, _old!, earlier, previous).Run(_setup.Shardings.IsEmpty ? null : _setup.Shardings[0]);
+                new UpgradeTrial(machine, _setup.ReplyNames, script, _old!, earlier, previous).Run(_setup.Shardings.IsEmpty ? null : _setup.Shardings[0]);
             }
 
             return null;

@@ -27,7 +27,7 @@ internal static class Recording
 
     private const string SnapshotAdvice = "Restore must read every earlier shape of the state.";
 
-    public static void Write(string path, StateMachineDefinition machine, Script script)
+    public static void Write(string path, StateMachineDefinition machine, ReplyNames names, Script script)
     {
         if (!path.EndsWith(Extension, StringComparison.Ordinal))
         {
@@ -46,14 +46,14 @@ internal static class Recording
             json.WriteString("machine", machine.Name);
             json.WriteNumber("lines", lines.Count);
         }));
-        Replay(path, lines, _ => machine);
+        Replay(path, lines, names, _ => machine);
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         File.WriteAllLines(path, lines);
     }
 
     /// <summary>Returns the number of commands.</summary>
     /// <param name="define">Today's machine under the recorded name.</param>
-    public static int Replay(string path, IReadOnlyList<string> lines, Func<string, StateMachineDefinition> define)
+    public static int Replay(string path, IReadOnlyList<string> lines, ReplyNames names, Func<string, StateMachineDefinition> define)
     {
         int line = 0, commands = 0;
         try
@@ -79,10 +79,10 @@ internal static class Recording
                 }
 
                 commands += record.TryGetProperty("time", out _) ? 1 : 0;
-                Check(record, replayed, "With today's code", ChangeAdvice);
+                Check(record, names, replayed, "With today's code", ChangeAdvice);
                 if (restored is not null)
                 {
-                    Check(record, restored, "After the recorded snapshot was restored", SnapshotAdvice);
+                    Check(record, names, restored, "After the recorded snapshot was restored", SnapshotAdvice);
                 }
             }
         }
@@ -98,7 +98,7 @@ internal static class Recording
         return commands > 0 ? commands : throw new InvalidOperationException($"'{path}' has no commands, so nothing would be tested.");
     }
 
-    private static void Check(JsonElement record, LoneReplica replica, string when, string advice)
+    private static void Check(JsonElement record, ReplyNames names, LoneReplica replica, string when, string advice)
     {
         bool isCommand = record.TryGetProperty("time", out JsonElement time);
         byte[] payload = Read(record, isCommand ? "command" : "query");
@@ -122,7 +122,7 @@ internal static class Recording
             record.TryGetProperty("status", out JsonElement status) ? Enum.Parse<CommandStatus>(status.GetString()!) : CommandStatus.Applied,
             Read(record, "result"),
             record.TryGetProperty("effects", out JsonElement effects) ? [.. effects.EnumerateArray().Select(ReadEffect)] : []);
-        if (!now.Extends(then))
+        if (!now.Extends(then, isCommand ? names.Results : names.Answers))
         {
             throw Differs(now, then, when, name, advice);
         }

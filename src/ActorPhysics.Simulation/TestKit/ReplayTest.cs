@@ -29,8 +29,9 @@ public static class ReplayTest
                 $"There is no recording at '{Path.GetFullPath(path)}'. Make one with the deployed code, by SimulationTest's Record, and copy it to the test's output folder.", path);
         }
 
-        // The recording says which versions were in force.
-        return files.Order(StringComparer.Ordinal).Sum(file => Recording.Replay(file, File.ReadAllLines(file), name =>
-            new TestSetup<TCommand, TResult, TQuery, TAnswer>(name, create, codecs ?? StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json).Define(create, int.MaxValue)));
+        // The recording says under which name the machine ran, and which versions were in force.
+        var setup = new TestSetup<TCommand, TResult, TQuery, TAnswer>("", create, codecs ?? StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json);
+        return files.Order(StringComparer.Ordinal)
+            .Sum(file => Recording.Replay(file, File.ReadAllLines(file), setup.ReplyNames, name => (setup with { Name = name }).Define(create, int.MaxValue)));
     }
 }

@@ -228,7 +228,7 @@ public sealed class SimulationTest<TCommand, TResult, TQuery, TAnswer>
         }
 
         Script script = deployment.ScriptOf(PlanOf(_setup.FirstSeed));
-        Recording.Write(path, deployment.Workload.Machine, script);
+        Recording.Write(path, deployment.Workload.Machine, _setup.ReplyNames, script);
     }
 
     private SimulationResult RunOne(Deployment<TCommand, TResult, TQuery, TAnswer> deployment, SimulationPlan plan, ShrinkBudget? shrinking, TextWriter? log = null)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
@@ -37,6 +38,8 @@ internal sealed record TestSetup<TCommand, TResult, TQuery, TAnswer>(
 
     /// <summary>Null when failures are not made smaller.</summary>
     public ShrinkBudget? Shrinking { get; init; } = new(MostRuns: 200);
+
+    public ReplyNames ReplyNames => new(JsonMemberNames.Of(Codecs.Result), JsonMemberNames.Of(Codecs.Answer));
 
     public StateMachineDefinition Define(Func<StateMachine<TCommand, TResult, TQuery, TAnswer>> create, int version)
     {

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Simulation.TestKit;
 using static ActorPhysics.Simulation.Tests.TestKit.DeploymentTests;
 
@@ -45,6 +47,15 @@ public sealed class ReplayTestTests : IDisposable
     }
 
     [Fact]
+    public void A_new_key_of_a_dictionary_is_a_difference()
+    {
+        SimulationTest.Of(() => new Lister(["a"])).Drawing((_, _, _) => new Add("a", 1)).Record(First);
+
+        Assert.Equal(100, ReplayTest.Run(() => new Lister(["a"]), First));
+        Assert.Throws<InvalidOperationException>(() => ReplayTest.Run(() => new Lister(["a", "b"]), First));
+    }
+
+    [Fact]
     public void A_command_that_is_no_longer_read_fails()
     {
         TestOf(() => new Wallets()).Record(First);
@@ -70,5 +81,16 @@ public sealed class ReplayTestTests : IDisposable
         Assert.Throws<InvalidOperationException>(() => TestOf(() => new WalletsWithFee()).Record(First));
         TestOf(() => new Wallets()).Record(First);
         Assert.Throws<IOException>(() => TestOf(() => new Wallets()).Record(First));
+    }
+
+    private sealed record Listing(ImmutableSortedDictionary<string, int> Amounts);
+
+    private sealed class Lister(string[] keys) : StateMachine<Add, Listing>
+    {
+        public override Listing Apply(in ApplyContext context, Add command) => new(keys.ToImmutableSortedDictionary(key => key, _ => command.Amount, StringComparer.Ordinal));
+
+        public override IStateCapture Capture() => StateCapture.Json(0);
+
+        public override void Restore(Stream snapshot) => StateCapture.ReadJson<int>(snapshot);
     }
 }

@@ -1,8 +1,13 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Protocol.Sessions;
 
 namespace ActorPhysics.Simulation.TestKit.Trials;
+
+/// <summary>The JSON member names of a machine's results and answers; null for a type without any, or with another codec.</summary>
+internal sealed record ReplyNames(JsonMemberNames? Results, JsonMemberNames? Answers);
 
 /// <summary>How a command or a query ended, and what it emitted.</summary>
 internal sealed record Outcome(CommandStatus Status, byte[] Result, IReadOnlyList<EmittedEffect> Effects)
@@ -10,7 +15,9 @@ internal sealed record Outcome(CommandStatus Status, byte[] Result, IReadOnlyLis
     public bool IsSameAs(Outcome other) => Matches(other, static (a, b) => a.AsSpan().SequenceEqual(b));
 
     /// <summary>As <see cref="IsSameAs"/>, but this result may have JSON members that the earlier one lacks.</summary>
-    public bool Extends(Outcome earlier) => Matches(earlier, static (now, then) => AsJson(now, then, Extends));
+    /// <param name="names">Those of this result's type, which tell a member from a dictionary's key; null if it has none.</param>
+    public bool Extends(Outcome earlier, JsonMemberNames? names) =>
+        names is null ? IsSameAs(earlier) : Matches(earlier, (now, then) => AsJson(now, then, (left, right) => Extends(left, right, names)));
 
     /// <summary>As <see cref="IsSameAs"/>, whatever the order within JSON arrays and objects.</summary>
     public bool IsSameInAnyOrder(Outcome other) =>
@@ -40,11 +47,13 @@ internal sealed record Outcome(CommandStatus Status, byte[] Result, IReadOnlyLis
     private static bool AsJson(byte[] a, byte[] b, Func<JsonElement, JsonElement, bool> agree) =>
         a.AsSpan().SequenceEqual(b) || (Parse(a) is { } left && Parse(b) is { } right && agree(left, right));
 
-    private static bool Extends(JsonElement now, JsonElement then) => now.ValueKind == then.ValueKind && then.ValueKind switch
+    private static bool Extends(JsonElement now, JsonElement then, JsonMemberNames names) => now.ValueKind == then.ValueKind && then.ValueKind switch
     {
-        JsonValueKind.Object => then.EnumerateObject().All(member => now.TryGetProperty(member.Name, out JsonElement value) && Extends(value, member.Value)),
-        JsonValueKind.Array => now.GetArrayLength() == then.GetArrayLength() && now.EnumerateArray().Zip(then.EnumerateArray()).All(pair => Extends(pair.First, pair.Second)),
-        _ => JsonElement.DeepEquals(now, then),
+        JsonValueKind.Object => then.EnumerateObject().All(member => now.TryGetProperty(member.Name, out JsonElement value) && Extends(value, member.Value, names))
+            && now.EnumerateObject().All(member =>
+                then.TryGetProperty(member.Name, out _) || names.KindOf(JsonMemberNames.HashOf(JsonMarshal.GetRawUtf8PropertyName(member))) == JsonNameKind.Member),
+        JsonValueKind.Array => now.GetArrayLength() == then.GetArrayLength() && now.EnumerateArray().Zip(then.EnumerateArray()).All(pair => Extends(pair.First, pair.Second, names)),
+        _ => JsonMarshal.GetRawUtf8Value(now).SequenceEqual(JsonMarshal.GetRawUtf8Value(then)),
     };
 
     private static string Sorted(JsonElement value) => value.ValueKind switch

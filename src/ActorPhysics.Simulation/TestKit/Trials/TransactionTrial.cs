@@ -103,7 +103,8 @@ internal sealed class TransactionTrial(StateMachineDefinition machine, Script sc
         RequireSame(logged with { Result = [] }, new Outcome(CommandStatus.Applied, [], commits ? [.. expected.SelectMany(each => each.Effects)] : []), "In its effects", name, AbortAdvice);
 
         // A result that is too large to be kept is left out.
-        foreach ((ReadOnlyMemory<byte> result, Outcome alone, Step step) in answer.Results.Zip(expected, part).Where(each => commits && !each.First.IsEmpty && each.Second.Status == CommandStatus.Applied))
+        foreach ((ReadOnlyMemory<byte> result, Outcome alone, Step step) in answer.Results.Zip(expected, part)
+            .Where(each => commits && !each.First.IsEmpty && each.Second.Status == CommandStatus.Applied))
         {
             RequireSame(alone with { Result = result.ToArray() }, alone, $"In {name}", step, AbortAdvice);
         }

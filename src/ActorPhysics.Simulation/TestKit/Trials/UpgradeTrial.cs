@@ -23,7 +23,7 @@ internal sealed record PreviousClass(
 /// that restarts from the previous class's snapshots. Then the first is upgraded too, and the version is raised.
 /// </summary>
 /// <param name="earlier">What the previous class's own clients send; null if the test does not say.</param>
-internal sealed class UpgradeTrial(StateMachineDefinition machine, Script script, StateMachineDefinition old, Script? earlier, PreviousClass previous)
+internal sealed class UpgradeTrial(StateMachineDefinition machine, ReplyNames names, Script script, StateMachineDefinition old, Script? earlier, PreviousClass previous)
 {
     private const string ChangeAdvice = "Keep the old behaviour, and put the new one behind context.MachineVersion: implement IVersioned and register a higher version.";
     private const string ShapeAdvice = "Restore and Absorb must read every earlier shape of the state, and new state may be written only under the new version.";
@@ -35,7 +35,7 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, Script script
     /// <param name="kind">How to move keys from the previous class to the new one; null for not at all.</param>
     public void Run(ShardingKind? kind)
     {
-        DrawnOperation[] commands = [.. script.Commands.SelectMany((command, index) => earlier is not null && index < earlier.Commands.Length ? [earlier.Commands[index], command] : (DrawnOperation[])[command])];
+        DrawnOperation[] commands = [.. script.Commands.SelectMany((command, index) => (earlier?.Commands ?? []).Skip(index).Take(1).Append(command))];
         int inForce = _old.State.IsVersioned ? old.Version : 1;
         Step[] offered = [.. script.Timed(commands[..(commands.Length / 2)], 1, inForce)];
         Step[] mixed = [.. offered.Select(AdmitDuringUpgrade).OfType<Step>()];
@@ -52,7 +52,7 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, Script script
         {
             Outcome then = Guard($"The previous class throws on {step}", "If the command is new, return the new version from IVersioned.VersionOfCommand.", () => _old.Apply(step));
             Outcome now = ApplyOnBoth(restarted, step);
-            if (!now.Extends(then))
+            if (!now.Extends(then, names.Results))
             {
                 throw Differs(now, then, "On the new class, before the version is raised", step, ChangeAdvice);
             }
@@ -108,7 +108,7 @@ internal sealed class UpgradeTrial(StateMachineDefinition machine, Script script
         foreach (DrawnOperation query in script.Queries.Concat(earlier?.Queries ?? []))
         {
             bool isNew = MachineTraits.Of(_replayed.State.Machine).Versions?.VersionOfQuery(query.Payload) > _old.State.MachineVersion;
-            if (!isNew && _old.Bare.Ask(query) is { Status: CommandStatus.Applied } then && _replayed.Bare.Ask(query) is var now && !now.Extends(then))
+            if (!isNew && _old.Bare.Ask(query) is { Status: CommandStatus.Applied } then && _replayed.Bare.Ask(query) is var now && !now.Extends(then, names.Answers))
             {
                 throw Differs(now, then, "On the new class, before the version is raised", query.Operation, $"For another answer add a new query. {ChangeAdvice}");
             }

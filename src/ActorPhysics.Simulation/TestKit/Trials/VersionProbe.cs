@@ -34,6 +34,12 @@ internal static class VersionProbe
             }
 
             found = version <= least || current.Fault is not null || !string.Equals(current.Trace, last.Trace, StringComparison.Ordinal) ? version : found;
+            if (found == version && !string.Equals(Observe(machine, steps, version).Trace, current.Trace, StringComparison.Ordinal))
+            {
+                // It is not deterministic, so every later version would differ too.
+                break;
+            }
+
             (last, current) = (current, next);
         }
 
