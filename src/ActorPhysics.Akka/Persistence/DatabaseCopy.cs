@@ -127,9 +127,8 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
         ReadOnlyMemory<byte> start = default;
         try
         {
-            foreach (SqliteDataReader row in Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number", id))
+            foreach (ReadOnlyMemory<byte> part in Parts())
             {
-                ReadOnlyMemory<byte> part = Protos.SnapshotPart.Parser.ParseFrom((byte[])row[0]).Content.Memory;
                 start = start.IsEmpty ? part : CheckpointManifest.HasMagic(start.Span) ? (byte[])[.. start.Span, .. part.Span] : start;
                 hash.Append(part.Span);
             }
@@ -141,8 +140,13 @@ internal sealed partial class DatabaseCopy(SqliteConnection connection, string p
 
         Span<byte> sha256 = stackalloc byte[SnapshotChecksum.SizeBytes];
         hash.WriteCurrent(sha256);
-        return StoredState.OfSnapshot(path, name, entry.Header, start.Span, SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match")
+        return StoredState.OfSnapshot(path, name, entry.Header, start.Span, SnapshotHash.ToChecksum(sha256) == entry.Checksum ? null : "its checksum does not match", Content)
             .WithCheckpoint(name, start.Span, path + PluginDatabase.StoreSuffix);
+
+        IEnumerable<ReadOnlyMemory<byte>> Parts() => Rows($"SELECT snapshot FROM {table} WHERE persistence_id = $id ORDER BY sequence_number", id)
+            .Select(row => Protos.SnapshotPart.Parser.ParseFrom((byte[])row[0]).Content.Memory);
+
+        byte[] Content() => [.. Parts().SelectMany(part => part.ToArray())];
     }
 
     /// <summary>Quoted names.</summary>

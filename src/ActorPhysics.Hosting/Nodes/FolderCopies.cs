@@ -54,13 +54,25 @@ internal static class FolderCopies
         start = start[..(reader?.Read(0, start) ?? 0)];
         if (CheckpointManifest.HasMagic(start))
         {
-            using var whole = new SnapshotInput(reader!);
-            start = new byte[whole.Length];
-            whole.ReadExactly(start);
+            start = ContentOf(reader!);
         }
 
-        data.States.Add(StoredState.OfSnapshot(source, name, reader?.Header ?? default, start, damage).WithCheckpoint(name, start, Path.Combine(source, NodeStorage.StoreFolder)));
+        data.States.Add(StoredState.OfSnapshot(source, name, reader?.Header ?? default, start, damage, ReadAgain).WithCheckpoint(name, start, Path.Combine(source, NodeStorage.StoreFolder)));
         return true;
+
+        byte[] ReadAgain()
+        {
+            using var again = FileSnapshotReader.TryOpen(PhysicalDisk.Instance.Open(file, DiskAccess.Read), name, verifiesContent: true, out string? fault);
+            return ContentOf(again ?? throw new InvalidDataException(fault));
+        }
+    }
+
+    private static byte[] ContentOf(ISnapshotReader reader)
+    {
+        using var input = new SnapshotInput(reader);
+        byte[] content = new byte[input.Length];
+        input.ReadExactly(content);
+        return content;
     }
 
     private static bool IsJournal(string folder) => Directory.Exists(folder)

@@ -22,12 +22,20 @@ internal sealed record StoredState(string Source, ReplicaId Replica, Coordinate 
 {
     public GroupConfiguration? Configuration { get; private init; }
 
+    /// <summary>Reads a snapshot's whole content. Null where that is not the state, as with a checkpoint's manifest.</summary>
+    public Func<byte[]>? Content { get; private init; }
+
     /// <param name="start">The first bytes of the content.</param>
-    public static StoredState OfSnapshot(string source, SnapshotName name, ReadOnlyMemory<byte> header, ReadOnlySpan<byte> start, string? damage)
+    /// <param name="content">Reads all of it.</param>
+    public static StoredState OfSnapshot(string source, SnapshotName name, ReadOnlyMemory<byte> header, ReadOnlySpan<byte> start, string? damage, Func<byte[]>? content = null)
     {
         GroupConfiguration? configuration = SnapshotHeaderCodec.TryDecode(header, out _, out GroupConfiguration? decoded, out _) ? decoded : null;
         var at = new Coordinate(name.Group, configuration?.Epoch ?? default, name.Position.Epoch, name.Position.Index);
-        return new StoredState(source, name.Replica, at, configuration?.Incarnation ?? default, ReplicatedStateFormat.Peek(start)?.Digest, damage) { Configuration = configuration };
+        return new StoredState(source, name.Replica, at, configuration?.Incarnation ?? default, ReplicatedStateFormat.Peek(start)?.Digest, damage)
+        {
+            Configuration = configuration,
+            Content = ReplicatedStateFormat.Peek(start) is null ? null : content,
+        };
     }
 }
 
