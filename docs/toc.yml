@@ -69,6 +69,7 @@
     - href: design/byzantine.md
     - href: design/causal.md
     - href: design/checking.md
+    - href: design/deployments.md
     - href: design/disk-storage.md
     - href: design/escrow.md
     - href: design/exploration.md
