@@ -266,6 +266,10 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         if (restored is not null)
         {
             _state.Replay(stable!);
+            if (restored.State.RestoreWarning is { } warning)
+            {
+                _ports.Host.Warn($"the stable snapshot {warning}");
+            }
         }
         else if (stable is not null)
         {
@@ -304,7 +308,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         {
             return Executor.State.Definition.IsBuiltIn ? null : _final.TryRestore(_state.StableIndex);
         }
-        catch (InvalidDataException refusal)
+        catch (InvalidDataException refusal) when (refusal.InnerException is not UnreadMemberException)
         {
             _ports.Host.Warn($"this build cannot read the snapshot of the last stop, and applies the blocks again. {refusal.Message}");
             return null;

@@ -9,7 +9,7 @@ namespace ActorPhysics.Actors.Bft;
 /// <summary>The snapshot that a member takes at an orderly stop. No quorum signs it, so only the member itself restores it. All of it blocks.</summary>
 internal sealed class BftFinalSnapshot(JournalStreamId stream, ISnapshotStore store, BftGroup group, StateMachineDefinition machine)
 {
-    // Checkpoints and downloads have no header, so no peer's bytes can pass for this snapshot.
+    // Checkpoints and downloads have another header, so no peer's bytes can pass for this snapshot.
     private static readonly byte[] Header = [.. "final"u8];
 
     private SnapshotName? _restored;
@@ -22,6 +22,7 @@ internal sealed class BftFinalSnapshot(JournalStreamId stream, ISnapshotStore st
     {
         var name = new SnapshotName(stream.Group, stream.Replica, new LogPosition(capture.Applied.LeaderEpoch, capture.Applied.Index));
         using ISnapshotWriter writer = store.Create(name, Header);
+        capture.IsStrict = true;
         capture.SaveTo(writer, timeout.ThrowIfCancellationRequested);
         writer.Complete();
         if (_restored is { } former && RestoredThrough > stable)

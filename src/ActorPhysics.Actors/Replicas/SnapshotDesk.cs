@@ -25,6 +25,12 @@ internal sealed class SnapshotDesk(
     int kept,
     IReplicaObserver observer) : IReplicaSnapshots
 {
+    // How far the log may grow to keep a value that this build does not read. Beyond it, a full disk is the greater harm.
+    private const long MostHeldLogBytes = 256L * 1024 * 1024;
+
+    // The leader sends a snapshot that was refused again and again.
+    private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(2);
+
     private ISnapshotReader? _reader;
     private ISnapshotWriter? _writer;
 
@@ -48,7 +54,7 @@ internal sealed class SnapshotDesk(
     public void Save(ReplicatedStateCapture capture, CaptureSnapshot order)
     {
         _isHasty = _stopTimeout.CanBeCanceled;
-        worker.Start(new SaveJob(this, capture, capture.PrepareVerification(), order), loop);
+        worker.Start(new SaveJob(this, capture, Hold() ?? capture.PrepareVerification(), order), loop);
     }
 
     public void Hasten() => _isHasty = true;
@@ -74,6 +80,19 @@ internal sealed class SnapshotDesk(
         VerifiedStateSnapshot.TryProve(snapshot.Header, snapshot.Header.LengthBytes, snapshot.Header.Checksum, out string? refusal)
         ?? throw new InvalidDataException(refusal);
 
+    /// <summary>Fails a snapshot that would replace the last one with a value that this build does not read; null if there is no such value.</summary>
+    private Action? Hold() => replica.Engine.State.Unread is { } unread && replica.Engine.Log.RetainedBytes < MostHeldLogBytes
+        ? () => throw new UnrestorableStateException(
+            $"State machine '{machine.Name}' has not read all that an earlier release stored, so its old snapshot and up to {MostHeldLogBytes >> 20} MiB of log are kept. {unread}")
+        : null;
+
+    private void AnswerAfterPause(ReplicaMail mail) => loop.SetTimer(loop.Now + RefusalPause, new LateMail(replica, mail), tag: 0);
+
+    private sealed class LateMail(ReplicaActor replica, ReplicaMail mail) : ITimerTarget
+    {
+        public void TimerFired(TimerHandle timer, ulong tag) => replica.Signal(mail);
+    }
+
     private sealed record RefusedSnapshot(LogIndex Index, string Reason);
 
     private abstract class Job(SnapshotDesk desk) : IBackgroundJob
@@ -82,6 +101,7 @@ internal sealed class SnapshotDesk(
 
         protected SnapshotDesk Desk { get; } = desk;
         protected ReplicaMail? Mail { get; set; }
+        protected bool IsRefused { get; set; }
 
         public virtual bool CanWait => false;
 
@@ -99,8 +119,16 @@ internal sealed class SnapshotDesk(
             {
                 Desk.Tell(_fault);
             }
+            else if (Mail is PreparedMail { State.Unread: { } unread })
+            {
+                Desk.Tell(new InvalidDataException($"The leader's snapshot is of an earlier release, so it is installed although it is not read whole. {unread}"));
+            }
 
-            if (Mail is not null)
+            if (Mail is not null && IsRefused)
+            {
+                Desk.AnswerAfterPause(Mail);
+            }
+            else if (Mail is not null)
             {
                 Desk.OnJobDone(Mail);
             }
@@ -231,6 +259,7 @@ internal sealed class SnapshotDesk(
             catch (InvalidDataException refusal)
             {
                 Desk._refused = new RefusedSnapshot(order.Snapshot.Position.Index, refusal.Message);
+                IsRefused = true;
                 throw;
             }
         }

@@ -11,7 +11,7 @@ public sealed partial class ReplicatedState
     internal string? Unread { get => field ?? _keys?.Unread; init; }
 
     /// <summary>The built-in machines have formats of their own.</summary>
-    internal bool MayUseJson => _machine is IMachineWrapper || _machine.GetType().Assembly != typeof(ReplicatedState).Assembly;
+    internal bool MayUseJson => !Definition.IsBuiltIn;
 
     /// <summary>Restores one of the replica's snapshots.</summary>
     internal static ReplicatedState RestoreSnapshot(StateMachineDefinition definition, ISnapshotReader snapshot)

@@ -113,7 +113,12 @@ internal static class ReplicatedStateFormat
             hashed.CheckHash("configuration");
             mark = StrictMark.TakeFrom(ref configuration) ?? mark;
             string? loss = unread.Loss(mark ?? StrictMark.OfUnknownWriter, machine);
-            Refuse(loss is not null && mark is not null, $"State machine '{definition.Name}' would lose data of its snapshot. {loss}");
+            if (loss is not null && mark is not null)
+            {
+                string reason = $"State machine '{definition.Name}' would lose data of its snapshot. {loss}";
+                throw new InvalidDataException(reason, new UnreadMemberException(reason));
+            }
+
             string?[] warnings =
             [
                 scope.Warning,
@@ -185,7 +190,11 @@ internal static class ReplicatedStateFormat
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[40..]);
         string name = Encoding.UTF8.GetString(header[HeaderFixedBytes..]);
         Refuse(name != definition.Name, $"The snapshot is of state machine '{name}', not of '{definition.Name}'.");
-        Refuse(version > definition.Version, $"The snapshot is of version {version} of '{name}'; this build knows {definition.Version}.");
+        if (version > definition.Version)
+        {
+            string reason = $"The snapshot is of version {version} of '{name}'; this build knows {definition.Version}.";
+            throw new InvalidDataException(reason, new LaterVersionException(reason));
+        }
     }
 
     internal static SessionTable ReadSessions(HashingReader hashed)

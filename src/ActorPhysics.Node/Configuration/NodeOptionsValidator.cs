@@ -35,6 +35,10 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckEffects();
         CheckTiming();
         CheckAccess();
+        Require(
+            options.Snapshots.DropMembers.All(member => member.Split(':', 2) is [{ Length: > 0 }, { Length: > 0 }]),
+            "each entry is a machine's name and a stored path, such as \"bank:accounts[].note\"",
+            $"{Root}.snapshots.drop-members");
         if (!findings.IsAkka || options.Node.ClientAddress is not null || options.Http.UsesTls)
         {
             CheckTransportTiming();

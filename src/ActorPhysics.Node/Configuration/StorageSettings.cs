@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Hosting.Configuration.Binding;
 
 namespace ActorPhysics.Hosting.Configuration;
@@ -73,4 +74,7 @@ public sealed record SnapshotSettings
     /// <summary>How long an orderly stop waits for the snapshots that spare the next start a replay of the application's machines. Zero: none are taken.</summary>
     [Within("0 ms", "1 h")]
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>Stored members of a state that may be dropped if the machine does not read them, each as <c>machine:path</c>.</summary>
+    public ImmutableArray<string> DropMembers { get; init; } = [];
 }

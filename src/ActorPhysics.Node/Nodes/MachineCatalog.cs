@@ -27,12 +27,12 @@ internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry m
         StateMachineDefinition? definition = machines.Find(name, keys, out complaint);
         if (definition is null || storage == StateStorage.Memory)
         {
-            return definition;
+            return definition is null ? null : WithSettings(definition);
         }
 
         string? obstacle = definition.ObstacleToDisk() ?? NodeStore.Obstacle ?? (Store is null ? "the node's journal is not in a local file, and store.dir is not set" : null);
         complaint = obstacle is null ? null : $"storage = disk is not possible, because {obstacle}";
-        return complaint is null ? definition.OnDisk(Store!) : null;
+        return complaint is null ? WithSettings(definition.OnDisk(Store!)) : null;
     }
 
     /// <summary>
@@ -63,4 +63,11 @@ internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry m
     }
 
     public void Dispose() => Store?.Dispose();
+
+    private StateMachineDefinition WithSettings(StateMachineDefinition definition)
+    {
+        string prefix = $"{definition.Name}:";
+        string[] dropped = [.. options.Snapshots.DropMembers.Where(each => each.StartsWith(prefix, StringComparison.Ordinal)).Select(each => each[prefix.Length..])];
+        return dropped.Length == 0 ? definition : definition.Dropping(dropped);
+    }
 }

@@ -30,7 +30,8 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
 {
     /// <param name="machine">Of the group; null for <c>kv</c>.</param>
     /// <param name="keys">What a group of a space begins with.</param>
-    public ReplicaWorld(int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null, LogCache? cache = null)
+    public ReplicaWorld(
+        int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null, LogCache? cache = null, string? unread = null)
     {
         ReplicaId[] replicas = [.. Enumerable.Range(1, voters).Select(id => new ReplicaId((ulong)id))];
         Configuration = GroupConfiguration.Create(
@@ -43,7 +44,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
             SessionLimits.Default, options ?? new LineOptions(), IntakeBounds.Default, KeptSnapshots: 2)
         { Capacity = capacity, LogCache = cache };
         var recovered = cache is not null ? ReplicaRecovery.Recover(settings, Configuration, Journal, new NoSnapshots(this), ranBefore: false)
-            : new RecoveredState(RecoveredReplica.Fresh(Configuration), new ReplicatedState(settings.Machine, Configuration.Group, settings.Sessions, keys), []);
+            : new RecoveredState(RecoveredReplica.Fresh(Configuration), new ReplicatedState(settings.Machine, Configuration.Group, settings.Sessions, keys) { Unread = unread }, []);
         Journal.Replay(new JournalStreamId(Configuration.Group, replicas[0]));
         Actor = new ReplicaActor(
             ActorSettings.WithDefaults(new ActorName("r1"), Loop, Supervisor), settings, recovered,

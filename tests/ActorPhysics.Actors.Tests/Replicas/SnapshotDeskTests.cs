@@ -95,6 +95,17 @@ public sealed class SnapshotDeskTests
         Assert.Equal((opened, 3), (_store.Opened, _store.Reads));
     }
 
+    [Fact]
+    public void A_snapshot_of_an_earlier_release_is_not_replaced_while_a_member_of_it_is_unread()
+    {
+        var world = new ReplicaWorld(voters: 1, unread: "Account has no member for 'cents'.");
+        var desk = new SnapshotDesk(world.Actor, _store, _worker, world.Loop, _kv, new JournalStreamId(world.Configuration.Group, new ReplicaId(1)), kept: 2, world);
+
+        desk.Save(world.Actor.CaptureState(), new CaptureSnapshot(new LogPosition(new LeaderEpoch(1), new LogIndex(9)), world.Configuration));
+
+        Assert.EndsWith("are kept. Account has no member for 'cents'.", Assert.IsType<UnrestorableStateException>(Assert.Single(_worker.Faults)).Message, StringComparison.Ordinal);
+    }
+
     private static ReplicatedState Filled(StateMachineDefinition kv, GroupId group, int mebibytes)
     {
         var state = new ReplicatedState(kv, group, SessionLimits.Default);

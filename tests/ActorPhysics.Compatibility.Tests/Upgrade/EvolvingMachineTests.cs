@@ -48,14 +48,48 @@ public sealed class EvolvingMachineTests(ITestOutputHelper output) : IDisposable
     [InlineData("standalone")]
     public Task Every_documented_change_is_rolled_out_from_the_released_runtime(string host) => RollAsync(Released!, host);
 
+    [ReleaseTheory]
+    [InlineData("standalone")]
+    public async Task A_replica_on_the_released_runtime_installs_a_snapshot_of_this_one(string host)
+    {
+        Process[] nodes = [_cluster.Start(Current, host, 0, "first"), _cluster.Start(Current, host, 1, "first"), _cluster.Start(Released!, host, 2, "first")];
+        await using ActorPhysicsClient client = await ConnectAsync(nodes);
+        var account = new Account(client, new GroupId(1), new Row("lagging", "versioned", _ => Task.CompletedTask));
+        await account.UseAsync(leaders: [3, 1], isComplete: false);
+        await StopAsync(nodes[2]);
+        while (account.Balance < 1000 && !await IsTrimmedAsync())
+        {
+            await account.ApplyAsOldClientAsync(new FirstRelease.Deposit(1), change: 1);
+        }
+
+        Assert.True(await IsTrimmedAsync());
+        await AskAsync(_cluster.Start(Released!, host, 2, "first"), "running?");
+
+        await account.UseAsync(leaders: [3], isComplete: false);
+
+        async Task<bool> IsTrimmedAsync() => account.Balance % 100 == 0 && (await client.StatusAsync())
+            .SelectMany(report => report.Status?.Groups.Where(group => group.Group.Value == 1) ?? []).SelectMany(group => group.Replicas)
+            .Count(replica => replica.IsLocal && replica.TrimmedThrough.Value > 100) == 2;
+    }
+
     public void Dispose() => _cluster.Dispose();
+
+    private static Task StopAsync(Process node)
+    {
+        node.StandardInput.Close();
+        return node.WaitForExitAsync().WaitAsync(Patience);
+    }
+
+    private async Task<ActorPhysicsClient> ConnectAsync(Process[] nodes)
+    {
+        await Task.WhenAll(nodes.Select(node => AskAsync(node, "running?")));
+        return await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [.. _cluster.Ports.Select(port => NodeAddress.Parse($"127.0.0.1:{port}"))], ConnectTimeout = Patience });
+    }
 
     private async Task RollAsync(string oldProgram, string host = "standalone")
     {
         Process[] nodes = [.. _cluster.Ports.Select((_, index) => _cluster.Start(oldProgram, host, index, "first"))];
-        await Task.WhenAll(nodes.Select(node => AskAsync(node, "running?")));
-        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(
-            new ClientOptions { Nodes = [.. _cluster.Ports.Select(port => NodeAddress.Parse($"127.0.0.1:{port}"))], ConnectTimeout = Patience });
+        await using ActorPhysicsClient client = await ConnectAsync(nodes);
         Account[] accounts = [.. Rows.Select((row, i) => new Account(client, new GroupId((ulong)i + 1), row))];
 
         // Enough entries for a snapshot in the first release's shape, also on a runtime that writes none when it stops.
@@ -68,8 +102,7 @@ public sealed class EvolvingMachineTests(ITestOutputHelper output) : IDisposable
         }));
         for (int index = 0; index < nodes.Length; index++)
         {
-            nodes[index].StandardInput.Close();
-            await nodes[index].WaitForExitAsync().WaitAsync(Patience);
+            await StopAsync(nodes[index]);
             nodes[index] = _cluster.Start(Current, host, index, "second");
             await AskAsync(nodes[index], "running?");
             bool isComplete = index == nodes.Length - 1;
