@@ -1,8 +1,8 @@
 namespace ActorPhysics.Wire.Machines;
 
 /// <summary>
-/// Declares that a member was renamed. JSON is read under either name. Commands and queries are still written under the former one, so that replicas
-/// with the old code read them. See docs/serialization.md.
+/// Declares that a member was renamed. It is read under either name, and still written under the former one, so that replicas and clients with the old
+/// code read it. See docs/evolving-a-machine.md.
 /// </summary>
 /// <param name="name">The name that was stored, in any case.</param>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Field | AttributeTargets.Parameter, AllowMultiple = true)]

@@ -28,6 +28,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     private readonly JsonSerializerOptions _options;
     private readonly Lazy<bool> _isSimple;
     private readonly Layout?[] _layouts = new Layout?[(int)JsonForm.Refused + 1];
+    private readonly Lazy<bool> _editsBytes;
 
     /// <param name="options"><see cref="JsonPayload.Strict"/>, <see cref="JsonPayload.Lenient"/> or the user's own.</param>
     /// <exception cref="NotSupportedException">The type cannot be JSON, or holds a collection whose order is that of hashes.</exception>
@@ -46,6 +47,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         JsonPayload.RequireOrdered(typeof(TValue), options);
         _options = options;
         _isSimple = new Lazy<bool>(() => Contract.IsSimple(typeof(TValue)));
+        _editsBytes = new Lazy<bool>(EditsBytes);
     }
 
     /// <summary>Whether null is a value, as it is for a client that reads a result.</summary>
@@ -75,13 +77,14 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <exception cref="JsonException">The value breaks a rule of the options, such as null in a member that is not nullable.</exception>
     public void Encode(TValue value, IBufferWriter<byte> output)
     {
-        if (!WritesRequests || (_isSimple.Value && !LayoutOf(JsonForm.Plain).HasOmissions))
+        if (!_editsBytes.Value)
         {
             EncodeWhole(value, output);
             return;
         }
 
-        output.Write(ForOlderReaders(WholeBytesOf(value), dropsComputed: false).Span);
+        ReadOnlyMemory<byte> whole = WholeBytesOf(value);
+        output.Write(WritesRequests ? ForOlderReaders(whole, dropsComputed: false).Span : FormerNameWalk.Apply(new(whole), LayoutOf(JsonTrailer.Of(whole.Span).Form)).ToArray());
     }
 
     public bool TryDecode(ReadOnlySpan<byte> encoded, [MaybeNullWhen(false)] out TValue value, [NotNullWhen(false)] out string? refusal)
@@ -154,6 +157,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// </summary>
     private static bool SaysNoValue(Exception fault) =>
         fault is JsonException or ArgumentException or FormatException or OverflowException or InvalidOperationException;
+
+    private bool EditsBytes() => IsWalkable && (_isSimple.Value ? [JsonForm.Plain] : (JsonForm[])[JsonForm.Plain, JsonForm.Fields])
+        .Select(LayoutOf).Any(layout => layout.HasDeclarations || (WritesRequests && layout.HasOmissions));
 
     private Layout LayoutOf(JsonForm form) => _layouts[(int)form] ??= Contract.LayoutOf(typeof(TValue), form);
 

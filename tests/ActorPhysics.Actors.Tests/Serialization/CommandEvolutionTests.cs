@@ -75,6 +75,7 @@ public sealed class CommandEvolutionTests
         Assert.Equal("""{"cents":5,"note":"none","retries":5}""", json);
         Assert.Equal(json, Encode(new OtherDefaults(5), new JsonCommandCodec<OtherDefaults>(JsonPayload.Strict)));
         Assert.Equal(new Deposit(5), Decode(json, Codecs<Deposit>().Result));
+        Assert.Equal("""{"cents":5}""", Encode(new Renamed(5), Codecs<Renamed>().Result));
     }
 
     [Theory]

@@ -15,8 +15,8 @@ public sealed class WholeSnapshotTests
 
     [Fact]
     public void A_renamed_member_is_refused_with_its_path_and_the_remedies() => Assert.Equal(
-        "State machine 'bank' would lose data of its snapshot. Renamed has no member for 'content[].cents'. If you renamed it, put [FormerName(\"cents\")] or "
-            + "[JsonPropertyName(\"cents\")] on the member (stored names are camelCase). To drop the value, put [RemovedMember(\"cents\")] on Renamed, or add "
+        "State machine 'bank' would lose data of its snapshot. Renamed has no member for 'content[].cents'. If you renamed it, put [FormerName(\"cents\")] "
+            + "on the member (stored names are camelCase). To drop the value, put [RemovedMember(\"cents\")] on Renamed, or add "
             + "\"bank:content[].cents\" to the setting snapshots.drop-members.",
         Refusal<Holder<Renamed[]>>(Snapshot(new Holder<Account[]>([Rich]))));
 
@@ -40,7 +40,17 @@ public sealed class WholeSnapshotTests
             byte[] snapshot = Snapshot(state);
             Assert.Contains($"has no member for '{path}'", Refusal<TRenamed>(snapshot), StringComparison.Ordinal);
             Assert.Equal(500, find(Open<TDeclared>(snapshot)).Amount);
+            Assert.Equal(snapshot, Snapshot(Open<TDeclared>(snapshot)));
         }
+    }
+
+    [Fact]
+    public void A_state_with_a_declared_rename_passes_its_verification()
+    {
+        var shared = new Keeper<Declared>(new(500));
+        StateMachineRegistry machines = new StateMachineRegistry().Add("own", () => new Keeper<Declared>(new(500))).Add("shared", () => shared);
+
+        Assert.All(["own", "shared"], name => Assert.Null(machines.Find(name, null, out _)!.Verifier.InitialFault));
     }
 
     [Fact]

@@ -47,14 +47,13 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
         ReadOnlySequence<byte> bytes = SegmentedBuffer.ReadAll(snapshot);
         bytes = bytes.FirstSpan.StartsWith("\uFEFF"u8) ? bytes.Slice(3) : bytes;
         ComparerHints hints = scope?.Hints ?? new ComparerHints();
-        Layout layout = format.Contract.LayoutOf(typeof(T), RoundTrip.TrailerOf(bytes).Form);
+        Layout layout = format.LayoutOf(bytes);
         bool isPlain = layout.Form == JsonForm.Plain;
         IReadOnlyList<UnreadMember> unread = [];
         ReadOnlySequence<byte> stored = bytes;
         if ((scope?.Unread is not null || layout.HasDeclarations) && layout.HasMembers)
         {
-            // One array, because the walk looks values up by their offsets.
-            var walk = new ReadingWalk(stored = bytes.Length <= Array.MaxLength ? new(bytes.ToArray()) : bytes) { ForgivesEmpty = true };
+            var walk = new ReadingWalk(stored = Contiguous(bytes)) { ForgivesEmpty = true };
             (bytes, unread) = (walk.Run(layout), walk.Unread);
         }
 
@@ -113,8 +112,14 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
     {
         scope.Problem ??= format.Findings.Problem;
         var rules = new JsonRules(role) { Hints = scope.Hints };
-        return written.Loss
-            ?? written.Fingerprint.LossesIn(new Fingerprint(format.Contract, format.Contract.Read<T>(written.Bytes, scope.Hints, out _), typeof(T), rules)).FirstOrDefault();
+        if (written.Loss is not null)
+        {
+            return written.Loss;
+        }
+
+        Layout layout = format.LayoutOf(written.Bytes);
+        ReadOnlySequence<byte> bytes = layout.HasDeclarations ? new ReadingWalk(Contiguous(written.Bytes)).Run(layout) : written.Bytes;
+        return written.Fingerprint.LossesIn(new Fingerprint(format.Contract, format.Contract.Read<T>(bytes, scope.Hints, out _), typeof(T), rules)).FirstOrDefault();
     }
 
     private static WrittenJson Write<T>(Format<T> format, T state, ValueRole role, CaptureScope? scope)
@@ -132,8 +137,11 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
             throw written.Refusal();
         }
 
-        return written;
+        return written with { Bytes = FormerNameWalk.Apply(written.Bytes, format.LayoutOf(written.Bytes)) };
     }
+
+    /// <summary>A walk looks values up by their offsets, which is slow in many segments.</summary>
+    private static ReadOnlySequence<byte> Contiguous(ReadOnlySequence<byte> bytes) => bytes.Length <= Array.MaxLength ? new(bytes.ToArray()) : bytes;
 
     /// <summary>The format of a state for the machine that is being captured or restored.</summary>
     private static Format<T> FormatOf<T>(CaptureScope? scope)
@@ -160,6 +168,8 @@ internal sealed class JsonCapture(Func<WrittenJson> write, Func<WrittenJson, Cap
         public Findings Findings => field ??= new(Contract.ProblemOf(typeof(T), allowsHashOrder: true), Contract.HasWrittenOnlyMember(typeof(T)), Contract.LostByPlainForm(typeof(T)));
 
         public static Format<T> Of(ContextResolver? context) => context is null ? Reflecting : ByContext.GetValue(context, static each => new(each));
+
+        public Layout LayoutOf(ReadOnlySequence<byte> document) => Contract.LayoutOf(typeof(T), RoundTrip.TrailerOf(document).Form);
 
         public void RequireOrdered()
         {

@@ -5,7 +5,7 @@ using ActorPhysics.Wire.Machines.Json.Members;
 
 namespace ActorPhysics.Actors.StateMachines.Captures;
 
-/// <summary>Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/serialization.md.</summary>
+/// <summary>Collects what a machine's Restore or Absorb did not read of its JSON, and decides whether that is a loss. See docs/evolving-a-machine.md.</summary>
 internal sealed class UnreadMembers(StateMachineDefinition definition)
 {
     private const int MostNamed = 5;
@@ -31,7 +31,7 @@ internal sealed class UnreadMembers(StateMachineDefinition definition)
         }
 
         string keep = member.Namesake is null
-            ? $"{owner} has no member for '{member.Path}'. If you renamed it, put [FormerName(\"{name}\")] or [JsonPropertyName(\"{name}\")] on the member (stored names are camelCase)."
+            ? $"{owner} has no member for '{member.Path}'. If you renamed it, put [FormerName(\"{name}\")] on the member (stored names are camelCase)."
             : $"{owner} does not read '{member.Path}', because the member is ignored or cannot be set. To keep the value, give it a setter and no [JsonIgnore].";
         return $"{keep} To drop the value, put [RemovedMember(\"{name}\")] on {owner}"
             + (machine is null ? "." : $", or add \"{machine}:{member.Path}\" to the setting snapshots.drop-members.");

@@ -30,8 +30,13 @@ internal sealed class Member
         _default = new(FindDefault);
     }
 
-    /// <summary>The stored name.</summary>
+    /// <summary>The name that the serializer knows.</summary>
     public string Name => _property.Name;
+
+    /// <summary>The first former name that no other member has taken; otherwise <see cref="Name"/>.</summary>
+    public string WrittenName => field ??= FormerNames.Select(former => _owner.Options.PropertyNamingPolicy?.ConvertName(former) ?? former)
+        .FirstOrDefault(former => !_owner.Members.Any(other => other.Name == former && other._property.Get is not null), Name);
+
     public byte[] Utf8Name { get; }
     public string[] FormerNames { get; }
     public bool IsRead { get; }

@@ -41,12 +41,12 @@ internal sealed class RequestWalk(ReadOnlySequence<byte> document) : MemberWalk(
                 if (_noted.Add(member))
                 {
                     note ??= [];
-                    note.AddRange([(byte)(note.Count == 0 ? '{' : ','), .. Label(NameOf(member, layout)), .. unset]);
+                    note.AddRange([(byte)(note.Count == 0 ? '{' : ','), .. Label(member.WrittenName), .. unset]);
                 }
             }
             else if (member.FormerNames.Length > 0)
             {
-                Rename(stored, NameOf(member, layout));
+                Rename(stored, member.WrittenName);
             }
         }
 
@@ -55,9 +55,6 @@ internal sealed class RequestWalk(ReadOnlySequence<byte> document) : MemberWalk(
             Insert(close, DefaultsNote.Of([.. note, (byte)'}']));
         }
     }
-
-    private static string NameOf(Member member, Layout layout) =>
-        member.FormerNames is [var former, ..] ? layout.Options.PropertyNamingPolicy?.ConvertName(former) ?? former : member.Name;
 
     private bool StartsWith(long offset, byte[] text) => new SequenceReader<byte>(Document.Slice(offset)).IsNext(text);
 }
