@@ -63,9 +63,13 @@ public sealed class NodeDataTests
     }
 
     [Fact]
-    public async Task A_log_with_nothing_to_compare_does_not_pass()
+    public async Task A_log_without_digests_does_not_pass()
     {
-        await using HostCluster cluster = await RunAsync(Host.Standalone, "", (_, seats) => seats.QueryAsync(new Reserve("aida")).AsTask());
+        await using HostCluster cluster = await RunAsync(Host.Standalone, "result-check.mode = off", async (_, seats) =>
+        {
+            await seats.ApplyAsync(new Reserve("aida"));
+            await seats.ApplyAsync(new Reserve("aida"));
+        });
 
         AssertFails(() => new Seats(), "seats", cluster.DataOf(1), "Nothing in .* can be compared");
     }
