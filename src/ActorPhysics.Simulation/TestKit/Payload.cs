@@ -35,7 +35,7 @@ internal sealed class Payload(CommandStatus status, byte[] bytes) : IEquatable<P
     public string Excerpt(int offset)
     {
         (int from, int to) = (Math.Max(0, offset - 60), Math.Min(bytes.Length, offset + 40));
-        string text = string.Concat(Encoding.UTF8.GetString(bytes, from, to - from).Select(character => char.IsControl(character) ? '.' : character));
+        string text = string.Concat(Encoding.UTF8.GetString(bytes, from, to - from).TrimEnd().Select(character => char.IsControl(character) ? '.' : character));
         return $"{(from > 0 ? "…" : "")}{text}{(to < bytes.Length ? "…" : "")}";
     }
 
