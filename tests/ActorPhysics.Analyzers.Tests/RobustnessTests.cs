@@ -1,3 +1,4 @@
+using ActorPhysics.Architecture.Tests;
 using ActorPhysics.Testing;
 using Microsoft.CodeAnalysis;
 
@@ -20,6 +21,17 @@ public sealed class RobustnessTests
         public Base Fork() => new M(seed) { _map = new(_map) };
         """,
         "class M(int seed) : Base, ITransactional<string, object?, string, object?>"));
+
+    [Fact]
+    public void Every_rule_is_a_suggestion_that_the_manual_explains()
+    {
+        string page = File.ReadAllText(Path.Combine(Repository.Folder("docs"), "writing-a-machine.md"));
+        Assert.All(new MachineAnalyzer().SupportedDiagnostics, rule =>
+        {
+            Assert.Equal(DiagnosticSeverity.Info, rule.DefaultSeverity);
+            Assert.Contains(rule.Id, page, StringComparison.Ordinal);
+        });
+    }
 
     [Fact]
     public async Task A_message_names_the_method_the_mistake_and_the_remedy() => Assert.Equal(

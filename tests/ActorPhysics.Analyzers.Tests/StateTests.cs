@@ -103,6 +103,20 @@ public sealed class StateTests
         public override void Restore(Stream snapshot) { _sum = StateCapture.ReadJson<int>(snapshot); {{restore}} }
         """));
 
+    [Theory]
+    [InlineData("[|_orders|]", "new Saved(_sum)")]
+    [InlineData("[|_orders|]", "new Saved(_sum, 0)")]
+    [InlineData("_orders", "new Saved(_sum, _orders)")]
+    [InlineData("_orders", "new Saved(_sum, _sum / 2)")]
+    [InlineData("_orders", "new Saved(_sum) { Orders = _sum / 2 }")]
+    public Task Restoring_a_member_that_the_capture_never_fills_is_no_rebuild(string field, string saved) => Example.VerifyAsync("AP0007", Example.Machine($$"""
+        record Saved(int Sum, int Orders = 0);
+        int _sum, {{field}};
+        public override object? Apply(in ApplyContext context, string command) => (_sum += 2, ++_orders);
+        public override IStateCapture Capture() => StateCapture.Json({{saved}});
+        public override void Restore(Stream snapshot) { var saved = StateCapture.ReadJson<Saved>(snapshot); _sum = saved.Sum; _orders = saved.Orders; }
+        """));
+
     [Fact]
     public Task A_parameter_of_the_primary_constructor_is_a_field() => Example.VerifyAsync(
         "AP0007", Example.Machine("public override object? Apply(in ApplyContext context, string command) => --seats;", "class M(int [|seats|]) : Base"));

@@ -22,7 +22,7 @@ internal sealed class StateCheck(Machine machine, Findings findings)
         {
             // An index that Restore rebuilds need not be captured.
             ISymbol[] holders = [field, .. Aliases(field)];
-            if (holders.Any(holder => restore.ReferencesTo(holder).Any(reference => !IsReset(reference))))
+            if (holders.Any(holder => restore.ReferencesTo(holder).Any(reference => !IsReset(reference) && !IsSetFromEmptyMember(reference, capture))))
             {
                 continue;
             }
@@ -50,6 +50,20 @@ internal sealed class StateCheck(Machine machine, Findings findings)
             or IObjectCreationOperation { Arguments.IsEmpty: true, Initializer: null },
         _ => false,
     };
+
+    /// <summary>Whether it is assigned a member of the snapshot that Capture leaves at its default.</summary>
+    private bool IsSetFromEmptyMember(IOperation reference, Trace capture)
+    {
+        if (reference.Parent is not ISimpleAssignmentOperation assignment || assignment.Target != reference
+            || machine.Code.StorageOf(assignment.Value.Unconverted()) is not { IsStatic: false } member || capture.ReferencesTo(member).Any())
+        {
+            return false;
+        }
+
+        IObjectCreationOperation[] snapshots = [.. capture.Steps.Select(step => step.Operation).OfType<IObjectCreationOperation>().Where(each => member.ContainingType.Is(each.Type))];
+        return snapshots.Length > 0 && !machine.Code.BodiesOf(member).Any(initializer => initializer.Walk().Any(each => each is IParameterReferenceOperation))
+            && !snapshots.SelectMany(each => each.Arguments).Any(argument => argument.Parameter?.Name == member.Name && argument is { ArgumentKind: ArgumentKind.Explicit, Value.ConstantValue.HasValue: false });
+    }
 
     /// <summary>The fields that were built from the same object, as a view of a store is built from the store.</summary>
     private IEnumerable<ISymbol> Aliases(ISymbol field)
