@@ -104,7 +104,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
         try
         {
-            bool needsWalk = IsWalkable && (LayoutOf(form).HasDeclarations || DefaultsNote.MayBeIn(encoded));
+            bool needsWalk = IsWalkable && (LayoutOf(form).HasDeclarations || !LayoutOf(form).RedundantNotes.AreAllIn(encoded));
             value = Read(needsWalk ? new ReadingWalk(new(encoded.ToArray())).Run(LayoutOf(form)).ToArray() : encoded, form);
             refusal = value is not null || AllowsNull ? null : NotOfType;
             return refusal is null;

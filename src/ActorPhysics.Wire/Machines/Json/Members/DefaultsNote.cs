@@ -18,6 +18,15 @@ internal static class DefaultsNote
 
     public static bool MayBeIn(ReadOnlySpan<byte> document) => document.IndexOf(Signature) >= 0;
 
+    /// <summary>Returns the next white space that begins like a note, and moves past it; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> TakeNext(scoped ref ReadOnlySpan<byte> document)
+    {
+        ReadOnlySpan<byte> note = document.IndexOf(Signature) is var start and >= 0 ? document[start..] : [];
+        int length = note.IndexOfAnyExcept(Digits) is var end and >= 0 ? end : note.Length;
+        document = note[length..];
+        return note[..length];
+    }
+
     public static byte[] Of(ReadOnlySpan<byte> json)
     {
         byte[] note = new byte[Signature.Length + (4 * json.Length)];

@@ -62,6 +62,8 @@ internal sealed class Layout
     /// <summary>Whether <see cref="RequestWalk"/> may change a document of this layout.</summary>
     public bool HasOmissions => _hasOmissions.Value;
 
+    public RedundantNotes RedundantNotes => field ??= new(this);
+
     public Layout Of(Type type) => _contract.LayoutOf(type, Form);
 
     private Layout[] FindReach()
