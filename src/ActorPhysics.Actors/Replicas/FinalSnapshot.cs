@@ -3,6 +3,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Actors.Replicas;
 
@@ -57,6 +58,11 @@ internal sealed class FinalSnapshot
     /// <summary>Call at the end of each batch, when its records are in the journal.</summary>
     public void Review()
     {
+        if (_order.Timeout.IsCancellationRequested)
+        {
+            return;
+        }
+
         PassOnLeadership();
         if (_outcome is null)
         {
@@ -77,6 +83,17 @@ internal sealed class FinalSnapshot
 
     private void Advance()
     {
+        if (_target is null && Engine.Results is { HasUnlogged: true } && Engine.Halt is null)
+        {
+            // The followers' snapshots wait for these digests.
+            LogIndex end = Engine.Boundaries.Appended;
+            Engine.Propose(CommandKind.NoteTime, []);
+            if (Engine.Boundaries.Appended > end)
+            {
+                _replica.Wake();
+            }
+        }
+
         if (_target is null && IsDraining())
         {
             return;

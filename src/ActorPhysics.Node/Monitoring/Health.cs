@@ -70,7 +70,7 @@ public sealed class Health
             .. Starting(status, HealthLevel.Unhealthy),
             .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
             .. Behind(replicas),
-            .. Leaderless(replicas, HealthLevel.Unhealthy),
+            .. replicas.SelectMany(replica => Leaderless([replica], replica.Group.Fitness == ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
             .. Divergences(replicas),

@@ -56,6 +56,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Causal = new CausalSpaces(this);
         Byzantine = new BftGroups(this);
         Startup = new StagedStart(this);
+        PoisonedPeers = new PoisonedPeers(this);
         Status = new StatusReporter(this);
         Metrics = new NodeMetrics(this);
         Evidence = new EvidenceCollector(this);
@@ -138,6 +139,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public StagedStart Startup { get; }
 
+    public PoisonedPeers PoisonedPeers { get; }
+
     public StatusReporter Status { get; }
 
     public NodeMetrics Metrics { get; }
@@ -196,6 +199,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         _replacer.Start();
         Causal.Start();
         Byzantine.Start();
+        PoisonedPeers.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))

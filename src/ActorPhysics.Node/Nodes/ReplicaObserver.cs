@@ -81,8 +81,12 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     public void SnapshotFailed(Exception fault)
     {
-        NodeLog.SnapshotFailed(node.Logger, fault, group.Name);
-        group.Warnings.OnSnapshotFailed(fault);
+        // A stopping node reports the snapshots that it gives up.
+        if (fault is not OperationCanceledException { CancellationToken.IsCancellationRequested: true })
+        {
+            NodeLog.SnapshotFailed(node.Logger, fault, group.Name);
+            group.Warnings.OnSnapshotFailed(fault);
+        }
     }
 
     private void UpdateLeaderTasks()

@@ -55,7 +55,7 @@ internal sealed class StatusReporter(NodeCore node)
         };
 
     private IEnumerable<GroupStatus> GroupsOf(GroupId only, Requester? requester) => OriginsOf(only).Select(origin => StatusOf(origin, requester)).OfType<GroupStatus>()
-        .Concat(node.Byzantine.Members(only).Select(member => BftReports.StatusOf(node, member, requester))).OrderBy(group => group.Group);
+        .Concat(node.Byzantine.Members(only).Select(member => BftReports.StatusOf(node, member, requester))).Select(node.PoisonedPeers.Review).OrderBy(group => group.Group);
 
     private IEnumerable<GroupOrigin> OriginsOf(GroupId only) => only == default ? node.Origins.All : node.Origins.TryFind(only, out GroupOrigin? origin) ? [origin] : [];
 

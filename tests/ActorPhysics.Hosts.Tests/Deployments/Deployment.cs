@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosts.Tests.Bft;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
@@ -12,6 +13,8 @@ internal sealed class Deployment : IAsyncDisposable
     private static readonly GroupId Group = new(1);
 
     private readonly ConcurrentDictionary<int, Build> _builds = [];
+    private TestKeys? _keys;
+    private ActorPhysicsClient? _signer;
 
     /// <param name="settings">HOCON inside the section <c>actorphysics</c>.</param>
     /// <param name="hasOtherGroup">Whether the nodes also hold a key-value group.</param>
@@ -39,6 +42,16 @@ internal sealed class Deployment : IAsyncDisposable
 
     public int[] Nodes { get; }
 
+    /// <summary>Four nodes whose group is Byzantine.</summary>
+    public static async Task<Deployment> StartByzantineAsync(Host host, Build first)
+    {
+        var deployment = new Deployment(host, nodes: 4, first, "cluster.id = signed, group-defaults.failure-model = byzantine");
+        TestKeys keys = deployment._keys = await TestKeys.CreateAsync(Path.Combine(deployment.Cluster.Folder, "keys"), "signed");
+        Func<int, string> settings = deployment.Cluster.Overrides;
+        deployment.Cluster.Overrides = node => settings(node) + keys.SettingsOf(node);
+        return await deployment.StartAsync();
+    }
+
     public async Task<Deployment> StartAsync()
     {
         await Cluster.StartAsync();
@@ -59,7 +72,8 @@ internal sealed class Deployment : IAsyncDisposable
         await StartAsync(node, build);
     }
 
-    public async Task<MachineClient<long, long, int, long>> ConnectAsync() => new(await Cluster.ConnectAsync(), Group);
+    public async Task<MachineClient<long, long, int, long>> ConnectAsync() =>
+        new(_keys is null ? await Cluster.ConnectAsync() : _signer ??= await _keys.ConnectAsync(Cluster.AddressOf(1)), Group);
 
     /// <summary>Returns the sum, once these nodes or all have applied the command.</summary>
     public async Task<long> AddAsync(long amount, params int[] nodes)
@@ -83,5 +97,9 @@ internal sealed class Deployment : IAsyncDisposable
 
     public Task UntilStoppedAsync(int node) => HostCluster.UntilAsync(async () => (await ReplicaAsync(node)).StoppedBecause.Length > 0);
 
-    public ValueTask DisposeAsync() => Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await (_signer?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await Cluster.DisposeAsync();
+    }
 }

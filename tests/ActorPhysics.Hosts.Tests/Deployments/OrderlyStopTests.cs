@@ -1,7 +1,5 @@
 using ActorPhysics.Client;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Hosts.Tests.Bft;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
@@ -78,6 +76,17 @@ public sealed class OrderlyStopTests
     }
 
     [Fact]
+    public async Task An_earlier_version_that_has_no_snapshot_of_its_own_replays_the_whole_log()
+    {
+        await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 1, new Build { Version = 2 }).StartAsync();
+        await deployment.AddAsync(5);
+
+        await deployment.DeployAsync(1, new Build());
+
+        Assert.Equal(5, await deployment.SumAsync());
+    }
+
+    [Fact]
     public async Task A_node_can_go_back_after_several_stops_while_its_version_is_not_in_force()
     {
         await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 3, new Build()).StartAsync();
@@ -123,29 +132,12 @@ public sealed class OrderlyStopTests
     [BothHosts]
     public async Task The_members_of_a_Byzantine_group_apply_no_block_again(Host host)
     {
-        var build = new Build();
-        int[] nodes = [1, 2, 3, 4];
-        await using var cluster = new HostCluster(host, nodes.Length) { Machines = (_, machines) => build.AddTo(machines) };
-        TestKeys keys = await TestKeys.CreateAsync(Path.Combine(cluster.Folder, "keys"), "signed");
-        cluster.Overrides = node => keys.SettingsOf(node) + """
-            actorphysics {
-              cluster.id = signed
-              config.group = 0
-              groups = [{ id = 1, name = main, machine = sum, members = [1, 2, 3, 4], failure-model = byzantine }]
-              snapshots.stop-timeout = 100 s
-            }
-            """;
-        await cluster.StartAsync();
-        await using ActorPhysicsClient client = await keys.ConnectAsync(cluster.AddressOf(1));
-        var sum = new MachineClient<long, long, int, long>(client, new GroupId(1));
-        await sum.ApplyAsync(5);
-        await HostCluster.UntilAsync(() => Task.FromResult(build.Applied == nodes.Length));
-        await Task.WhenAll(nodes.Select(cluster.StopAsync));
-        build = new Build { Factor = 2 };
+        await using Deployment deployment = await Deployment.StartByzantineAsync(host, new Build());
+        await deployment.AddAsync(5);
+        await Task.WhenAll(deployment.Nodes.Select(deployment.Cluster.StopAsync));
 
-        await Task.WhenAll(nodes.Select(cluster.StartAsync));
+        await Task.WhenAll(deployment.Nodes.Select(node => deployment.StartAsync(node, new Build { Factor = 2 })));
 
-        Assert.Equal(7, (await sum.ApplyAsync(1)).Result);
-        await HostCluster.UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Level == HealthLevel.Healthy);
+        Assert.Equal(7, await deployment.AddAsync(1));
     }
 }

@@ -107,6 +107,39 @@ public sealed class ReadinessTests
     }
 
     [Fact]
+    public async Task The_fix_for_a_command_that_stopped_every_member_is_ready_before_it_has_a_quorum()
+    {
+        await using Deployment deployment = await Deployment.StartByzantineAsync(Host.Standalone, new Build { FailsOn = Poison });
+        using var giveUp = new CancellationTokenSource();
+        Task poisoned = Record.ExceptionAsync((await deployment.ConnectAsync()).ApplyAsync(Poison, cancellation: giveUp.Token).AsTask);
+        await Task.WhenAll(deployment.Nodes.Select(deployment.UntilStoppedAsync));
+        await giveUp.CancelAsync();
+        await poisoned;
+        await Task.WhenAll(deployment.Nodes.Select(node => deployment.UntilAsync(node, HealthLevel.Degraded)));
+
+        foreach (int node in deployment.Nodes)
+        {
+            await deployment.DeployAsync(node, new Build());
+            await HostCluster.UntilAsync(async () => (await deployment.HealthAsync(node)).Level != HealthLevel.Unhealthy);
+        }
+
+        Assert.Equal(Poison, await deployment.SumAsync());
+    }
+
+    [Fact]
+    public async Task A_node_whose_results_differ_from_the_log_is_not_ready()
+    {
+        await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 1, new Build(), hasOtherGroup: true).StartAsync();
+        await deployment.AddAsync(5);
+        await deployment.AddAsync(0);
+        await deployment.Cluster.KillAsync(1);
+
+        await deployment.StartAsync(1, new Build { Factor = 2 });
+
+        await NeverReadyAsync(deployment, node: 1);
+    }
+
+    [Fact]
     public async Task An_Akka_node_that_lacks_the_machine_of_a_shard_is_not_ready()
     {
         bool hasMachine = true;
@@ -133,9 +166,9 @@ public sealed class ReadinessTests
             problem => problem.Level == HealthLevel.Unhealthy && problem.Description.Contains("'sum' is not registered", StringComparison.Ordinal));
     }
 
-    private static bool IsFatalHalt(HealthProblem problem) => problem.Level == HealthLevel.Unhealthy && problem.Description.Contains("halted at entry", StringComparison.Ordinal);
+    private static bool IsFatalHalt(HealthProblem problem) => problem.Level == HealthLevel.Unhealthy && problem.Description.Contains("is stopped: halted", StringComparison.Ordinal);
 
-    /// <summary>Probes without a pause, until the halt is the node's only problem.</summary>
+    /// <summary>Probes without a pause, until the halt is all that keeps the node unready.</summary>
     private static async Task NeverReadyAsync(Deployment deployment, int node)
     {
         using var deadline = new CancellationTokenSource(Cli.Tests.Cli.Patience);
@@ -145,6 +178,6 @@ public sealed class ReadinessTests
             health = await deployment.HealthAsync(node);
             Assert.True(health.Level == HealthLevel.Unhealthy && !deadline.IsCancellationRequested, health.ToString());
         }
-        while (health.Problems is not [var only] || !IsFatalHalt(only));
+        while (!health.Problems.Where(problem => problem.Level == HealthLevel.Unhealthy).All(IsFatalHalt));
     }
 }
