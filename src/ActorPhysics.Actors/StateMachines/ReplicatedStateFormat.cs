@@ -29,9 +29,11 @@ namespace ActorPhysics.Actors.StateMachines;
 /// </summary>
 internal static class ReplicatedStateFormat
 {
-    /// <summary>How much <see cref="Peek"/> needs: magic, version, the header's length and its fixed part.</summary>
-    public const int PeekBytes = 16 + HeaderFixedBytes;
+    /// <summary>How much <see cref="Peek"/> and <see cref="PeekMachine"/> need at most.</summary>
+    public const int PeekBytes = NameOffset + 64;
 
+    // Magic, version, the header's length and its fixed part.
+    private const int NameOffset = 16 + HeaderFixedBytes;
     private const uint Version = 1;
     private const uint VersionWithKeys = 2;
     private const uint VersionWithParts = 3;
@@ -173,7 +175,13 @@ internal static class ReplicatedStateFormat
 
     /// <summary>The position and digest at the start of a state, unchecked; null if the bytes start none.</summary>
     public static (Coordinate Applied, StateDigest Digest)? Peek(ReadOnlySpan<byte> start) =>
-        start.Length >= PeekBytes && start.StartsWith(Magic) ? PositionIn(start[(PeekBytes - HeaderFixedBytes)..]) : null;
+        start.Length >= NameOffset && start.StartsWith(Magic) ? PositionIn(start[(NameOffset - HeaderFixedBytes)..]) : null;
+
+    /// <summary>The machine's name at the start of a state, unchecked; null if the bytes hold none.</summary>
+    public static string? PeekMachine(ReadOnlySpan<byte> start) =>
+        Peek(start) is not null && 16L + BinaryPrimitives.ReadUInt32LittleEndian(start[12..]) is >= NameOffset and var end && end <= start.Length
+            ? Encoding.UTF8.GetString(start[NameOffset..(int)end])
+            : null;
 
     private static (Coordinate Applied, StateDigest Digest) PositionIn(ReadOnlySpan<byte> header) => (
         new Coordinate(

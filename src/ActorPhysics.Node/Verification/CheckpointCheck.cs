@@ -28,7 +28,8 @@ internal static class CheckpointCheck
             return state with { Damage = damage };
         }
 
-        using var start = new BinaryReader(File.OpenRead(checkpoint.PathOf(Checkpoint.StateFile)));
-        return state with { Digest = ReplicatedStateFormat.Peek(start.ReadBytes(ReplicatedStateFormat.PeekBytes))?.Digest };
+        using var file = new BinaryReader(File.OpenRead(checkpoint.PathOf(Checkpoint.StateFile)));
+        byte[] head = file.ReadBytes(ReplicatedStateFormat.PeekBytes);
+        return state with { Digest = ReplicatedStateFormat.Peek(head)?.Digest, Machine = ReplicatedStateFormat.PeekMachine(head) };
     }
 }

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 
@@ -69,7 +70,9 @@ internal sealed class GroupCheck(GroupId group, LogSummary[] logs, StoredState[]
         }
     }
 
-    private static bool Differ(StoredState a, StoredState b) => a.At.Position != b.At.Position || (a.Digest is { } left && b.Digest is { } right && left != right);
+    /// <summary>The digest covers the bytes of results. A harmless deployment changes those of a user's machine, on each replica from another entry on.</summary>
+    private static bool Differ(StoredState a, StoredState b) => a.At.Position != b.At.Position
+        || (a.Digest is { } left && b.Digest is { } right && left != right && Array.Exists(StateMachineRegistry.BuiltIns, builtIn => builtIn.Name == a.Machine));
 
     private Coordinate CoordinateOf(LogIndex index, LeaderEpoch? epoch = null) => new(
         group,

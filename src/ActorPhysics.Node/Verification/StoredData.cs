@@ -22,6 +22,9 @@ internal sealed record StoredState(string Source, ReplicaId Replica, Coordinate 
 {
     public GroupConfiguration? Configuration { get; private init; }
 
+    /// <summary>The name of its state machine; null if that is not known.</summary>
+    public string? Machine { get; init; }
+
     /// <summary>Reads a snapshot's whole content. Null where that is not the state, as with a checkpoint's manifest.</summary>
     public Func<byte[]>? Content { get; private init; }
 
@@ -34,6 +37,7 @@ internal sealed record StoredState(string Source, ReplicaId Replica, Coordinate 
         return new StoredState(source, name.Replica, at, configuration?.Incarnation ?? default, ReplicatedStateFormat.Peek(start)?.Digest, damage)
         {
             Configuration = configuration,
+            Machine = ReplicatedStateFormat.PeekMachine(start),
             Content = ReplicatedStateFormat.Peek(start) is null ? null : content,
         };
     }
@@ -82,7 +86,7 @@ internal sealed class StoredData : IDisposable
                 reader.CopySection(start);
                 if (ReplicatedStateFormat.Peek(start.ToArray()) is var (at, digest))
                 {
-                    states.Add(new StoredState(path, ReplicaId.None, at, group.Incarnation, digest, Damage: null));
+                    states.Add(new StoredState(path, ReplicaId.None, at, group.Incarnation, digest, Damage: null) { Machine = ReplicatedStateFormat.PeekMachine(start.ToArray()) });
                 }
             });
             States.AddRange(states);
