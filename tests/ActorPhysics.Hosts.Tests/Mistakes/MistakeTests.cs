@@ -36,7 +36,7 @@ public sealed class MistakeTests
         ["Query changes the state"] = new("query) => _books.Cents", "query) => _books.Cents--")
         { Compiler = "AP0006", TestKit = "changes the state", Health = "changed Shop._books" },
         ["Capture forgets a field"] = new("Saved(_books, _orders)", "Saved(_books)")
-        { TestKit = "Shop._orders", Health = "Shop._orders", Settings = SoonSnapshots },
+        { Compiler = "AP0007", TestKit = "Shop._orders", Health = "Shop._orders", Settings = SoonSnapshots },
         ["both forget a field"] = new("Saved(_books, _orders)", "Saved(_books)", "_orders = saved.Orders;", "")
         { Compiler = "AP0007", TestKit = "Shop._orders", Health = "Shop._orders", Settings = SoonSnapshots },
         ["Restore forgets a field"] = new("_orders = saved.Orders;", "")
