@@ -68,8 +68,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly IReplicaClock _clock;
     private readonly ReplicaLoad? _load;
     private readonly ITransport<LineMessage> _transport;
-    private readonly SortedSet<NodeId> _unreachable = [];
-    private GroupConfiguration _members;
+    private readonly PeerLinks _links;
     private FinalSnapshot? _final;
     private bool _doorOpen;
     private bool _waitsToApply;
@@ -101,7 +100,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         };
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;
         _engine = new ReplicaEngine(replica.Self, replica.Options, recovered.Replica, recovered.State, replica.Intake, _load?.Ports ?? ports, randomSeed);
-        _members = recovered.Replica.Configuration;
+        _links = new PeerLinks(_engine, Replica, settings.Loop);
         Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _catchUp = new CatchUpWatch(_engine);
@@ -347,13 +346,13 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
                 break;
             case PeerLinkMail link:
-                OnLink(link);
+                _links.OnLink(link);
                 break;
             case TransferMail transfer when _digests is not null:
-                _digests.Transfer(transfer.Request, ReplicasOn(transfer.Target).LastOrDefault());
+                _digests.Transfer(transfer.Request, _links.ReplicasOn(transfer.Target).LastOrDefault());
                 break;
             case TransferMail transfer:
-                _engine.Step(new TransferRequested(Loop.Now, transfer.Request, ReplicasOn(transfer.Target).LastOrDefault()));
+                _engine.Step(new TransferRequested(Loop.Now, transfer.Request, _links.ReplicasOn(transfer.Target).LastOrDefault()));
                 break;
             case MembershipMail change:
                 _engine.Step(new MembershipRequested(Loop.Now, change.Request, change.Expected, change.Target));
@@ -395,12 +394,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             _engine.Dispatch();
         }
 
-        if (!ReferenceEquals(_engine.Configurations.Newest, _members))
-        {
-            TellOfUnreachableNewcomers();
-            _engine.Dispatch();
-        }
-
+        _links.Review();
         _halts.Review();
         _catchUp.Review();
         _final?.Review();
@@ -438,46 +432,6 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
         _engine.State.Close();
     }
-
-    /// <summary>What was heard of a node before one of its replicas became a member holds for that member too.</summary>
-    private void TellOfUnreachableNewcomers()
-    {
-        GroupConfiguration former = _members;
-        _members = _engine.Configurations.Newest;
-        foreach (Member member in _members.Members)
-        {
-            if (member.Replica != Replica && _unreachable.Contains(member.Node) && former.Find(member.Replica) is null)
-            {
-                _engine.Step(new PeerDisconnected(Loop.Now, member.Replica));
-            }
-        }
-    }
-
-    private void OnLink(PeerLinkMail link)
-    {
-        if (link.Connected)
-        {
-            _unreachable.Remove(link.Node);
-        }
-        else
-        {
-            _unreachable.Add(link.Node);
-        }
-
-        foreach (ReplicaId peer in ReplicasOn(link.Node))
-        {
-            if (!link.Connected)
-            {
-                _engine.Admission.Forget(peer);
-            }
-
-            _engine.Step(link.Connected ? new PeerConnected(Loop.Now, peer) : new PeerDisconnected(Loop.Now, peer));
-        }
-    }
-
-    // While a lost member is replaced, its node is listed twice.
-    private IEnumerable<ReplicaId> ReplicasOn(NodeId node) =>
-        _engine.Configurations.Newest.Members.Where(member => member.Node == node).Select(member => member.Replica);
 
     /// <summary>Reads for a caller outside this actor. A failing disk stops the replica, and not the caller.</summary>
     private T? ReadState<T>(Func<ReplicatedState, T> read)
