@@ -33,7 +33,11 @@ internal interface IBftHost
     void Failed(Exception fault);
 }
 
-internal sealed record BftPorts(IEventLoop Loop, IBackgroundWorker Worker, IJournal Journal, ISnapshotStore Snapshots, IBftHost Host);
+internal sealed record BftPorts(IEventLoop Loop, IBackgroundWorker Worker, IJournal Journal, ISnapshotStore Snapshots, IBftHost Host)
+{
+    /// <summary>Null: the member keeps no digests of its results.</summary>
+    public Replicas.Results.ResultCheckSettings? ResultCheck { get; init; }
+}
 
 /// <summary>Runs a <see cref="BftReplica"/>: its timer, writes, messages and state machine. It touches the journal only in turns of its own loop.</summary>
 internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILoopWork
@@ -47,6 +51,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     private readonly BftJournal _journal;
     private readonly BftSnapshots _snapshots;
     private readonly BftFinalSnapshot _final;
+    private readonly BlockDigests? _digests;
     private readonly StateTransfer _transfer;
     private readonly PendingReplies _replies;
     private readonly Queue<(BftEffect Effect, JournalSequence After)> _held = new();
@@ -70,6 +75,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         (_state, _ports, _journal, _replies) = (state, ports, new BftJournal(stream, ports.Journal), new PendingReplies(state));
         _snapshots = new BftSnapshots(stream, ports.Snapshots, state.Group, machine);
         _final = new BftFinalSnapshot(stream, ports.Snapshots, state.Group, machine);
+        _digests = ports.ResultCheck is { } check ? new BlockDigests(check, _journal, ports.Host) : null;
         _transfer = new StateTransfer(this, state, _snapshots);
         Executor = Recover() ?? BlockExecutor.Empty(state.Group, machine);
         Executor = RestoreFinal() ?? Executor;
@@ -261,6 +267,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     private BlockExecutor? Recover()
     {
         List<BftRecord> records = _journal.Recover(_state.Identity);
+        _digests?.Recover(records);
         BftRecord.Checkpointed? stable = records.OfType<BftRecord.Checkpointed>().LastOrDefault();
         BlockExecutor? restored = stable is null ? null : _snapshots.TryRestore(stable.Checkpoint.State);
         if (restored is not null)
@@ -416,7 +423,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         }
 
         (long bytes, ulong commands) = (Executor.LogBytes, Executor.Commands);
-        Executor.Apply(entry.Block, (request, results) => _replies.Add(request.Digest, entry.Certificate, results));
+        Executor.Apply(entry.Block, (request, results) => _replies.Add(request.Digest, entry.Certificate, results), _digests);
         _ports.Host.Applied(entry, (int)(Executor.Commands - commands));
 
         // A large state is written less often. The factor is a power of two, so members that disagree on it still share checkpoints.

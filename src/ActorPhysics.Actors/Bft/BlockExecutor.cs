@@ -4,6 +4,7 @@ using System.Text;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.StateMachines.Results;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.Sessions;
@@ -46,10 +47,17 @@ internal sealed class BlockExecutor(BftGroup group, ReplicatedState state, long 
     }
 
     /// <summary>Applies the block's commands, then answers its reads, and passes on each request's results.</summary>
-    public void Apply(Block block, Action<SignedRequest, byte[]> answered)
+    public void Apply(Block block, Action<SignedRequest, byte[]> answered, BlockDigests? digests = null)
     {
         _commands.Clear();
         List<Operation>[] requests = [.. block.Requests.Select(request => BftCodec.OperationsOf(request).ConvertAll(Admit))];
+        ResultDigester? digester = digests?.Begin(state);
+        for (int refused = digester is null ? 0 : requests.Sum(operations => operations.Count(operation => operation.Refusal is not null)); refused > 0; refused--)
+        {
+            // Another build may admit it.
+            digester!.AddOutcome(CommandStatus.Refused, isRepeated: false);
+        }
+
         Commands += (ulong)_commands.Count;
         if (state.Machine is ITimedMachine)
         {
@@ -58,7 +66,8 @@ internal sealed class BlockExecutor(BftGroup group, ReplicatedState state, long 
 
         using var applied = new AppliedBatch();
         using var answer = new PooledBuffer(maxBytes: Array.MaxLength);
-        state.ApplyCommands(group.CoordinateOf(block.View, block.Index), block.Time, _commands.WrittenSpan, applied);
+        state.ApplyExcept(group.CoordinateOf(block.View, block.Index), block.Time, _commands.WrittenSpan, [], applied, digester);
+        digests?.End(state, _commands.WrittenSpan);
         LogBytes += block.SizeBytes;
         foreach ((SignedRequest request, List<Operation> operations) in block.Requests.Zip(requests))
         {

@@ -94,7 +94,8 @@ internal sealed partial class HostedBftMember : IAttachedReplica, IBftHost, ITim
     {
         var state = new MemberState(Keys.Rules, _node.Id, _key, Options, new BftRecord.Identity(Keys.Rules.Domain, Machine.Name, Keys.MembersText)) { Entropy = _node.Random.NextBits() };
         BftDriver? recovered = null;
-        _node.Ports.Worker.Start(new BlockingJob(() => recovered = new BftDriver(state, Machine, new BftPorts(loop, _node.Ports.Worker, journal, snapshots, this)), Run), loop);
+        var ports = new BftPorts(loop, _node.Ports.Worker, journal, snapshots, this) { ResultCheck = GroupPlan.ResultCheckOf(_node.Options, Machine) };
+        _node.Ports.Worker.Start(new BlockingJob(() => recovered = new BftDriver(state, Machine, ports), Run), loop);
 
         void Run(Exception? fault)
         {

@@ -51,10 +51,12 @@ public static class GroupPlan
         return new ReplicaSettings(self, definition, SessionLimitsOf(options), line, IntakeOf(options), options.Snapshots.Keep, keys)
         {
             UnrecordedSessions = options.UnrecordedSessions,
-            ResultCheck = definition.IsBuiltIn || options.ResultCheck.Mode == ResultCheckMode.Off ? null
-                : new(Halts: options.ResultCheck.Mode == ResultCheckMode.Halt, options.ResultCheck.Delay),
+            ResultCheck = ResultCheckOf(options, definition),
         };
     }
+
+    internal static Actors.Replicas.Results.ResultCheckSettings? ResultCheckOf(NodeOptions options, StateMachineDefinition machine) =>
+        machine.IsBuiltIn || options.ResultCheck.Mode == ResultCheckMode.Off ? null : new(Halts: options.ResultCheck.Mode == ResultCheckMode.Halt, options.ResultCheck.Delay);
 
     internal static SessionLimits SessionLimitsOf(NodeOptions options) => new()
     {

@@ -37,5 +37,8 @@ internal abstract record BftRecord
     /// <summary>The first binding that this member saw of a peer's key.</summary>
     public sealed record Witnessed(Vote Binding) : BftRecord;
 
+    /// <summary>What a block resulted in at this member. Only its own replay reads it.</summary>
+    public sealed record Digested(byte[] Digest) : BftRecord;
+
     public sealed record KeyChanged(CommittedBlock Proof) : BftRecord;
 }

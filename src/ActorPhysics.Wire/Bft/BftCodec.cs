@@ -60,6 +60,7 @@ internal static class BftCodec
         BftRecord.Standing standing => new() { Standing = new() { Binding = Write(standing.Binding), Confirmed = standing.IsConfirmed, Loss = standing.Loss } },
         BftRecord.Witnessed witnessed => new() { Witnessed = Write(witnessed.Binding) },
         BftRecord.KeyChanged changed => new() { KeyChanged = Write(changed.Proof) },
+        BftRecord.Digested digested => new() { Digested = ByteString.CopyFrom(digested.Digest) },
         _ => throw new ArgumentException($"{record.GetType().Name} has no encoding", nameof(record)),
     }).ToByteArray();
 
@@ -77,6 +78,7 @@ internal static class BftCodec
         { Standing: { } standing } => new BftRecord.Standing(Read(standing.Binding), standing.Confirmed, standing.Loss),
         { Witnessed: { } binding } => new BftRecord.Witnessed(Read(binding)),
         { KeyChanged: { } change } => new BftRecord.KeyChanged(Read(change)),
+        { HasDigested: true } => new BftRecord.Digested(record.Digested.ToByteArray()),
         _ => null,
     });
 
