@@ -41,10 +41,14 @@ public sealed class ReadinessTests
     [Fact]
     public async Task A_node_is_not_ready_before_it_has_applied_what_it_missed()
     {
-        await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 3, new Build(), "protocol.max-batch-bytes = 4 KiB", hasOtherGroup: true).StartAsync();
+        await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 3, new Build(), "protocol.max-batch-bytes = 4 KiB").StartAsync();
         await deployment.Cluster.StopAsync(3);
         MachineClient<long, long, int, long> sum = await deployment.ConnectAsync();
-        await Task.WhenAll(Enumerable.Range(0, 5000).Select(_ => sum.ApplyAsync(1).AsTask()));
+        for (int round = 0; round < 30; round++)
+        {
+            await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => sum.ApplyAsync(1).AsTask()));
+        }
+
         await sum.ApplyAsync(Poison);
 
         await deployment.StartAsync(3, new Build { FailsOn = Poison });
