@@ -54,12 +54,12 @@ public sealed class TemplateTests
         app.MapPost("/throw", void () => throw new InvalidOperationException(Secret));
         app.MapPost("/body", (Dictionary<string, int> body) => body.Count);
         app.Urls.Add("http://127.0.0.1:0");
-        await app.StartAsync();
+        await app.StartAsync(CancellationToken.None);
 
         using var http = new HttpClient();
         using var content = new StringContent("{", Encoding.UTF8, "application/json");
-        using HttpResponseMessage response = await http.PostAsync(new Uri(app.Urls.Single() + path), content);
-        string text = await response.Content.ReadAsStringAsync();
+        using HttpResponseMessage response = await http.PostAsync(new Uri(app.Urls.Single() + path), content, CancellationToken.None);
+        string text = await response.Content.ReadAsStringAsync(CancellationToken.None);
 
         Assert.Equal((status, "application/problem+json"), ((int)response.StatusCode, response.Content.Headers.ContentType?.MediaType));
         Assert.Contains(member, text, StringComparison.Ordinal);

@@ -6,7 +6,6 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosts.Tests;

@@ -102,7 +102,7 @@ internal sealed class LoopOrder(IOperation loop, IOperation body, SourceCode cod
     {
         IDeclarationExpressionOperation or IDiscardOperation => true,
         IInstanceReferenceOperation self => self.ReferenceKind == InstanceReferenceKind.ImplicitReceiver
-            || !(self.Type is INamedTypeSymbol type && (Machine.IsMachine(type) || self.Type.Is(loop.SemanticModel?.GetEnclosingSymbol(loop.Syntax.SpanStart)?.ContainingType))),
+            || !(self.Type is INamedTypeSymbol type && (Machine.IsMachine(type) || self.Type.Is(loop.SemanticModel?.GetEnclosingSymbol(loop.Syntax.SpanStart, code.Cancellation)?.ContainingType))),
         var root => IsVariableOfOneRound(root),
     };
 

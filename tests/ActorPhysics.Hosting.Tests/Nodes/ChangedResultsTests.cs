@@ -142,10 +142,10 @@ public sealed class ChangedResultsTests : IAsyncLifetime
         {
             while (!done.IsCancellationRequested)
             {
-                await Till.ApplyAsync(new PayIn(1));
+                await Till.ApplyAsync(new PayIn(1), cancellation: CancellationToken.None);
                 Interlocked.Increment(ref paid);
             }
-        });
+        }, CancellationToken.None);
 
         foreach (int node in (int[])[3, 2, 1])
         {
@@ -156,7 +156,7 @@ public sealed class ChangedResultsTests : IAsyncLifetime
             await TestCluster.UntilAsync(() => Task.FromResult(Interlocked.Read(ref paid) > before + 20));
             _builds[node] = TillBuild.Reworded;
             await _cluster.StartAsync(node);
-            LogIndex end = (await Till.QueryAsync(0)).Frontier.Index;
+            LogIndex end = (await Till.QueryAsync(0, cancellation: CancellationToken.None)).Frontier.Index;
             await TestCluster.UntilAsync(async () => (await _cluster.ReplicaAsync(node)).Applied >= end);
         }
 
