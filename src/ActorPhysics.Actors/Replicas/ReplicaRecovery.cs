@@ -157,7 +157,7 @@ public static class ReplicaRecovery
             {
                 state = TryRestore(settings, replica, snapshots, name, notices);
             }
-            catch (InvalidDataException fault) when (fault.InnerException is not UnreadMemberException)
+            catch (InvalidDataException fault) when (fault.InnerException is not UnreadMemberException && !settings.Machine.IsBuiltIn)
             {
                 refusal ??= fault;
                 notices.Add($"snapshot {name}: this build cannot read it, and replays the log from an earlier point. {fault.Message}");

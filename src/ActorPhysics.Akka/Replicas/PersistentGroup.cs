@@ -164,7 +164,13 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
         host.Context.System.EventStream.Publish(new ReplicaRoleChanged(Node.Id, Id, change.Role, change.Epoch, configuration.Find(change.Leader)?.Node ?? default, change.Reason));
     }
 
-    public override string QuarantineCommand(LogIndex entry) => $"ActorPhysics.Get(system).QuarantineAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
+    public override string QuarantineCommand(LogIndex entry) => CommandLine("quarantine", entry)
+        ?? $"ActorPhysics.Get(system).QuarantineAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
 
-    public override string AcceptCommand(LogIndex entry) => $"ActorPhysics.Get(system).AcceptResultsAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
+    public override string AcceptCommand(LogIndex entry) => CommandLine("accept", entry)
+        ?? $"ActorPhysics.Get(system).AcceptResultsAsync(new GroupId({Id.Value}), new LogIndex({entry.Value}))";
+
+    /// <summary>Null if the command line cannot reach this node.</summary>
+    private string? CommandLine(string verb, LogIndex entry) =>
+        Node.Options.Node.ClientAddress is { Port: not 0 } address ? $"actorphysics {verb} {Id.Value} {entry.Value} --nodes {address}" : null;
 }

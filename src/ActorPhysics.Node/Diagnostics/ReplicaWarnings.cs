@@ -25,7 +25,8 @@ internal sealed partial class ReplicaWarnings(HostedGroup group)
         LogNew(replica);
         string?[] all =
         [
-            replica.Engine.Results?.Differed is { } differed ? Describe(differed) : null,
+            // While the replica is halted, the reason of the halt says this, with the ways out.
+            replica.Engine.Results?.Differed is { } differed && replica.Engine.Halt?.Difference is null ? Describe(differed) : null,
             replica.Engine.State.QueryMistake,
             _refusal is var (reason, through) && through == replica.Boundaries.SnapshotThrough ? reason : null,
             UnknownDestinations(replica),
@@ -62,7 +63,7 @@ internal sealed partial class ReplicaWarnings(HostedGroup group)
 
     private static string Describe(DifferenceRecord record) =>
         $"Its results have differed from the log's digests {record.Count} time(s) since {StateDifference.TextOf(record.Since)}, first at entry {record.First.Entry.Value}: {record.First.Description}. "
-        + (record.IsKept ? "It went on with its own state, as result-check.mode says. " : "")
+        + (record.IsKept ? "It went on with its own state, as result-check.mode says. " : "It took the state from a peer. ")
         + "Look for a clock or a random value in Apply, or for a change that needs a new machine version.";
 
     private string? UnknownDestinations(ReplicaActor replica)

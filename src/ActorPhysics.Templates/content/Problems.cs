@@ -6,10 +6,10 @@ public static class Problems
 {
     public static void AddProblems(this IServiceCollection services) => services.AddProblemDetails(options => options.CustomizeProblemDetails = context =>
     {
-        if (context.Exception is OperationException failure)
+        if (context.Exception is OperationException or ObjectDisposedException)
         {
             // A caller that repeats a command which may have taken effect can apply it twice.
-            context.ProblemDetails.Extensions["mayHaveTakenEffect"] = failure.MayHaveTakenEffect;
+            context.ProblemDetails.Extensions["mayHaveTakenEffect"] = context.Exception is not OperationException { MayHaveTakenEffect: false };
         }
     });
 
@@ -31,6 +31,9 @@ public static class Problems
             // Proxies repeat a request after 503, so that status must mean that nothing happened.
             _ => failure.MayHaveTakenEffect ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status503ServiceUnavailable,
         },
+
+        // The node stopped during a transaction.
+        ObjectDisposedException => StatusCodes.Status504GatewayTimeout,
         _ => StatusCodes.Status500InternalServerError,
     };
 }

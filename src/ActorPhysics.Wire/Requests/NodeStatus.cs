@@ -111,7 +111,7 @@ public sealed record GroupStatus(
     public string Divergence { get; init; } = "";
 
     /// <summary>Mistakes of the application that do not stop the replica, each with its remedy.</summary>
-    internal IReadOnlyList<string> Warnings { get; init; } = [];
+    internal ImmutableArray<string> Warnings { get; init; } = [];
 
     /// <inheritdoc cref="NodeStatus.Evidence"/>
     internal ReplicaEvidence? Evidence { get; init; }
@@ -285,7 +285,7 @@ internal static class StatusMapping
         Activity = GroupActivity.FromMessage(message.Activity),
         Fitness = (ReplicaFitness)message.Fitness,
         Divergence = message.Divergence,
-        Warnings = message.Warnings.Count == 0 ? [] : message.Warnings,
+        Warnings = message.Warnings.Count == 0 ? [] : [.. message.Warnings],
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),
         Design = message.Design.Count == 0 ? null : message.Design,
         MachineVersion = message.MachineVersion,
