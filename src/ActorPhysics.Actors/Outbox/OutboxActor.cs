@@ -179,6 +179,12 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
 
     private void Tell(OutboxOrder order)
     {
+        if (_replica.Engine.Results is not null)
+        {
+            // The state that the dispatcher last saw, in which these numbers are the ones that it means.
+            order = order with { Ended = [.. order.Ended.Select(end => end with { Id = _seen.Pending.GetValueOrDefault(end.Number)?.Effect.Id })] };
+        }
+
         var wrapped = new CommandView { Kind = CommandKind.Outbox, Payload = OutboxCodec.Encode(order) };
         byte[] operation = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(wrapped);
         LeaderEpoch office = _office;

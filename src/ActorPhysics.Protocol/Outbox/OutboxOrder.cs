@@ -9,6 +9,9 @@ namespace ActorPhysics.Protocol.Outbox;
 /// <param name="Reason">Why it is given up; empty when delivered.</param>
 public sealed record EffectEnd(ulong Number, bool IsDelivered, uint Attempts, string Reason)
 {
+    /// <summary>The effect that had this number; null if the leader did not say. A replay that emits other effects gives the numbers to others.</summary>
+    internal EffectId? Id { get; init; }
+
     public static EffectEnd Delivered(ulong number) => new(number, IsDelivered: true, 0, "");
 }
 

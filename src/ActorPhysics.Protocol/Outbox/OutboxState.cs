@@ -109,7 +109,7 @@ public sealed record OutboxState
         changed = 0;
         foreach (EffectEnd end in order.Ended)
         {
-            if (state.Pending.TryGetValue(end.Number, out OwedEffect? owed) && (end.IsDelivered || state.Dead.Count < MostDead))
+            if (state.Find(end) is { } owed && (end.IsDelivered || state.Dead.Count < MostDead))
             {
                 state = state.Without(owed);
                 state = end.IsDelivered ? state : state with { Dead = state.Dead.Add(owed.Effect.Id, new DeadEffect(owed.Effect, end.Attempts, time, end.Reason)) };
@@ -157,6 +157,12 @@ public sealed record OutboxState
         Invariant.Require(generation > Generation, InvariantNames.ExternalizationOnce, $"generation {generation} does not follow {Generation}");
         return this with { Generation = generation };
     }
+
+    /// <summary>Under another number only a delivery counts: an effect that was given up may have been requeued since.</summary>
+    private OwedEffect? Find(EffectEnd end) =>
+        Pending.TryGetValue(end.Number, out OwedEffect? numbered) && (end.Id is null || end.Id == numbered.Effect.Id) ? numbered
+        : end is { Id: { } id, IsDelivered: true } ? Pending.Values.FirstOrDefault(owed => owed.Effect.Id == id)
+        : null;
 
     private OutboxState Without(OwedEffect owed) => this with { Pending = Pending.Remove(owed.Number), PendingBytes = PendingBytes - owed.Effect.CostBytes };
 

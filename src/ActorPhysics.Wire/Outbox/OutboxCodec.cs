@@ -21,6 +21,7 @@ public static class OutboxCodec
             Delivered = end.IsDelivered,
             Attempts = end.Attempts,
             Reason = end.Reason,
+            Id = end.Id is { } id ? OutboxMapping.ToMessage(id) : null,
         }));
         message.Requeued.Add(order.Requeued.Select(OutboxMapping.ToMessage));
         message.Dropped.Add(order.Dropped.Select(OutboxMapping.ToMessage));
@@ -31,7 +32,7 @@ public static class OutboxCodec
     {
         order = GeneratedMessages.TryParse(Protos.OutboxOrder.Parser, payload, out Protos.OutboxOrder? message)
             ? new OutboxOrder(
-                [.. message.Ended.Select(end => new EffectEnd(end.Number, end.Delivered, end.Attempts, end.Reason))],
+                [.. message.Ended.Select(end => new EffectEnd(end.Number, end.Delivered, end.Attempts, end.Reason) { Id = end.Id is null ? null : OutboxMapping.FromMessage(end.Id) })],
                 [.. message.Requeued.Select(OutboxMapping.FromMessage)],
                 [.. message.Dropped.Select(OutboxMapping.FromMessage)])
             : null;

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Membership;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
@@ -208,6 +209,25 @@ public sealed class ChangedResultsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task After_an_acceptance_the_new_effect_is_delivered_although_later_ones_were_before()
+    {
+        await StartAsync(1);
+        LogIndex entry = await RefuseAsync();
+        await Till.ApplyAsync(new PayIn(1000));
+        await Till.ApplyAsync(new PayOut(1));
+        await Till.ApplyAsync(new PayOut(2));
+        await AllDeliveredAsync();
+        await CrashIntoAsync(TillBuild.Fixed);
+        await HaltedAsync();
+
+        await Recovery.AcceptResultsAsync(entry);
+
+        await AssertAllHoldAsync(997);
+        await AllDeliveredAsync();
+        Assert.Equal([1, 2, 500], _payouts.Distinct().Order());
+    }
+
+    [Fact]
     public async Task A_member_that_was_away_blocks_an_acceptance_unless_forced_and_then_gives_its_state_up()
     {
         await StartAsync(3);
@@ -292,6 +312,8 @@ public sealed class ChangedResultsTests : IAsyncLifetime
         Array.ForEach(nodes, node => _builds[node] = build);
         await Task.WhenAll(nodes.Select(node => _cluster.StartEditedAsync(node, settings)));
     }
+
+    private Task AllDeliveredAsync() => TestCluster.UntilAsync(async () => (await new OutboxClient(_client, TestCluster.FirstGroup).ReadAsync()).PendingCount == 0);
 
     private async Task<string> HaltedAsync()
     {
