@@ -23,6 +23,9 @@ internal sealed class LeaseClaim(ILeaseStore store, Func<MonotonicTime> clock, s
     /// <summary>Null unless the lease is held now. May be read at any time, on any thread.</summary>
     public LeaseTerm? Held => _term is { } term && term.Remaining > TimeSpan.Zero ? term : null;
 
+    /// <summary>The record that the last call saw.</summary>
+    public LeaseRecord? Seen => _seen;
+
     /// <returns>Null if another may hold the lease.</returns>
     public async Task<LeaseTerm?> AcquireAsync(CancellationToken cancellation)
     {

@@ -25,13 +25,14 @@ public sealed class PhysicsLease : Lease
     private readonly LeaseClaim _claim;
     private readonly ILoggingAdapter _log;
     private readonly SingleNodeGuard? _guard;
+    private readonly ResolverAcquisition? _resolver;
     private Task _lastCall = Task.CompletedTask;
     private Holding? _holding;
 
     /// <summary>Called by <see cref="LeaseProvider"/>.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings name no <c>kv</c> group, or their times cannot work.</exception>
     public PhysicsLease(LeaseSettings settings, ExtendedActorSystem system)
-        : this(settings, ClaimOf(settings, system.GetActorPhysics()), Logging.GetLogger(system, typeof(PhysicsLease)))
+        : this(settings, ClaimOf(settings, system.GetActorPhysics()), Logging.GetLogger(system, typeof(PhysicsLease)), ResolverAcquisition.For(settings, system))
     {
         _guard = system.GetActorPhysics().SingleNode?.AddUser();
 
@@ -43,8 +44,8 @@ public sealed class PhysicsLease : Lease
         });
     }
 
-    internal PhysicsLease(LeaseSettings settings, LeaseClaim claim, ILoggingAdapter log)
-        : base(settings) => (_claim, _log) = (claim, log);
+    internal PhysicsLease(LeaseSettings settings, LeaseClaim claim, ILoggingAdapter log, ResolverAcquisition? resolver = null)
+        : base(settings) => (_claim, _log, _resolver) = (claim, log, resolver);
 
     /// <summary>
     /// Null unless the lease is held. Each acquisition gets a higher token than all before it. Read it once when the work begins, send it with every
@@ -65,7 +66,8 @@ public sealed class PhysicsLease : Lease
 
     public override bool CheckLease() => Held is not null;
 
-    public override Task<bool> Acquire() => Acquire(leaseLostCallback: null);
+    /// <summary>As <see cref="Acquire(Action{Exception})"/>. For the lease of Akka's <c>lease-majority</c> resolver, which asks only once, it waits until a dead holder's time is up.</summary>
+    public override Task<bool> Acquire() => _resolver?.RunAsync(() => Acquire(leaseLostCallback: null), () => _claim.Seen) ?? Acquire(leaseLostCallback: null);
 
     /// <summary>False while another holds the lease. After a holder has died, it is false for <c>heartbeat-timeout</c> from this instance's next attempt.</summary>
     /// <param name="leaseLostCallback">Called once if the lease ends without <see cref="Release"/>. While the lease is held, a new callback replaces the old.</param>

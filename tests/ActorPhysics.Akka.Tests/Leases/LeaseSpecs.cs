@@ -82,6 +82,29 @@ public sealed class LeaseSpecs
         Assert.IsType<PhysicsConfigurationException>(Assert.ThrowsAny<Exception>(() => leases.GetLease("any", "wrong", "me")).GetBaseException());
     }
 
+    [Fact]
+    public async Task Under_lease_majority_the_record_of_a_dead_holder_does_not_down_the_majority()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
+        {
+            Config = $$"""
+                {{PhysicsLease.ConfigPath}} { group = main, heartbeat-timeout = 3 s, heartbeat-interval = 500 ms, lease-operation-timeout = 1 m }
+                akka.cluster.split-brain-resolver { active-strategy = lease-majority, stable-after = 2 s, down-all-when-unstable = off }
+                akka.cluster.split-brain-resolver.lease-majority.lease-implementation = "{{PhysicsLease.ConfigPath}}"
+                {{Clustering.AkkaClusters.Brisk}}
+                """,
+        });
+        Cluster[] healthy = [Cluster.Get(cluster[1]), Cluster.Get(cluster[2])];
+        await Clustering.AkkaClusters.UntilOneClusterAsync(cluster[1], cluster[2], cluster[3]);
+        var store = new KvLeaseStore(new KvClient(cluster[1].GetActorPhysics().Client, new GroupId(1)), "akka-lease/specs-akka-sbr", Patience);
+        await store.CompareAndSetAsync(expected: null, new LeaseRecord("gone", Guid.NewGuid(), 1, TimeSpan.FromSeconds(1), Guid.NewGuid()), CancellationToken.None);
+
+        await cluster.KillAsync(3);
+
+        await UntilAsync(() => healthy.All(each => each.IsTerminated || each.State.Members.Count == 2 || each.SelfMember.Status != MemberStatus.Up));
+        Assert.All(healthy, each => Assert.Equal((false, MemberStatus.Up), (each.IsTerminated, each.SelfMember.Status)));
+    }
+
     private sealed class Singleton(int node, ConcurrentDictionary<int, PhysicsLease> running) : ReceiveActor
     {
         protected override void PreStart() => running[node] = PhysicsLease.OfSingleton(Context.System, Context.Parent);

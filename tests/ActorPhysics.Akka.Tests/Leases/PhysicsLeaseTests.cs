@@ -17,6 +17,9 @@ public sealed class PhysicsLeaseTests : ILeaseStore
     private volatile bool _hangs;
     private volatile int _seconds;
 
+    // False fails the read.
+    private Func<bool> _beforeRead = () => true;
+
     [Fact]
     public async Task The_lease_ends_by_the_clock_though_no_timer_has_fired()
     {
@@ -70,7 +73,38 @@ public sealed class PhysicsLeaseTests : ILeaseStore
         await Assert.ThrowsAsync<LeaseTimeoutException>(() => NewLease(timeoutMs: 5).Acquire());
     }
 
-    Task<LeaseRecord?> ILeaseStore.ReadAsync(CancellationToken cancellation) => Task.FromResult(_record);
+    [Theory]
+    [InlineData("dead", true, 11)]
+    [InlineData("dead, and its group elects a leader", true, 13)]
+    [InlineData("alive on the other side", false, 2)]
+    [InlineData("alive on this side, and releases", true, 15)]
+    [InlineData("alive on this side", false, 21)]
+    public async Task The_resolver_asks_once_and_is_refused_only_for_a_holder_that_lives(string holder, bool isAcquired, int reads)
+    {
+        _record = new LeaseRecord("holder", Guid.NewGuid(), 1, TimeSpan.FromSeconds(9_500), Guid.NewGuid());
+        _beforeRead = () =>
+        {
+            _seconds += 1_000;
+            _record = holder.StartsWith("alive", StringComparison.Ordinal) ? _record with { Write = Guid.NewGuid() } : _record;
+            _record = holder.EndsWith("releases", StringComparison.Ordinal) && _seconds == 15_000 ? _record with { Holder = null } : _record;
+            return !holder.EndsWith("leader", StringComparison.Ordinal) || _seconds > 2_000;
+        };
+
+        Assert.Equal(isAcquired, await NewLease(resolver: NewResolver(isAlly: holder.Contains("this side", StringComparison.Ordinal))).Acquire());
+        Assert.Equal(reads * 1_000, _seconds);
+    }
+
+    [Fact]
+    public async Task The_resolver_of_a_side_without_the_quorum_is_not_kept_waiting()
+    {
+        _beforeRead = () => (_seconds += 1_000) < 0;
+
+        await Assert.ThrowsAsync<LeaseTimeoutException>(() => NewLease(resolver: NewResolver(isAlly: false)).Acquire());
+
+        Assert.Equal(3_000, _seconds);
+    }
+
+    Task<LeaseRecord?> ILeaseStore.ReadAsync(CancellationToken cancellation) => _beforeRead() ? Task.FromResult(_record) : throw new OperationCanceledException();
 
     async Task<LeaseRecord?> ILeaseStore.CompareAndSetAsync(LeaseRecord? expected, LeaseRecord next, CancellationToken cancellation)
     {
@@ -84,10 +118,13 @@ public sealed class PhysicsLeaseTests : ILeaseStore
         return _record = _record == expected ? next : _record;
     }
 
-    private PhysicsLease NewLease(int intervalMs = 3_600_000, int timeoutMs = 3_600_000)
+    private ResolverAcquisition NewResolver(bool isAlly) => new(
+        () => MonotonicTime.FromMilliseconds(_seconds * 1000L), TimeSpan.Zero, outagePatience: TimeSpan.FromSeconds(3_000), allyPatience: TimeSpan.FromSeconds(21_000), _ => isAlly);
+
+    private PhysicsLease NewLease(int intervalMs = 3_600_000, int timeoutMs = 3_600_000, ResolverAcquisition? resolver = null)
     {
         var times = new TimeoutSettings(TimeSpan.FromMilliseconds(intervalMs), TimeSpan.FromSeconds(10_000), TimeSpan.FromMilliseconds(timeoutMs));
         var claim = new LeaseClaim(this, () => MonotonicTime.FromMilliseconds(_seconds * 1000L), "owner", times.HeartbeatTimeout, drift: default, grace: default);
-        return new PhysicsLease(new LeaseSettings("lease", "owner", times, Config.Empty), claim, NoLogger.Instance);
+        return new PhysicsLease(new LeaseSettings("lease", "owner", times, Config.Empty), claim, NoLogger.Instance, resolver);
     }
 }
