@@ -75,7 +75,7 @@ public static class ActorPhysicsHostingExtensions
         PhysicsNode node = system.GetActorPhysics();
         if (formsCluster && system.Settings.HasCluster && system.Settings.Config.GetStringList("akka.cluster.seed-nodes").Count == 0)
         {
-            system.ActorOf(Props.Create<ClusterJoiner>(node.Settings).WithDeploy(Deploy.Local), "actorphysics-joiner");
+            node.JoinCluster();
         }
 
         if (ServicesOf(system).GetService(typeof(IHostApplicationLifetime)) is { } application)

@@ -41,8 +41,11 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private readonly SystemClient _client;
     private readonly FoundingRules _rules;
     private readonly IActorRef _actor;
+    private readonly IActorRef? _joiner;
+    private readonly IActorRef? _splitDetector;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile string _clusterSplit = "";
 
     internal PhysicsNode(ExtendedActorSystem system, PhysicsSetup setup)
     {
@@ -65,12 +68,19 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
-        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, rules, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
+        Func<string> clusterSplit = () => _clusterSplit;
+        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, rules, clusterSplit, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
         _client = new SystemClient(system, Settings, _actor);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
         _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
+        if (system.Settings.HasCluster)
+        {
+            Action<string> report = finding => _clusterSplit = finding;
+            _joiner = system.SystemActorOf(Props.Create<ClusterJoiner>(settings).WithDeploy(Deploy.Local), ClusterJoiner.ActorName);
+            _splitDetector = ClusterJoiner.MayHoldReplicas(settings) ? system.SystemActorOf(Props.Create<SplitDetector>(this, report).WithDeploy(Deploy.Local), SplitDetector.ActorName) : null;
+        }
     }
 
     public PhysicsSettings Settings { get; }
@@ -221,6 +231,17 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     /// <summary>Returns a configured group's initial configuration. It verifies the certificates in replies until the members change.</summary>
     public GroupConfiguration FoundingOf(string group) => _rules.FoundingOf(Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
+
+    /// <summary>Joins the Akka cluster of the known nodes, or forms it with them.</summary>
+    internal void JoinCluster()
+    {
+        _joiner?.Tell(new ClusterJoiner.Begin(this));
+        _splitDetector?.Tell(SplitDetector.Order.MayRejoin);
+    }
+
+    /// <summary>Where the other nodes are that seem to be reachable, as <c>host:port</c>.</summary>
+    internal Task<string[]> ConnectedAddressesAsync() =>
+        AskCoreAsync<string[]>((core, answer) => answer([.. core.Directory.Others.Where(core.Ports.Network.IsConnected).Select(core.Directory.TextOf)]), Nearby);
 
     private async Task<IActorRef> StartRegionAsync(string space, TimeSpan patience, Func<string, IMessageExtractor, Task<IActorRef>> start)
     {

@@ -41,6 +41,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly NodeRoster _roster;
     private readonly PhysicsSetup _setup;
     private readonly FoundingRules _rules;
+    private readonly Func<string> _clusterSplit;
     private readonly ClientAddresses _clientAddresses;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ManifestStore _manifest;
@@ -61,9 +62,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     /// <param name="started">Completed when the groups of the settings are recovered, or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
-    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, FoundingRules rules, TaskCompletionSource started, TaskCompletionSource ended)
+    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, FoundingRules rules, Func<string> clusterSplit, TaskCompletionSource started, TaskCompletionSource ended)
     {
-        (_settings, _setup, _rules, _started, _ended) = (settings, setup, rules, started, ended);
+        (_settings, _setup, _rules, _clusterSplit, _started, _ended) = (settings, setup, rules, clusterSplit, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
         _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
@@ -413,6 +414,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
+            ClusterSplit = _clusterSplit,
         };
         _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
 

@@ -33,6 +33,7 @@ internal static class NodeRules
             ProblemKind.FullDisk => As("Disk full", "Free space or enlarge the volume; the node resumes by itself. Never delete files of its journal.").AtOnce(),
             ProblemKind.Quota => As("Quota reached", "Delete data, split the shard or raise the quota. See docs/operations/capacity.md.").AtOnce(),
             ProblemKind.Warning => As("Mistake in the application", "Do what it says, and deploy. See docs/operations/diagnosis.md.").AtOnce(),
+            ProblemKind.ClusterSplit => As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/akka-cluster.md.").AtOnce(),
             ProblemKind.OutOfSync => As("Backup out of sync", "Bring it back; it rejoins when it has caught up. Until then, stop no in-sync member.").IfLasting(),
             ProblemKind.BelowMinInSync => As("Below min-in-sync", "Bring the other members back, or replace them with 'actorphysics members'. Commands commit again when they have enough copies.").AtOnce(),
 

@@ -42,6 +42,7 @@ internal enum ProblemKind
     OutOfSync,
     BelowMinInSync,
     Warning,
+    ClusterSplit,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -75,6 +76,7 @@ public sealed class Health
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
             .. Divergences(replicas),
             .. Warnings(replicas),
+            .. Splits(status),
         ]);
     }
 
@@ -100,6 +102,7 @@ public sealed class Health
             .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name} at {node.Address} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
             .. groups.SelectMany(OfGroup),
             .. answers.SelectMany(Shortages),
+            .. answers.SelectMany(Splits),
             .. Divergences(replicas),
             .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
@@ -146,6 +149,10 @@ public sealed class Health
             : missing.Length > 0 ? [About(primary, HealthLevel.Degraded, ProblemKind.OutOfSync, $"commits without {missing}: {facts}")]
             : [];
     }
+
+    // The groups are not affected, so the node stays ready.
+    private static IEnumerable<HealthProblem> Splits(NodeStatus status) =>
+        status.ClusterSplit.Length > 0 ? [new(HealthLevel.Degraded, status.ClusterSplit) { Kind = ProblemKind.ClusterSplit, Node = status.Node }] : [];
 
     private static string Because(string? reason) => string.IsNullOrEmpty(reason) ? "" : $": {reason}";
 

@@ -30,6 +30,9 @@ internal sealed record NodePorts(
 
     /// <summary>The default of <c>store.dir</c>; null if the node has no local files.</summary>
     public string? StoreFolder { get; init; }
+
+    /// <summary>Reads <see cref="NodeStatus.ClusterSplit"/>; null without Akka.Cluster.</summary>
+    public Func<string>? ClusterSplit { get; init; }
 }
 
 /// <summary>The links to other nodes. Used on the loop.</summary>

@@ -49,6 +49,7 @@ internal sealed class StatusReporter(NodeCore node)
             ConfigGroup = node.Options.Config.Group,
             SupportsAssignedAuthority = true,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.Replicas.Actors.Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
+            ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,

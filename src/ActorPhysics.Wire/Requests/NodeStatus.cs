@@ -30,6 +30,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>Why the node's disk counts as full; empty while there is room.</summary>
     public string DiskShortage { get; init; } = "";
 
+    /// <summary>Which nodes are members of another Akka cluster than this one, in words; empty if it knows of none.</summary>
+    internal string ClusterSplit { get; init; } = "";
+
     /// <summary>False from a release without primary-backup groups.</summary>
     internal bool SupportsAssignedAuthority { get; init; }
 
@@ -199,6 +202,7 @@ internal static class StatusMapping
             Software = status.Software,
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
+            ClusterSplit = status.ClusterSplit,
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
             GroupsStarted = (uint)status.GroupsStarted,
@@ -220,6 +224,7 @@ internal static class StatusMapping
         Nodes = [.. message.Nodes.Select(node => new ClusterNodeStatus(new NodeId(node.Node), node.Name, node.Address))],
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
+        ClusterSplit = message.ClusterSplit,
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
