@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Client;
-using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Handshake;
 
 namespace ActorPhysics.Cli;
@@ -44,15 +42,7 @@ internal sealed class TlsCommandLine
 
         try
         {
-            (X509Certificate2? own, X509Certificate2Collection? chain) =
-                certificate is null ? default : CertificateFiles.LoadIdentity(certificate, key, EnvironmentOption.Read(PasswordVariable));
-            return new ClientTlsOptions
-            {
-                TrustedRoots = CertificateFiles.LoadAuthorities(ca),
-                Certificate = own,
-                Intermediates = chain,
-                NodeNamePattern = parsed.GetRequiredValue(_pattern),
-            };
+            return ClientTlsOptions.FromFiles(ca, certificate, key, EnvironmentOption.Read(PasswordVariable)) with { NodeNamePattern = parsed.GetRequiredValue(_pattern) };
         }
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException or CryptographicException)
         {

@@ -131,4 +131,30 @@ public sealed record ClientTlsOptions
     /// id in hexadecimal. A pattern without placeholders asks the same name of every node.
     /// </summary>
     public string NodeNamePattern { get; init; } = NodeName.DefaultPattern;
+
+    /// <summary>
+    /// Called before each new connection, on any thread. The <see cref="Certificate"/>, <see cref="Intermediates"/> and <see cref="TrustedRoots"/> of its
+    /// result replace those given here. If it throws, that attempt to connect fails with its message.
+    /// </summary>
+    public Func<ClientTlsOptions>? Reload { get; init; }
+
+    /// <summary>Reads the files, and sets <see cref="Reload"/> to read them again. While they are unusable, the last usable ones stay in use.</summary>
+    /// <param name="ca">The trusted authorities, as PEM.</param>
+    /// <param name="certificate">PEM, <c>.pfx</c> or <c>.p12</c>, with any intermediates; null where nodes do not ask for one.</param>
+    /// <param name="key">PEM; null if the key is in the certificate's file.</param>
+    /// <param name="password">Of an encrypted key or a PKCS#12 file.</param>
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">A file may not be read.</exception>
+    /// <exception cref="System.Security.Cryptography.CryptographicException">A file does not hold what it should.</exception>
+    public static ClientTlsOptions FromFiles(string ca, string? certificate = null, string? key = null, string? password = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(ca);
+        if (certificate is null && key is not null)
+        {
+            throw new ArgumentException("A key needs a certificate.", nameof(key));
+        }
+
+        var files = new ClientTlsFiles(ca, certificate, key, password);
+        return files.Read() with { Reload = files.Read };
+    }
 }

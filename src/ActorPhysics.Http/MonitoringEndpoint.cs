@@ -126,8 +126,9 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
         OnConnection = context =>
         {
             TlsMaterial material = credentials.Current;
-            return ValueTask.FromResult(TlsPolicy.ForAccepting(material.Own, material.Authorities, requireCertificate: false, problem =>
+            return ValueTask.FromResult(TlsPolicy.ForAccepting(material.Own, material.Authorities, requireCertificate: false, (problem, expiry) =>
             {
+                context.Connection.Features.Set(new ClientChain(expiry));
                 if (problem is not null)
                 {
                     TransportLog.AcceptRefused(_logger, context.Connection.RemoteEndPoint, problem);
@@ -140,6 +141,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
 
     private void Route(IApplicationBuilder app)
     {
+        app.Use(next => context => CertificateProblems.Expired(context.Features.Get<ClientChain>()?.Expiry) is { } problem ? RefuseAndCloseAsync(context, problem) : next(context));
         app.Use(next => context => context.Request.Path.Value switch
         {
             not ("/healthz" or "/readyz" or "/metrics") and var path when !DashboardSite.Paths.Contains(path) =>
@@ -180,6 +182,12 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
         }
     }
 
+    private static Task RefuseAndCloseAsync(HttpContext context, string problem)
+    {
+        context.Response.Headers.Connection = "close";
+        return ReplyAsync(context, StatusCodes.Status403Forbidden, problem);
+    }
+
     private static Task ReplyAsync(HttpContext context, int code, string text)
     {
         context.Response.StatusCode = code;
@@ -187,6 +195,9 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
         context.Response.Headers.Allow = "GET, HEAD";
         return context.Response.WriteAsync(text + "\n", context.RequestAborted);
     }
+
+    /// <summary>A feature of a connection, which keep-alive may hold open past the expiry of the client's certificate.</summary>
+    private sealed record ClientChain(DateTime? Expiry);
 
     /// <summary>The default lifetime would take SIGINT and SIGTERM away from the application.</summary>
     private sealed class NoSignals : IHostLifetime

@@ -65,7 +65,11 @@ internal sealed class RemoteTls(TlsCredentials credentials, string cluster)
 
     private string? ProblemWith(X509Certificate2 certificate, X509Chain? presented)
     {
-        using var chain = new X509Chain { ChainPolicy = TlsPolicy.ChainPolicy(credentials.Current.Authorities) };
+        TlsMaterial material = credentials.Current;
+        using var chain = new X509Chain { ChainPolicy = TlsPolicy.ChainPolicy(material.Authorities) };
+
+        // Akka.Remote sends a certificate without its chain. This node's own intermediates may complete it; that does not make them trusted.
+        chain.ChainPolicy.ExtraStore.AddRange(material.Own.IntermediateCertificates.ToArray());
         chain.ChainPolicy.ExtraStore.AddRange(presented?.ChainPolicy.ExtraStore ?? []);
         IEnumerable<string> names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(extension => extension.EnumerateDnsNames());
         return !chain.Build(certificate) ? CertificateProblems.Describe(certificate, chain, System.Net.Security.SslPolicyErrors.RemoteCertificateChainErrors, host: null) ?? "its certificate is invalid"

@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration.Binding;
-using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Handshake;
 using Akka.Configuration;
 
@@ -84,14 +82,7 @@ internal sealed record JournalSettings(string Id, ImmutableArray<NodeAddress> Co
             return certificate is null ? null : throw new FormatException("certificate needs ca, the authority of the nodes' certificates");
         }
 
-        (X509Certificate2? identity, X509Certificate2Collection? chain) =
-            certificate is null ? default : CertificateFiles.LoadIdentity(certificate, Text(own, "tls.key"), Text(own, "tls.password"));
-        return new ClientTlsOptions
-        {
-            TrustedRoots = CertificateFiles.LoadAuthorities(ca),
-            Certificate = identity,
-            Intermediates = chain,
-            NodeNamePattern = Text(own, "tls.node-name") ?? NodeName.DefaultPattern,
-        };
+        string? key = certificate is null ? null : Text(own, "tls.key");
+        return ClientTlsOptions.FromFiles(ca, certificate, key, Text(own, "tls.password")) with { NodeNamePattern = Text(own, "tls.node-name") ?? NodeName.DefaultPattern };
     }
 }

@@ -24,7 +24,7 @@ internal static class ClientHandshake
         Stream? stream = null;
         try
         {
-            stream = await Dialer.DialAsync(new DnsEndPoint(address.Host, address.Port), TlsFor(options.Tls, address), patience.Token).ConfigureAwait(false);
+            stream = await Dialer.DialAsync(new DnsEndPoint(address.Host, address.Port), TlsFor(options.Tls, address), KeepAlive, patience.Token).ConfigureAwait(false);
             return await ShakeHandsAsync(stream, options, address, ours, patience.Token).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is SocketException or IOException or AuthenticationException or OperationCanceledException or DialException)
@@ -52,6 +52,7 @@ internal static class ClientHandshake
             return null;
         }
 
+        tls = Reloaded(tls, address);
         SslClientAuthenticationOptions options = TlsPolicy.ForDialing(address.Host, tls.TrustedRoots, matchHost: false);
         if (tls is { Certificate: { } own, Intermediates: { } chain })
         {
@@ -63,6 +64,30 @@ internal static class ClientHandshake
         }
 
         return options;
+    }
+
+    private static ClientTlsOptions Reloaded(ClientTlsOptions tls, NodeAddress address)
+    {
+        try
+        {
+            return tls.Reload is not { } reload ? tls : reload() ?? throw new InvalidOperationException("it returned null.");
+        }
+        catch (Exception fault)
+        {
+            throw new DialException($"{address}: {nameof(ClientTlsOptions)}.{nameof(tls.Reload)} failed: {fault.Message}", fault);
+        }
+    }
+
+    /// <summary>
+    /// Has the operating system close an idle connection whose packets are lost for six seconds. The node's kernel answers these probes, so a paused
+    /// process is not taken for a broken link. <see cref="SilenceWatch"/> covers connections that are in use.
+    /// </summary>
+    private static void KeepAlive(Socket socket)
+    {
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 3);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
     }
 
     private static void RequireProvenName(Stream stream, ClientOptions options, NodeAddress address, Hello theirs)

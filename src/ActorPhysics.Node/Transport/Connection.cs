@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Wire.Buffers;
+using ActorPhysics.Wire.Dialing;
 using ActorPhysics.Wire.Frames;
 using ActorPhysics.Wire.Handshake;
 using Microsoft.Extensions.Logging;
@@ -237,7 +238,7 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
 
     void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
     {
-        if (FindOverdue(Loop.Now) is { } overdue)
+        if ((FindExpired() ?? FindOverdue(Loop.Now)) is { } overdue)
         {
             Close(overdue);
             return;
@@ -282,6 +283,12 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
     private protected void Received(int bytes)
     {
         _lastReceived = Loop.Now;
+        if (FindExpired() is { } expired)
+        {
+            Close(expired);
+            return;
+        }
+
         _reader.Received(bytes);
         DeliverFrames();
     }
@@ -389,6 +396,9 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
                 break;
         }
     }
+
+    private CloseReason? FindExpired() =>
+        CertificateProblems.Expired(Certificate.Expiry) is { } problem ? CloseReason.Refused(new Goodbye(GoodbyeReason.NotAuthorized, problem)) : null;
 
     private CloseReason? FindOverdue(MonotonicTime now)
     {

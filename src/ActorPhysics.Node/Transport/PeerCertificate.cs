@@ -19,6 +19,9 @@ public readonly struct PeerCertificate
     /// <summary>The proven names.</summary>
     public IReadOnlyList<string> Names => _names ?? [];
 
+    /// <summary>When the first certificate of the chain expires, in UTC. The connection ends then.</summary>
+    internal DateTime? Expiry { get; init; }
+
     /// <summary>Whether the peer is the bearer of this very name. A wildcard proves nothing: it would make every node every other.</summary>
     public bool Proves(string name) => Names.Contains(name, StringComparer.OrdinalIgnoreCase);
 

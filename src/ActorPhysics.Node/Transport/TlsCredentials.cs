@@ -17,6 +17,8 @@ internal sealed record TlsMaterial(SslStreamCertificateContext Own, X509Certific
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TlsCredentials
 {
+    private static readonly TimeSpan ReloadIntervalWhileInvalid = TimeSpan.FromSeconds(1);
+
     private readonly TlsOptions _options;
     private readonly ILogger _logger;
     private readonly TimeProvider _clock;
@@ -55,7 +57,9 @@ public sealed class TlsCredentials
         {
             lock (_gate)
             {
-                if (_clock.GetElapsedTime(_lastLook) >= _options.ReloadInterval)
+                // A renewal just before the expiry must not wait for the interval: peers have closed their connections.
+                TimeSpan age = _clock.GetElapsedTime(_lastLook);
+                if (age >= _options.ReloadInterval || (age >= ReloadIntervalWhileInvalid && CertificateProblems.Validity(_material.OwnCertificate) is not null))
                 {
                     _lastLook = _clock.GetTimestamp();
                     ReloadIfChanged();

@@ -19,17 +19,18 @@ internal static class TlsHandshake
     {
         TlsMaterial material = credentials.Current;
         string? problem = "the certificate was not checked";
+        DateTime? expiry = null;
 
         // The handshake completes even with a bad certificate, so that the peer can be told what is wrong with it.
-        SslServerAuthenticationOptions options = TlsPolicy.ForAccepting(material.Own, material.Authorities, credentials.Options.RequireClientCertificate, found =>
+        SslServerAuthenticationOptions options = TlsPolicy.ForAccepting(material.Own, material.Authorities, credentials.Options.RequireClientCertificate, (found, end) =>
         {
-            problem = found;
+            (problem, expiry) = (found, end);
             return true;
         });
         SslStream stream = await Dialer.SecureAsync(socket, tls => tls.AuthenticateAsServerAsync(options, cancel)).ConfigureAwait(false);
         if (problem is null)
         {
-            return (stream, PeerOf(stream));
+            return (stream, PeerOf(stream, expiry));
         }
 
         await RefuseAsync(stream, problem, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -42,8 +43,9 @@ internal static class TlsHandshake
     public static async Task<(SslStream Stream, PeerCertificate Peer)> CallAsync(
         EndPoint address, TlsCredentials credentials, string expectedName, CancellationToken cancel)
     {
-        var stream = (SslStream)await DialAsync(address, credentials.Current, expectedName, matchHost: false, cancel).ConfigureAwait(false);
-        PeerCertificate peer = PeerOf(stream);
+        DateTime? expiry = null;
+        var stream = (SslStream)await DialAsync(address, credentials.Current, expectedName, matchHost: false, end => expiry = end, cancel).ConfigureAwait(false);
+        PeerCertificate peer = PeerOf(stream, expiry);
         if (!peer.Proves(expectedName))
         {
             await stream.DisposeAsync().ConfigureAwait(false);
@@ -56,13 +58,13 @@ internal static class TlsHandshake
     /// <summary>Dials a web service, whose certificate must match its host name.</summary>
     /// <exception cref="AuthenticationException">The service is not acceptable.</exception>
     public static Task<Stream> CallServiceAsync(DnsEndPoint address, TlsCredentials credentials, CancellationToken cancel) =>
-        DialAsync(address, credentials.Current, address.Host, matchHost: true, cancel);
+        DialAsync(address, credentials.Current, address.Host, matchHost: true, expires: null, cancel);
 
-    private static Task<Stream> DialAsync(EndPoint address, TlsMaterial material, string name, bool matchHost, CancellationToken cancel)
+    private static Task<Stream> DialAsync(EndPoint address, TlsMaterial material, string name, bool matchHost, Action<DateTime?>? expires, CancellationToken cancel)
     {
-        SslClientAuthenticationOptions options = TlsPolicy.ForDialing(name, material.Authorities, matchHost);
+        SslClientAuthenticationOptions options = TlsPolicy.ForDialing(name, material.Authorities, matchHost, expires);
         options.ClientCertificateContext = material.Own;
-        return Dialer.DialAsync(address, options, cancel);
+        return Dialer.DialAsync(address, options, configure: null, cancel);
     }
 
     private static async Task RefuseAsync(SslStream stream, string problem, CancellationToken cancel)
@@ -75,7 +77,7 @@ internal static class TlsHandshake
         _ = await stream.ReadAsync(new byte[FrameLimits.BeforeHello.MaxBodyBytes], cancel).ConfigureAwait(false);
     }
 
-    private static PeerCertificate PeerOf(SslStream stream) => stream.RemoteCertificate is X509Certificate2 certificate
-        ? PeerCertificate.Of(certificate)
+    private static PeerCertificate PeerOf(SslStream stream, DateTime? expiry) => stream.RemoteCertificate is X509Certificate2 certificate
+        ? PeerCertificate.Of(certificate) with { Expiry = expiry }
         : PeerCertificate.None;
 }

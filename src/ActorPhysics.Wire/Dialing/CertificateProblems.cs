@@ -44,6 +44,11 @@ internal static class CertificateProblems
         : certificate.NotBefore.ToUniversalTime() > DateTime.UtcNow ? $"is not yet valid (it begins on {Utc(certificate.NotBefore)})"
         : null;
 
+    /// <summary>Null unless a chain that was valid at the handshake has expired since.</summary>
+    /// <param name="expiry">In UTC; null without a certificate.</param>
+    public static string? Expired(DateTime? expiry) =>
+        expiry is { } end && end < DateTime.UtcNow ? $"the certificate with which this connection began, or its authority, expired on {Utc(end)}" : null;
+
     private static string Validity(X509Certificate2[] path)
     {
         foreach ((int depth, X509Certificate2 certificate) in path.Index())

@@ -11,8 +11,9 @@ internal static class Dialer
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Connects to the first address of <paramref name="target"/> that accepts. Returns an <see cref="SslStream"/> if <paramref name="tls"/> is given.</summary>
+    /// <param name="configure">Sets options of the connected socket.</param>
     /// <exception cref="AuthenticationException">The TLS handshake failed, or there is no TLS and the target is not on loopback.</exception>
-    public static async Task<Stream> DialAsync(EndPoint target, SslClientAuthenticationOptions? tls, CancellationToken cancellation)
+    public static async Task<Stream> DialAsync(EndPoint target, SslClientAuthenticationOptions? tls, Action<Socket>? configure, CancellationToken cancellation)
     {
         (IPAddress[] addresses, int port) = target is DnsEndPoint name
             ? (await Dns.GetHostAddressesAsync(name.Host, cancellation).ConfigureAwait(false), name.Port)
@@ -23,6 +24,16 @@ internal static class Dialer
         }
 
         Socket socket = await ConnectAsync(addresses, port, cancellation).ConfigureAwait(false);
+        try
+        {
+            configure?.Invoke(socket);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+
         return tls is null
             ? new NetworkStream(socket, ownsSocket: true)
             : await SecureAsync(socket, stream => stream.AuthenticateAsClientAsync(tls, cancellation)).ConfigureAwait(false);

@@ -15,7 +15,7 @@ public sealed class RemoteTlsSpecs
     [Fact]
     public async Task Nodes_commit_over_mutual_TLS_and_refuse_other_certificates()
     {
-        using CertificateMaker ours = new(), foreign = new();
+        using CertificateMaker ours = new(intermediateUntil: DateTimeOffset.UtcNow.AddDays(2)), foreign = new();
         string SettingsOf(TlsOptions tls) => $$"""
             akka.remote.dot-netty.tcp.enable-ssl = on
             actorphysics.transport.tls {

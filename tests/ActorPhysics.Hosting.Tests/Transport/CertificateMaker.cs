@@ -11,14 +11,25 @@ internal sealed class CertificateMaker : IDisposable
     public static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
 
     private readonly X509Certificate2 _authority;
+    private readonly string _chain = "";
 
-    public CertificateMaker()
+    /// <param name="intermediateUntil">If given, an intermediate authority that expires then signs, and is in each PEM file but not in <see cref="AuthorityPath"/>.</param>
+    public CertificateMaker(DateTimeOffset? intermediateUntil = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=test authority", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         _authority = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-10), DateTimeOffset.UtcNow.AddDays(10));
         File.WriteAllText(AuthorityPath, _authority.ExportCertificatePem());
+        if (intermediateUntil is { } until)
+        {
+            using X509Certificate2 root = _authority;
+            using var issuingKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+            request = new CertificateRequest("CN=test intermediate", issuingKey, HashAlgorithmName.SHA256);
+            request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+            using X509Certificate2 issuing = request.Create(root, DateTimeOffset.UtcNow.AddDays(-9), until, RandomNumberGenerator.GetBytes(8));
+            (_authority, _chain) = (issuing.CopyWithPrivateKey(issuingKey), "\n" + issuing.ExportCertificatePem());
+        }
     }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("actorphysics-tls-").FullName;
@@ -28,12 +39,12 @@ internal sealed class CertificateMaker : IDisposable
     public static string NameOf(ulong node) => $"node-{node}.0000000000000007";
 
     /// <summary>Writes a certificate and its key and returns options that point to them.</summary>
-    public TlsOptions Issue(string file, string[] dnsNames, string commonName = "somebody", bool expired = false, bool asPfx = false, Oid? onlyFor = null)
+    public TlsOptions Issue(string file, string[] dnsNames, string commonName = "somebody", bool expired = false, bool asPfx = false, Oid? onlyFor = null, DateTimeOffset? until = null)
     {
         string certificatePath = Path.Combine(Folder, file + (asPfx ? ".pfx" : ".pem"));
         string keyPath = Path.Combine(Folder, file + ".key");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using X509Certificate2 issued = Sign(key, dnsNames, commonName, expired, onlyFor);
+        using X509Certificate2 issued = Sign(key, dnsNames, commonName, until ?? DateTimeOffset.UtcNow.AddDays(expired ? -1 : 1), onlyFor);
         using X509Certificate2 own = issued.CopyWithPrivateKey(key);
         if (asPfx)
         {
@@ -41,7 +52,7 @@ internal sealed class CertificateMaker : IDisposable
         }
         else
         {
-            File.WriteAllText(certificatePath, own.ExportCertificatePem());
+            File.WriteAllText(certificatePath, own.ExportCertificatePem() + _chain);
             File.WriteAllText(keyPath, key.ExportPkcs8PrivateKeyPem());
         }
 
@@ -63,7 +74,7 @@ internal sealed class CertificateMaker : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    private X509Certificate2 Sign(ECDsa key, string[] dnsNames, string commonName, bool expired, Oid? onlyFor)
+    private X509Certificate2 Sign(ECDsa key, string[] dnsNames, string commonName, DateTimeOffset until, Oid? onlyFor)
     {
         var request = new CertificateRequest($"CN={commonName}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(onlyFor is null ? [ServerAuthentication, ClientAuthentication] : [onlyFor], false));
@@ -74,7 +85,8 @@ internal sealed class CertificateMaker : IDisposable
             request.CertificateExtensions.Add(names.Build());
         }
 
-        DateTimeOffset until = DateTimeOffset.UtcNow.AddDays(expired ? -1 : 1);
-        return request.Create(_authority, until.AddDays(-1).AddHours(-1), until, RandomNumberGenerator.GetBytes(8));
+        // Unlike the overload that takes the issuer, this one lets a certificate outlive it.
+        using ECDsa signer = _authority.GetECDsaPrivateKey()!;
+        return request.Create(_authority.SubjectName, X509SignatureGenerator.CreateForECDsa(signer), until.AddDays(-1).AddHours(-1), until, RandomNumberGenerator.GetBytes(8));
     }
 }

@@ -257,6 +257,23 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
+    public async Task Nodes_with_certificates_of_an_intermediate_authority_connect_again_and_again()
+    {
+        using var issuer = new CertificateMaker(intermediateUntil: DateTimeOffset.UtcNow.AddHours(2));
+        using TestNode node = await StartAsync(2, issuer.IssueNode(2));
+        var caller = new TlsCredentials(issuer.IssueNode(1), _logger);
+        for (int round = 0; round < 3; round++)
+        {
+            (SslStream stream, PeerCertificate proven) = await TlsHandshake.CallAsync(node.Address, caller, CertificateMaker.NameOf(2), CancellationToken.None).Within();
+            using var peer = new RawPeer(stream);
+
+            // Reading also takes the session ticket with which the next handshake could resume.
+            await peer.GreetAsync();
+            Assert.Equal(caller.Current.Own.IntermediateCertificates[0].NotAfter.ToUniversalTime(), proven.Expiry);
+        }
+    }
+
+    [Fact]
     public async Task A_pkcs12_file_with_a_password_does_as_well()
     {
         using TestNode first = await StartAsync(1, _certificates.Issue("node-1", [CertificateMaker.NameOf(1)], asPfx: true));

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace ActorPhysics.Hosting.Transport;
+namespace ActorPhysics.Wire.Dialing;
 
-/// <summary>Reads certificates for nodes and for the command line. Unusable content throws <see cref="CryptographicException"/>.</summary>
+/// <summary>Reads certificates for nodes and clients. Unusable content throws <see cref="CryptographicException"/>.</summary>
 internal static class CertificateFiles
 {
     public static X509Certificate2Collection LoadAuthorities(string path)
