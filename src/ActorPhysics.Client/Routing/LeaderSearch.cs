@@ -208,6 +208,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         }
 
         Probe? best = null;
+        var repeated = new List<Task<Probe>>();
         while (open.Count > 0)
         {
             if (open.TrueForAll(unlikely.Contains))
@@ -216,7 +217,19 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
                 return Judge(heard, best) with { NobodyHosts = false };
             }
 
-            Task<Probe> first = await Task.WhenAny(open).ConfigureAwait(false);
+            // Dialling a silent leader takes the whole connect timeout. Meanwhile its followers are woken, and asked again.
+            Task<Task<Probe>> next = Task.WhenAny(open);
+            if (best is null && heard.Exists(IsWorthRepeating) && !open.TrueForAll(repeated.Contains) && await IsLateAsync(next).ConfigureAwait(false))
+            {
+                WakeFollowers(heard);
+                Task<Probe>[] again = [.. heard.Where(IsWorthRepeating).Select(probe => AskAsync(probe.Link))];
+                heard.RemoveAll(IsWorthRepeating);
+                repeated.AddRange(again);
+                open.AddRange(again);
+                continue;
+            }
+
+            Task<Probe> first = await next.ConfigureAwait(false);
             open.Remove(first);
             Probe probe = await first.ConfigureAwait(false);
             heard.Add(probe);
@@ -240,6 +253,32 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         return Judge(heard, best);
     }
 
+    /// <summary>Over a lossy transport no round waits for a silent node twice, and probes are costly.</summary>
+    private static bool IsWorthRepeating(Probe probe) => probe is { Hosts: true, MayLead: false, IsLossy: false };
+
+    private async Task<bool> IsLateAsync(Task answer)
+    {
+        await answer.WaitAsync(TimeLimit.ForTimer(NodeConnection.BearableSilence(core.Options.AttemptTimeout)), core.Options.Clock, core.Closing)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        core.Closing.ThrowIfCancellationRequested();
+        return !answer.IsCompleted;
+    }
+
+    /// <summary>
+    /// Followers of a quiescent group notice a silent leader only when its connection times out, and a status request does not wake them. A command does.
+    /// It goes to each of them, since a learner or a witness would start no election.
+    /// </summary>
+    private void WakeFollowers(List<Probe> heard)
+    {
+        foreach (Probe probe in heard)
+        {
+            if (probe is { Follows: true, Link.Connection: { } follower })
+            {
+                _ = new TimeNote(core, route).SendAsync(follower);
+            }
+        }
+    }
+
     /// <summary>The doubted target, if it answers nobody while somebody waits for it. Call under the gate.</summary>
     private NodeLink? SilentTarget() =>
         _isDoubt && route.Target?.Connection is { } connection && connection.SilentFor(core.Now) >= NodeConnection.BearableSilence(core.Options.AttemptTimeout) && connection.Owes(route)
@@ -260,10 +299,9 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private Finding Judge(List<Probe> heard, Probe? best)
     {
         best ??= Guess(heard);
-        if (best is null && heard.Find(probe => probe.Follows).Link?.Connection is { IsLossy: true } follower)
+        if (best is null)
         {
-            // Followers of a quiescent group notice a dead leader by its broken connection, which a lossy transport reports late. A command wakes them.
-            _ = new TimeNote(core, route).SendAsync(follower);
+            WakeFollowers(heard);
         }
 
         int answers = heard.Count(probe => probe.Answered);
@@ -317,7 +355,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             request.Deadline = core.Now + ProbeTime;
             Reply<ReadOnlyMemory<byte>> reply = await core.SubmitTo(connection, request).ConfigureAwait(false);
             return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status)
-                ? Read(connection, status)
+                ? new ProbeReader(core, route).Read(connection, status)
                 : new Probe(link) { Trouble = $"{link.Address}: sent no status." };
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.BadRequest or ResponseOutcome.NoSuchGroup or ResponseOutcome.ResultTooLarge)
@@ -360,69 +398,6 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         }
     }
 
-    private Probe Read(NodeConnection connection, NodeStatus status)
-    {
-        NodeLink link = connection.Link;
-        connection.Node = status.Node;
-        GroupStatus? group = status.Groups.FirstOrDefault(group => group.Group == route.Group);
-        if (group is null)
-        {
-            // Of the cluster's other nodes one may host it.
-            return new Probe(link) { Answered = true, Others = LinksTo(status.Nodes.Where(node => node.Node != status.Node)) };
-        }
-
-        ReplicaStatus[] here = [.. group.Replicas.Where(replica => replica.IsLocal)];
-        bool hosts = here.Length == 0 || !here.All(replica => replica.Role == ReplicaRole.Retired);
-        bool leads = hosts && group.LeaderNode == status.Node && group.LeaderNode != default;
-        return new Probe(link)
-        {
-            Answered = true,
-            Hosts = hosts,
-            Leads = leads,
-            Trouble = group.Obstacle.Length > 0 ? $"{link.Address}: {group.Obstacle}." : string.Empty,
-            Follows = hosts && !leads && group.LeaderNode != default,
-            Epoch = group.LeaderEpoch,
-            Others = leads ? [] : OthersOf(group, status, hosts),
-        };
-    }
-
-    /// <summary>
-    /// Whom a node that does not lead takes for the leader, and else for members. One that is no member any more names them all, for what it knows is of the
-    /// past: the leader that it had may be gone too, and the group may have moved away from every node that this client was told of.
-    /// </summary>
-    private List<NodeLink> OthersOf(GroupStatus group, NodeStatus status, bool hosts)
-    {
-        if (!hosts)
-        {
-            return LinksTo(status.Nodes.Where(node => node.Node != status.Node));
-        }
-
-        if (Find(group.LeaderNode, group.LeaderAddress) is { } leader)
-        {
-            return [leader];
-        }
-
-        IEnumerable<ClusterNodeStatus> nodes = status.Nodes.Where(node => node.Node != status.Node);
-        if (group.Configuration is { } configuration)
-        {
-            nodes = nodes.Where(node => configuration.Members.Any(member => member.Node == node.Node));
-        }
-
-        return LinksTo(nodes);
-    }
-
-    private List<NodeLink> LinksTo(IEnumerable<ClusterNodeStatus> nodes) => [.. nodes.Select(node => Find(node.Node, node.Address)).OfType<NodeLink>()];
-
-    /// <summary>A lossy connection stays open when its node moves, so there only the address counts.</summary>
-    private NodeLink? Find(NodeId node, string address)
-    {
-        lock (core.Gate)
-        {
-            return core.Links.FirstOrDefault(link => node != default && link.Connection is { IsLossy: false } connected && connected.Node == node)
-                ?? (NodeAddress.TryParse(address, out NodeAddress? parsed) ? core.LinkTo(parsed.Value) : null);
-        }
-    }
-
     private NodeLink? Hinted()
     {
         lock (core.Gate)
@@ -457,21 +432,5 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private readonly record struct Finding(NodeLink? Target, LeaderEpoch Epoch, string Trouble, bool NobodyHosts)
     {
         public int Answers { get; init; }
-    }
-
-    private readonly record struct Probe(NodeLink Link)
-    {
-        public bool Answered { get; init; }
-        public bool Hosts { get; init; }
-        public bool Leads { get; init; }
-        public bool Follows { get; init; }
-
-        /// <summary>It hosts a replica but does not say who leads.</summary>
-        public bool MayLead { get; init; }
-        public LeaderEpoch Epoch { get; init; }
-
-        /// <summary>Who may know more, when it does not lead itself.</summary>
-        public IReadOnlyList<NodeLink> Others { get; init; } = [];
-        public string Trouble { get; init; } = string.Empty;
     }
 }
