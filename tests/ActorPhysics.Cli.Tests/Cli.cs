@@ -30,6 +30,11 @@ internal static class Cli
     public static Task<CliResult> ShellAsync(string folder, string script) =>
         RunAsync("/bin/sh", Patience, ["-ec", $"cd \"$1\"; ap() {{ \"$0\" \"$@\"; }}; {script}", Program, folder]);
 
+    /// <summary>Runs a command through a launcher: a program and its options, which the command line follows.</summary>
+    public static Task<CliResult> RunThroughAsync(string[] launcher, params string[] arguments) => RunAsync(launcher[0], Patience, [.. launcher[1..], Program, .. arguments]);
+
+    public static Process StartThrough(string[] launcher, string[] arguments) => Launch(launcher[0], [.. launcher[1..], Program, .. arguments]);
+
     private static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments)
     {
         using Process process = Launch(program, arguments);
@@ -116,6 +121,8 @@ internal sealed class CliProcess : IAsyncDisposable
     }
 
     public static CliProcess Start(params string[] arguments) => new(Cli.Start(arguments));
+
+    public static CliProcess StartThrough(string[] launcher, params string[] arguments) => new(Cli.StartThrough(launcher, arguments));
 
     public static CliProcess StartWithEnv(string setting, params string[] arguments) => new(Cli.StartWithEnv(setting, arguments));
 

@@ -15,6 +15,11 @@ internal static class SystemDefaults
         akka.remote {
           retry-gate-closed-for = 100 ms        # a restarted node is heard at once
           dot-netty.tcp.batching.enabled = off  # batching delays each message of a write by up to 40 ms
+
+          # A silent association is replaced after 7 s instead of waiting in TCP's backoff. A peer with Akka's defaults sends a heartbeat every 4 s.
+          transport-failure-detector.heartbeat-interval = 1 s
+          transport-failure-detector.acceptable-heartbeat-pause = 6 s
+          dot-netty.tcp.connection-timeout = 5 s  # a longer attempt would wait in the backoff of its SYNs
         }
         """;
 

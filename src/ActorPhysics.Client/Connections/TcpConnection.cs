@@ -18,6 +18,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
     private readonly ClientResponseBatchReader _responses = new();
     private readonly List<PendingRequest> _completed = [];
     private readonly int _maxBufferedBytes;
+    private readonly SilenceWatch _silence;
 
     // Guarded by the gate: what is being filled. The sender alone owns the other one.
     private Outgoing _filling;
@@ -29,6 +30,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
     {
         Node = node.Peer.Node;
         _node = node;
+        _silence = new SilenceWatch(core, this);
         _maxBufferedBytes = 2 * node.MaxBodyBytes;
         _filling = new Outgoing(node.MaxBodyBytes);
         _sending = new Outgoing(node.MaxBodyBytes);
@@ -77,6 +79,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
                 break;
         }
 
+        _silence.Asked();
         if (!_isSending)
         {
             _isSending = true;
@@ -131,6 +134,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
                     break;
                 }
 
+                _silence.Heard();
                 _node.Reader.Received(received);
             }
         }

@@ -11,7 +11,7 @@ namespace ActorPhysics.Client.Control;
 internal static class ConfigGroupAccess
 {
     // Of a node that is asked only which group is the config group, no group's status is wanted.
-    private static readonly GroupId NoGroup = new(ulong.MaxValue);
+    public static readonly GroupId NoGroup = new(ulong.MaxValue);
 
     /// <summary>Asks the config group.</summary>
     /// <exception cref="RequestException">It did not answer, or not so that this version understands it.</exception>

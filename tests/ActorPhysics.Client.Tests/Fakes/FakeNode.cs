@@ -42,10 +42,22 @@ internal sealed class FakeNode : IAsyncDisposable
     /// <summary>While true, requests are received and nothing is done about them: a paused process.</summary>
     public bool IsPaused { get; set; }
 
+    /// <summary>While false, a new connection gets no hello.</summary>
+    public bool Greets { get; set; } = true;
+
     /// <summary>How many requests came while it was paused.</summary>
     public int Swallowed => _swallowed;
 
     public void Swallow() => Interlocked.Increment(ref _swallowed);
+
+    /// <summary>Its present connections stay open and are never served again; new ones work.</summary>
+    public void StrandConnections()
+    {
+        lock (_gate)
+        {
+            _connections.ForEach(connection => connection.IsStranded = true);
+        }
+    }
 
     public void DropConnections()
     {
@@ -115,6 +127,8 @@ internal sealed class FakeConnection(FakeNode node, Socket socket)
     private Stream _stream = new NetworkStream(socket, ownsSocket: true);
 
     public FakeNode Node { get; } = node;
+
+    public bool IsStranded { get; set; }
 
     public async Task RunAsync()
     {
@@ -188,14 +202,18 @@ internal sealed class FakeConnection(FakeNode node, Socket socket)
             case FrameKind.Hello:
                 Assert.True(Hello.TryRead(frame.Body.Span, out Hello? theirs));
                 Node.Cluster.Greeted(theirs);
-                Greet();
+                if (Node.Greets)
+                {
+                    Greet();
+                }
+
                 break;
             case FrameKind.ClientRequests:
                 var requests = new ClientRequestBatchReader(frame.Body.Span);
                 while (requests.TryNext(out ClientRequest request))
                 {
                     var call = new FakeCall(this, request);
-                    if (Node.IsPaused)
+                    if (Node.IsPaused || IsStranded)
                     {
                         Node.Swallow();
                     }

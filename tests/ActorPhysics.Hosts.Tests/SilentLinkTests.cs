@@ -1,0 +1,55 @@
+using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Testing;
+
+namespace ActorPhysics.Hosts.Tests;
+
+/// <summary>Links on which packets vanish. Whatever would end the fault late is ruled out, so no test depends on how fast the machine is.</summary>
+public sealed class SilentLinkTests
+{
+    [NetworkTheory]
+    [BothHosts]
+    public async Task Nodes_replace_connections_that_never_deliver_again(Host host)
+    {
+        // On a busy machine the resolver might end nodes before they have reconnected.
+        await using var cluster = new PartitionedCluster(host, host == Host.Akka ? "akka.cluster.split-brain-resolver.stable-after = 10 m" : "");
+        await cluster.StartAllAsync();
+
+        cluster.Network.StrandConnections();
+
+        await WriteAsync(cluster);
+        await cluster.UntilHealthyAsync();
+    }
+
+    [NetworkTheory]
+    [BothHosts]
+    public async Task A_request_makes_an_idle_group_replace_its_silent_leader_before_any_connection_times_out(Host host)
+    {
+        const string Akka = """
+            akka.remote.transport-failure-detector.acceptable-heartbeat-pause = 10 m
+            akka.remote.watch-failure-detector.acceptable-heartbeat-pause = 10 m
+            akka.cluster.failure-detector.acceptable-heartbeat-pause = 10 m
+            """;
+        await using var cluster = new PartitionedCluster(host, host == Host.Akka ? Akka : "actorphysics.transport.idle-timeout = 10 m");
+        await cluster.StartAllAsync();
+
+        // A group that nobody has asked for anything falls silent as soon as its leader has committed.
+        int leader = 0;
+        await HostCluster.UntilAsync(async () =>
+        {
+            JsonNode status = JsonNode.Parse((await cluster.RunAsync("status", "--json")).Output)!;
+            leader = (int?)status["groups"]!.AsArray().Single(group => (int)group!["group"]! == 1)!["leader"] ?? 0;
+            return leader != 0;
+        });
+
+        cluster.Network.Isolate(leader);
+
+        await WriteAsync(cluster);
+    }
+
+    private static async Task WriteAsync(PartitionedCluster cluster)
+    {
+        CliResult written = await cluster.RunAsync("put", "key", "value", "--timeout", "60");
+        Assert.True(written.ExitCode == 0, $"{written}\n{cluster.Logs}");
+    }
+}
