@@ -20,6 +20,7 @@ using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Protocol.Line.State;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Reads;
@@ -155,7 +156,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>
     /// Why a message is not for this replica, or not from whom it says; null when it may be handed in. Whoever was removed, or was ordered twice, may speak
-    /// under an id that lives elsewhere, or to one that lives here no more: nobody's fault.
+    /// under an id that lives elsewhere, or to one that lives here no more: nobody's fault. A former member's question to such a one is handed in.
     /// </summary>
     /// <param name="message">As it was decoded.</param>
     /// <param name="from">The node that was proved to have sent it.</param>
@@ -163,7 +164,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     {
         ArgumentNullException.ThrowIfNull(message);
         Envelope envelope = message.Envelope;
-        if (envelope.To != Replica)
+        if (envelope.To != Replica && !(Gateway.SeeksMembers(message) && Configurations.Newest.HasRemoved(envelope.From)))
         {
             return $"{envelope.To} of {envelope.Group} does not live here";
         }
@@ -361,7 +362,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 _engine.Step(new ConfigGroupAnswered(Loop.Now, answer.Request, answer.Assignment));
                 break;
             case ReplacementMail hosted:
-                _engine.Step(new ReplacementHosted(Loop.Now, hosted.Lost, hosted.Replacement));
+                _engine.OnReplacementHosted(new ReplacementHosted(Loop.Now, hosted.Lost, hosted.Replacement));
                 break;
             case SnapshotMail snapshot:
                 _engine.Step(snapshot.Input);

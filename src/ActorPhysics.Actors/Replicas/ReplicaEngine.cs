@@ -223,6 +223,17 @@ public sealed class ReplicaEngine
         Step(arrived);
     }
 
+    /// <summary>The replacement may be a former member, whose node a trimmed log no longer names.</summary>
+    internal void OnReplacementHosted(ReplacementHosted hosted)
+    {
+        if (Stepper.Configurations.Newest.HasRemoved(hosted.Replacement))
+        {
+            _interpreter.NoteNode(hosted.Replacement, NodeOf(hosted.Lost));
+        }
+
+        Step(hosted);
+    }
+
     /// <summary>The journal made everything through this record durable: what waited for it leaves, then the stepper hears of it.</summary>
     public void OnDurable(RecordNumber through)
     {

@@ -215,6 +215,32 @@ public sealed class IdentityTests
         Assert.Equal<Member>(group.Members, leader.Single<ConfigurationChanged>().Configuration.Members);
     }
 
+    [Fact]
+    public void A_leader_proves_its_removal_to_a_former_member_that_is_offered_as_a_replacement()
+    {
+        ReplicaUnderTest leader = LeadingWithoutReplica2();
+
+        leader.Step(new ReplacementHosted(leader.Now, new ReplicaId(4), new ReplicaId(2)));
+
+        Assert.Equal(new ReplicaId(2), Assert.Single(leader.Sent.OfType<MembershipEnded>()).Envelope.To);
+        Assert.Empty(leader.Recorded);
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    [InlineData(9, false)]
+    public void A_vote_request_for_a_predecessor_gets_no_vote_and_a_former_member_gets_the_proof(ulong sender, bool isRemoved)
+    {
+        ReplicaUnderTest leader = LeadingWithoutReplica2();
+
+        leader.Hear(new VoteRequest(leader.From(sender, 9) with { To = new ReplicaId(8) }, At(8, 100), leadershipTransfer: true));
+
+        Assert.Equal(isRemoved ? 1 : 0, leader.Sent.OfType<MembershipEnded>().Count());
+        Assert.Empty(leader.Recorded);
+        Assert.Equal(LineRole.Leader, leader.Line.RoleKind);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -232,6 +258,13 @@ public sealed class IdentityTests
             replica.Hear(new PreVoteRequest(replica.From(3, 4), new LeaderEpoch(5), At(4, 1)));
             Assert.Equal(hasExpired, Assert.IsType<PreVoteAnswer>(Assert.Single(replica.Sent)).Granted);
         }
+    }
+
+    private static ReplicaUnderTest LeadingWithoutReplica2()
+    {
+        ReplicaUnderTest leader = Leading(epoch: 5, [], Groups.Of(new MajorityRule([new(1), new(3), new(4)])));
+        leader.Hear(new AppendAccepted(leader.From(3, 5), new LogIndex(1)));
+        return leader;
     }
 
     private static ReplicaMetadata? Stored(ReplicaUnderTest replica) => replica.Recorded.OfType<EpochPromised>().LastOrDefault()?.Metadata;

@@ -23,7 +23,12 @@ internal sealed partial class LeaderRole
     public void OnReplacementHosted(ReplacementHosted hosted)
     {
         Stir();
-        if (_transfer is null && _membership.Replace(hosted.Lost, hosted.Replacement, _peers) is { } configuration)
+        if (State.FarewellTo(hosted.Replacement) is { } farewell)
+        {
+            // The node has started a former member from an empty or old disk. It hosts a new replica once that one has retired.
+            State.SendNow(farewell);
+        }
+        else if (_transfer is null && _membership.Replace(hosted.Lost, hosted.Replacement, _peers) is { } configuration)
         {
             Configure(configuration, []);
         }

@@ -21,6 +21,11 @@ internal sealed class Gateway(ReplicaState state)
     public bool Admits(LineMessage message)
     {
         Envelope envelope = message.Envelope;
+        if (envelope.To != state.Self)
+        {
+            AnswerForPredecessor(message);
+        }
+
         if (envelope.Group != state.Configuration.Group
             || envelope.Incarnation != state.Configuration.Incarnation
             || envelope.To != state.Self
@@ -34,6 +39,9 @@ internal sealed class Gateway(ReplicaState state)
         return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope)) && !IsForAnotherRun(message);
     }
 
+    /// <summary>Whether the sender hears no leader, and so may have been removed without knowing it.</summary>
+    public static bool SeeksMembers(LineMessage message) => message is PreVoteRequest or VoteRequest or MembershipInquiry;
+
     /// <summary>What this replica has lost according to a peer, or null when the suspicion is unfounded.</summary>
     public string? LossShownBy(RollbackSuspected suspicion)
     {
@@ -46,6 +54,17 @@ internal sealed class Gateway(ReplicaState state)
         // A later leader may have pruned the entry, and a damaged log is known to be short.
         bool mustHold = state.Damage is null && suspicion.Envelope.Epoch == state.Epoch && acknowledged.Index > state.Log.Base.Index;
         return mustHold && state.Log.EpochAt(acknowledged.Index) != acknowledged.Epoch ? $"it lacks entry {acknowledged}, which it acknowledged to {peer}" : null;
+    }
+
+    /// <summary>A former member that starts on an empty or old disk may know only replicas that have been replaced too. Their successors answer it.</summary>
+    private void AnswerForPredecessor(LineMessage message)
+    {
+        Envelope envelope = message.Envelope;
+        bool isOfThisGroup = envelope.Group == state.Configuration.Group && envelope.Incarnation == state.Configuration.Incarnation;
+        if (isOfThisGroup && SeeksMembers(message) && state.FarewellTo(envelope.From) is { } farewell)
+        {
+            state.SendNow(farewell);
+        }
     }
 
     /// <summary>This run may have started from a restored disk, without the log that the sender compared.</summary>
