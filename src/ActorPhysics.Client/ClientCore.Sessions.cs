@@ -39,7 +39,7 @@ internal sealed partial class ClientCore
 
         foreach (RouteKind kind in (ReadOnlySpan<RouteKind>)[RouteKind.Leader, RouteKind.AnyReplica])
         {
-            if (_routes.TryGetValue((group, kind), out GroupRoute? route) && route is { Searching: false, Parked.Count: 0 })
+            if (_routes.TryGetValue((group, kind), out GroupRoute? route) && route is { Searching: false, Parked.Count: 0, Backlog.Count: 0 })
             {
                 _routes.Remove((group, kind));
             }
@@ -78,6 +78,13 @@ internal sealed partial class ClientCore
         GroupRoute route = request.Route!;
         if (route.Target?.Connection is { IsClosed: false } connection)
         {
+            if (WaitsItsTurn(request) && ((route.Backlog.First ?? request) != request || !connection.HasWindowFor(route)))
+            {
+                request.LastTrouble = $"Earlier large requests to {connection.Link.Address} were still under way.";
+                route.Backlog.Add(request);
+                return;
+            }
+
             MonotonicTime now = Now;
             if (IsUsers(request) && (connection.IsBehind || !route.Allowance.TryTake(now)) && HoldBack(request, route))
             {
@@ -94,6 +101,24 @@ internal sealed partial class ClientCore
 
         route.Parked.Add(request);
         StartSearch(route, isDoubt: false);
+    }
+
+    /// <summary>Sends the large requests that now have room, or parks them if the route has lost its node.</summary>
+    public void SendBacklog(GroupRoute route)
+    {
+        while (route.Backlog.First is { } request && (route.Target?.Connection is not { IsClosed: false } connection || connection.HasWindowFor(route)))
+        {
+            Send(request);
+        }
+    }
+
+    /// <summary>Room also comes free without an answer: when a request is given up, or takes another way.</summary>
+    public void SendBacklogs()
+    {
+        foreach (GroupRoute route in _routes.Values.Where(route => route.Backlog.Count > 0).ToArray())
+        {
+            SendBacklog(route);
+        }
     }
 
     /// <summary>
@@ -152,6 +177,10 @@ internal sealed partial class ClientCore
 
     private NodeLink? Hinted(GroupRoute route) =>
         route is { Target: null, HintIsNews: true } && _links.TryGetValue(route.Hint!.Value, out NodeLink? link) && link.Connection is { IsClosed: false } ? link : null;
+
+    /// <summary>The client's own requests and those that release locks never wait.</summary>
+    private static bool WaitsItsTurn(PendingRequest request) =>
+        request is { IsLarge: true, IsInternal: false } && (request.Kind != RequestKind.Command || request.CommandKind == CommandKind.User);
 
     /// <summary>Whether the request is throttled. The client's own requests, patient ones and those that release locks are always sent.</summary>
     private static bool IsUsers(PendingRequest request) =>

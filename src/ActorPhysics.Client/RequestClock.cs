@@ -60,6 +60,7 @@ internal sealed class RequestClock : IAsyncDisposable
             MonotonicTime now = Now;
             EndOverdue(now, completed);
             SendPostponed(now);
+            _core.SendBacklogs();
             DoubtSilentNodes(now);
             KeepSessionsAlive(now);
             if (_core.Spaces.RenewDue(now) is { IsNever: false } renewal)
@@ -124,6 +125,11 @@ internal sealed class RequestClock : IAsyncDisposable
             TimeSpan bearable = isSilent ? NodeConnection.BearableSilence(patience) : patience;
             for (PendingRequest? next = link.Connection?.InFlight.First; next is { } request && now.Since(request.SentAt) is var waited && waited >= bearable;)
             {
+                if (link.Connection!.IsQueuedAtNode(request, now))
+                {
+                    break;
+                }
+
                 next = request.Next;
                 if (request.Route is { Kind: RouteKind.Leader } route)
                 {

@@ -27,11 +27,23 @@ internal sealed class ResponseRules(ClientCore core)
             return null;
         }
 
+        GroupRoute? route = request.Route;
+        PendingRequest? ended = Conclude(connection, request, response, proof);
+        if (route is { Backlog.Count: > 0 })
+        {
+            core.SendBacklog(route);
+        }
+
+        return ended;
+    }
+
+    private PendingRequest? Conclude(NodeConnection connection, PendingRequest request, in ClientResponse response, ReadOnlyMemory<byte> proof)
+    {
         PendingTable.EndAttempt(request);
         request.List?.Remove(request);
         request.OpenAttempts--;
         request.CausalSession?.Observe(response);
-        connection.LastWait = connection.LastHeard - request.SentAt;
+        connection.NoteAnswer(request, response.Result.Length);
         if (response.Outcome != ResponseOutcome.Overloaded)
         {
             request.Route?.Allowance.Accepted();
@@ -96,6 +108,8 @@ internal sealed class ResponseRules(ClientCore core)
                 return AskElsewhereLater(from, route, request, response);
             case ResponseOutcome.NoLease when request.Route is not null:
                 return AskWithoutLease(request);
+            case ResponseOutcome.SessionWindowFull when request is { Kind: RequestKind.Command, OpenAttempts: 0, Session: { } session } && request.Sequence != session.Newest:
+                return AskUnderNewNumber(request);
             case ResponseOutcome.Overloaded or ResponseOutcome.SessionWindowFull when request.Route is not null:
                 return AskLater(request, response);
             case ResponseOutcome.KeyLocked when request.Route is not null:
@@ -228,6 +242,17 @@ internal sealed class ResponseRules(ClientCore core)
 
         // The node advises everybody the same. Who is refused again and again must ask less often, or the refusals become the load.
         core.Postpone(request, core.Backoff.Pause(request.OverloadRetries, advised));
+        return null;
+    }
+
+    /// <summary>
+    /// The session keeps too many bytes of results. It cannot drop those of later commands while this number is open, so the command, which has had no effect,
+    /// gives the number up. Others are being served, so this does not count as overload.
+    /// </summary>
+    private OverloadedException? AskUnderNewNumber(PendingRequest request)
+    {
+        core.Renumber(request);
+        core.Postpone(request, core.Backoff.Pause(request.Postponements));
         return null;
     }
 

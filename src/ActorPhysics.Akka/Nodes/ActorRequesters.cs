@@ -17,6 +17,10 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
     // Well below Akka.Remote's default frame of 128,000 bytes.
     private const int MaxBatchBytes = 30 * 1024;
 
+    // Akka.Remote's send queue has no bound, and consensus messages wait in it too.
+    private const int WindowBytes = 2 * 1024 * 1024;
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
     // An actor is listed while it is owed a response.
     private readonly Dictionary<(IActorRef Actor, NodeId Node), ActorRequester> _waiting = [];
     private readonly HashSet<ActorRequester> _answered = [];
@@ -70,7 +74,21 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
 
         public override bool ReadsOutboxFromLeader => true;
 
+        public override int AnswerWindowBytes => from == default ? WindowBytes : 0;
+
         public override string AddressOf(NodeId node) => roster.TextOf(node);
+
+        public override void WhenDelivered(Action delivered)
+        {
+            if (Pending == 0)
+            {
+                delivered();
+                return;
+            }
+
+            Flush();
+            _ = ProbeAsync(delivered);
+        }
 
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {
@@ -98,6 +116,21 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
                 _batch.Clear();
                 _bytes = 0;
             }
+        }
+
+        /// <summary>Every actor answers <see cref="Identify"/>, in any release, and does so after the messages before it.</summary>
+        private async Task ProbeAsync(Action delivered)
+        {
+            try
+            {
+                await actor.Ask<ActorIdentity>(new Identify(messageId: null), ProbeTimeout).ConfigureAwait(false);
+            }
+            catch (Exception)
+            {
+                // The probe or its answer was lost. The next window goes out all the same.
+            }
+
+            delivered();
         }
     }
 }

@@ -16,7 +16,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : IRequestSink, IDisposable
 {
-    // Bounds what waits in the node's mailbox, counting an overhead for each request.
+    // Bounds what waits in the node's mailbox, counting an overhead for each request. Past it, connections are not read.
     private const int MaxQueuedBytes = 32 * 1024 * 1024;
     private const int OverheadBytes = 512;
 
@@ -46,21 +46,21 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
 
     public void Accept(Requester requester, in ClientRequest request)
     {
-        if (Volatile.Read(ref _queuedBytes) > MaxQueuedBytes)
-        {
-            requester.Respond(request.RequestId, ResponseOutcome.Overloaded, "too many requests wait for this node");
-            return;
-        }
-
         Proxy proxy = _proxies[requester];
         byte[] encoded = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(request);
-        Interlocked.Add(ref _queuedBytes, encoded.Length + OverheadBytes);
+        bool isFull = Interlocked.Add(ref _queuedBytes, encoded.Length + OverheadBytes) > MaxQueuedBytes;
         ToNode.Send(() =>
         {
             Interlocked.Add(ref _queuedBytes, -encoded.Length - OverheadBytes);
             _ = ClientRequest.TryRead(encoded, out ClientRequest copy);
             core.Router.Accept(proxy, copy);
         });
+        if (isFull)
+        {
+            // Until the node has taken this request.
+            requester.PauseRequests(isPaused: true);
+            ToNode.Send(() => proxy.PauseRequests(isPaused: false));
+        }
     }
 
     public void Forget(Requester requester)
@@ -81,7 +81,13 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
     /// <summary>Stands for a connection on the node's loop.</summary>
     private sealed class Proxy(Requester connection, LoopBridge sockets, ClientAddresses addresses) : Requester
     {
+        public override int AnswerWindowBytes { get; } = connection.AnswerWindowBytes;
+
         public override string AddressOf(NodeId node) => addresses.Of(node);
+
+        public override void WhenDelivered(Action delivered) => sockets.Send(() => connection.WhenDelivered(delivered));
+
+        public override void PauseRequests(bool isPaused) => sockets.Send(() => connection.PauseRequests(isPaused));
 
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {

@@ -43,6 +43,9 @@ internal sealed class PluginConnection
             Tls = settings.Tls,
             MaxPendingRequests = SystemClient.MaxPendingRequests,
             MaxPendingBytes = SystemClient.MaxPendingBytes,
+
+            // A failed write stops its actor, so only the request timeout ends the retries.
+            MaxOverloadRetries = int.MaxValue,
         }));
         _streams = new StreamClient(_client, settings.Space.Name) { Timeout = settings.RequestTimeout };
         _opened = EnsureSpaceAsync();
@@ -53,6 +56,9 @@ internal sealed class PluginConnection
 
     /// <summary>Orders the fences, appends and deletions of events of each persistence id.</summary>
     public KeyedQueue Writes { get; } = new();
+
+    /// <summary>Bounds the parts of all snapshots that are under way. The others wait before their request's timeout starts.</summary>
+    public SemaphoreSlim SnapshotParts { get; } = new(initialCount: 128);
 
     /// <summary>Null until the journal's actor has started. Beside another journal it never does.</summary>
     public IActorRef? Journal { get; set; }

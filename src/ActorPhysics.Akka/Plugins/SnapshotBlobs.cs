@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorPhysics.Akka.Protos;
+using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Streams;
 using Akka;
 using Akka.Persistence;
@@ -19,6 +20,9 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
 
     /// <summary>Null for a tool, whose changes no fence stops.</summary>
     public BlobWriter? Writer { get; init; }
+
+    /// <summary>Shared with other persistence ids; null for no bound beyond this one's own.</summary>
+    public SemaphoreSlim? Turns { get; init; }
 
     private ParallelOptions Window => new() { MaxDegreeOfParallelism = 32, CancellationToken = cancellation };
 
@@ -122,7 +126,22 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
         return Writer is null || Writer.AtFence.Epoch == info.Epoch ? info : throw new StreamFencedException(persistenceId, consumer: null);
     }
 
-    private Task PutAsync(string key, ReadOnlyMemory<byte> data, CancellationToken token) => Writer?.PutAsync(key, data, token) ?? streams.PutBlobAsync(persistenceId, key, data, token);
+    private Task PutAsync(string key, ReadOnlyMemory<byte> data, CancellationToken token) =>
+        InTurnAsync(data.Length, () => Writer?.PutAsync(key, data, token) ?? streams.PutBlobAsync(persistenceId, key, data, token), token);
+
+    private async Task InTurnAsync(int bytes, Func<Task> transfer, CancellationToken token)
+    {
+        SemaphoreSlim? turns = bytes >= PendingRequest.LargeBytes ? Turns : null;
+        await (turns?.WaitAsync(token) ?? Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            await transfer().ConfigureAwait(false);
+        }
+        finally
+        {
+            turns?.Release();
+        }
+    }
 
     private Task DeleteByPrefixAsync(string prefix) => Writer?.DeleteAsync(prefix, cancellation) ?? streams.DeleteBlobsAsync(persistenceId, prefix, cancellation);
 
@@ -149,13 +168,16 @@ internal sealed class SnapshotBlobs(StreamClient streams, string persistenceId, 
         byte[] data = new byte[head.TotalBytes];
         head.Payload.Data.CopyTo(data, 0);
         int read = head.Payload.Data.Length;
-        await Parallel.ForAsync(1, PartCount(head), Window, async (index, token) =>
+        await Parallel.ForAsync(1, PartCount(head), Window, (index, token) => new ValueTask(InTurnAsync(head.Payload.Data.Length, () => ReadAsync(index, token), token)))
+            .ConfigureAwait(false);
+        return read == data.Length ? new SerializedObject(head.Payload) { Data = UnsafeByteOperations.UnsafeWrap(data) } : null;
+
+        async Task ReadAsync(int index, CancellationToken token)
         {
             ReadOnlyMemory<byte> part = (await streams.GetBlobAsync(persistenceId, PartKey(sequence, head, index), token).ConfigureAwait(false)).GetValueOrDefault();
             part.CopyTo(data.AsMemory(index * head.Payload.Data.Length));
             Interlocked.Add(ref read, part.Length);
-        }).ConfigureAwait(false);
-        return read == data.Length ? new SerializedObject(head.Payload) { Data = UnsafeByteOperations.UnsafeWrap(data) } : null;
+        }
     }
 
     // No fence stops this: the head is gone or was refused, and no other head ever names its parts.

@@ -52,7 +52,7 @@ internal sealed class StreamSnapshotStore : SnapshotStore
             }
 
             return criteria.MaxSequenceNr >= 0
-                && await _connection.CallAsync(streams => new SnapshotBlobs(streams, persistenceId, cancellationToken).LoadAsync(criteria)).ConfigureAwait(false) is { } found
+                && await _connection.CallAsync(streams => BlobsOf(streams, persistenceId, claim: null, cancellationToken).LoadAsync(criteria)).ConfigureAwait(false) is { } found
                 ? new SelectedSnapshot(found.Metadata, _codec.Deserialize(found.Snapshot))
                 : null;
         });
@@ -102,12 +102,15 @@ internal sealed class StreamSnapshotStore : SnapshotStore
         return message is Terminated;
     }
 
+    private SnapshotBlobs BlobsOf(StreamClient streams, string persistenceId, WriterClaim? claim, CancellationToken cancellation) =>
+        new(streams, persistenceId, cancellation) { Writer = claim?.Writer, Turns = _connection.SnapshotParts };
+
     private async Task ChangeAsync<T>(string persistenceId, Func<SnapshotBlobs, Task<T>> change, CancellationToken cancellation)
     {
         WriterClaim? claim = _connection.Claims.Find(Sender, persistenceId);
         try
         {
-            await _queue.RunAsync(persistenceId, () => _connection.CallAsync(streams => change(new SnapshotBlobs(streams, persistenceId, cancellation) { Writer = claim?.Writer })))
+            await _queue.RunAsync(persistenceId, () => _connection.CallAsync(streams => change(BlobsOf(streams, persistenceId, claim, cancellation))))
                 .ConfigureAwait(false);
         }
         catch (StreamFencedException refusal)

@@ -34,8 +34,41 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
     /// <summary>A busy node answers some while others wait; one that answers nobody is believed for a part of the patience only.</summary>
     public static TimeSpan BearableSilence(TimeSpan patience) => patience / 4;
 
-    /// <summary>How long the request had waited that was answered last.</summary>
-    public TimeSpan LastWait { get; set; }
+    /// <summary>How long the small request had waited that was answered last.</summary>
+    public TimeSpan LastWait { get; private set; }
+
+    /// <summary>When the last large request or result was answered, and when that request had been sent.</summary>
+    private (MonotonicTime At, MonotonicTime SentAt)? _lastLarge;
+
+    /// <summary>Large transfers wait their turn at the node, so their delay does not show that it is behind. Call under the gate.</summary>
+    public void NoteAnswer(PendingRequest request, int resultBytes)
+    {
+        if (request.IsLarge || resultBytes >= PendingRequest.LargeBytes)
+        {
+            _lastLarge = (LastHeard, request.SentAt);
+        }
+        else
+        {
+            LastWait = LastHeard - request.SentAt;
+        }
+    }
+
+    /// <summary>Whether the node is still working through large transfers that were sent before the request. Asking again would only add to them.</summary>
+    public bool IsQueuedAtNode(PendingRequest request, MonotonicTime now) =>
+        _lastLarge is { } last && last.SentAt <= request.SentAt && now.Since(last.At) < Core.Options.AttemptTimeout;
+
+    /// <summary>Whether a large request may go that way now. Each route may have one in flight, so a silent group blocks no other. Call under the gate.</summary>
+    public bool HasWindowFor(GroupRoute route)
+    {
+        const int WindowBytes = 4 * 1024 * 1024;
+        PendingRequest? request = InFlight.LargeBytes < WindowBytes ? null : InFlight.First;
+        while (request is not null && !(request.Route == route && request.IsLarge))
+        {
+            request = request.Next;
+        }
+
+        return request is null;
+    }
 
     /// <summary>Whether many requests wait, and answers come later than even a refusal should: the node does not get to read what it is sent. Call under the gate.</summary>
     public bool IsBehind

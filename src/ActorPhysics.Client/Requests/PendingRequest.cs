@@ -81,6 +81,11 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// </summary>
     public bool IsPatient;
 
+    /// <summary>From this size on, a payload or a result waits its turn, and smaller ones pass it.</summary>
+    public const int LargeBytes = 4 * 1024;
+
+    public bool IsLarge => Payload.Length >= LargeBytes;
+
     // Where it is.
     public int Slot = -1;
     public RequestId AttemptId;

@@ -7,6 +7,9 @@ internal sealed class RequestList
     public PendingRequest? Last { get; private set; }
     public int Count { get; private set; }
 
+    /// <summary>The payload bytes of its large requests.</summary>
+    public long LargeBytes { get; private set; }
+
     public void Add(PendingRequest request)
     {
         request.List?.Remove(request);
@@ -24,6 +27,7 @@ internal sealed class RequestList
 
         Last = request;
         Count++;
+        LargeBytes += request.IsLarge ? request.Payload.Length : 0;
     }
 
     public void Remove(PendingRequest request)
@@ -50,6 +54,7 @@ internal sealed class RequestList
         request.Next = null;
         request.List = null;
         Count--;
+        LargeBytes -= request.IsLarge ? request.Payload.Length : 0;
     }
 
     public PendingRequest? Take()

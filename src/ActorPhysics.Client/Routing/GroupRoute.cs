@@ -36,6 +36,9 @@ internal sealed class GroupRoute(GroupId group, RouteKind kind)
     /// <summary>Requests that wait for a target.</summary>
     public RequestList Parked { get; } = new();
 
+    /// <summary>Large requests that wait for room on the target's connection.</summary>
+    public RequestList Backlog { get; } = new();
+
     /// <summary>What may be sent while the target refuses some for overload. Of a new leader nothing is known yet.</summary>
     public SendAllowance Allowance { get; private set; } = new();
 

@@ -39,6 +39,9 @@ internal sealed class ClientSession(GroupId group)
     /// <summary>Every command up to here is over for this client.</summary>
     public CommandSequence CompletedThrough => _numbers?.CompletedThrough ?? default;
 
+    /// <summary>The highest number given out.</summary>
+    public CommandSequence Newest { get; private set; }
+
     /// <summary>When a command of this session was last sent.</summary>
     public MonotonicTime LastUsed { get; set; }
 
@@ -62,7 +65,7 @@ internal sealed class ClientSession(GroupId group)
     public void Expire() => State = SessionState.Expired;
 
     /// <summary>Numbers a command; <see cref="HasRoom"/> must hold.</summary>
-    public CommandSequence NextSequence() => _numbers!.Next();
+    public CommandSequence NextSequence() => Newest = _numbers!.Next();
 
     /// <summary>The command is over for this client, whatever became of it.</summary>
     public void Finish(CommandSequence sequence) => _numbers!.Finish(sequence);

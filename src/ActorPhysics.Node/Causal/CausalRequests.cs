@@ -22,6 +22,29 @@ internal sealed class CausalRequests(NodeCore node)
 
     private readonly Dictionary<ulong, (byte[] Bytes, Dot[] Seen, MonotonicTime Expires)> _exports = [];
 
+    /// <summary>Whether the request is a call that changes nothing. It skips the payload.</summary>
+    public static bool IsRead(ReadOnlySpan<byte> operation)
+    {
+        var request = new ProtoReader(operation);
+        if (!request.Next(out int kind) || kind != CausalRequest.CallFieldNumber)
+        {
+            return false;
+        }
+
+        var call = new ProtoReader(request.Bytes());
+        while (call.Next(out int number))
+        {
+            if (number == Call.ReplicasFieldNumber)
+            {
+                return false;
+            }
+
+            call.Skip();
+        }
+
+        return !request.Next(out _);
+    }
+
     public void Accept(Requester requester, in ClientRequest request, RequestToken token)
     {
         CausalItem? item = node.Registry.Causal.GetValueOrDefault(request.Group);

@@ -154,7 +154,7 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
         {
             case CausalEffect.Reply reply:
                 _open.Remove(reply.Request, out bool hasToken);
-                node.Router.Complete(reply.Request)?.Respond(new ClientResponse
+                node.Router.Deliver(reply.Request, new ClientResponse
                 {
                     RequestId = new RequestId(reply.Request.Request),
                     Result = CausalCodec.Encode(reply),

@@ -13,7 +13,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>Carries replies from a group loop to the router.</summary>
 internal sealed class QueuedReplies(RequestRouter router, GroupLoop loop) : IRequestReplies
 {
-    /// <summary>Reads are refused while the loop has queued this much, since small queries can have large answers.</summary>
+    /// <summary>Answers to reads are dropped while the loop has queued this much, since small queries can have large answers.</summary>
     public const long MaxQueuedBytes = 64 * 1024 * 1024;
 
     public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
@@ -25,7 +25,7 @@ internal sealed class QueuedReplies(RequestRouter router, GroupLoop loop) : IReq
     public void Served(
         RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof)
     {
-        if (!TryRefuseRead(request, level))
+        if (!TryDropAnswer(request, level, answer.Length))
         {
             loop.Output.Add(copy => router.Served(request, outcome, copy, level, frontier, knownLagEntries, proof), answer);
         }
@@ -43,7 +43,7 @@ internal sealed class QueuedReplies(RequestRouter router, GroupLoop loop) : IReq
 
     public void Respond(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof)
     {
-        if (!TryRefuseRead(request, response.Level))
+        if (!TryDropAnswer(request, response.Level, response.Result.Length))
         {
             ProtoEncoding.Append<ClientResponse.Encoder, ClientResponse>(loop.Output.Buffer, response);
             loop.Output.Add(encoded =>
@@ -54,14 +54,16 @@ internal sealed class QueuedReplies(RequestRouter router, GroupLoop loop) : IReq
         }
     }
 
-    private bool TryRefuseRead(RequestToken request, ConsistencyLevel level)
+    private bool TryDropAnswer(RequestToken request, ConsistencyLevel level, int bytes)
     {
-        bool isRefused = level is not (ConsistencyLevel.None or ConsistencyLevel.StrongWrite or ConsistencyLevel.WeakWrite) && loop.Output.Bytes > MaxQueuedBytes;
-        if (isRefused)
+        bool isDropped = level is not (ConsistencyLevel.None or ConsistencyLevel.StrongWrite or ConsistencyLevel.WeakWrite) && loop.Output.Bytes > MaxQueuedBytes;
+        if (isDropped)
         {
-            Respond(request, ResponseOutcome.Overloaded, "too many answers wait to be sent", leader: default, RequestRouter.OverloadedRetryMs, result: default);
+            ReportDropped(request, bytes);
         }
 
-        return isRefused;
+        return isDropped;
     }
+
+    private void ReportDropped(RequestToken request, int bytes) => loop.Output.Add(_ => router.AnswerDropped(request, bytes));
 }

@@ -18,7 +18,7 @@ namespace ActorPhysics.Hosting.Nodes;
 /// Routes the requests of clients and nodes to the replicas or to the node itself, and their replies back. Used on the node's loop; only <c>Respond</c> may
 /// also be called on a group loop.
 /// </summary>
-internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestReplies
+internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestReplies, IRequestRunner
 {
     public const uint OverloadedRetryMs = 25;
 
@@ -29,23 +29,65 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     private readonly int _maxPending = node.Options.Limits.MaxPendingRequestsPerConnection;
     private ulong _lastId;
 
-    public void Admit(Requester requester) => _requesters.Add(requester.Id = ++_lastId, requester);
+    private FlowControl Flow => field ??= new FlowControl(node, this);
 
-    public void Forget(Requester requester) => _requesters.Remove(requester.Id);
+    public void Admit(Requester requester)
+    {
+        _requesters.Add(requester.Id = ++_lastId, requester);
+        Flow.Admit(requester);
+    }
+
+    public void Forget(Requester requester)
+    {
+        _requesters.Remove(requester.Id);
+        Flow.Forget(requester);
+    }
 
     public void Accept(Requester requester, in ClientRequest request)
     {
         var token = new RequestToken(requester.Id, request.RequestId.Value);
-        if (++requester.Pending > _maxPending)
+        if (++requester.Pending - (requester.Flow?.WaitingCount ?? 0) > _maxPending)
         {
-            Refuse(token, new RequestRefusal(ResponseOutcome.Overloaded, "too many requests of this connection are under way"));
+            RefuseAsOverloaded(token, "too many requests of this connection are under way");
         }
         else if (requester.Access?.Check(request, node.Replicas.Find(request.Group)?.Name) is { } denial)
         {
             node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
             Respond(token, ResponseOutcome.NotAuthorized, denial);
         }
-        else if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop } group)
+        else if (!Flow.TryHold(requester, request, token))
+        {
+            Run(requester, request, token);
+        }
+    }
+
+    public void RefuseAsOverloaded(RequestToken token, string reason) => Refuse(token, new RequestRefusal(ResponseOutcome.Overloaded, reason));
+
+    /// <summary>A group loop had no room for a read's answer, and dropped it.</summary>
+    public void AnswerDropped(RequestToken request, int answerBytes)
+    {
+        if (!TryDefer(request, answerBytes, mustWait: true))
+        {
+            RefuseAsOverloaded(request, "too many answers wait to be sent");
+        }
+    }
+
+    void IRequestRunner.Run(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        try
+        {
+            Run(requester, request, token);
+        }
+        catch (Exception fault)
+        {
+            // No connection's handler is on the stack to contain it, and one request must not end the loop.
+            Respond(token, ResponseOutcome.Unknown, $"handling the request failed: {fault.Message}");
+        }
+    }
+
+    private void Run(Requester requester, in ClientRequest request, RequestToken token)
+    {
+        if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop } group)
         {
             Forward(group, loop, request, token, isNode: requester.Node != default);
         }
@@ -116,15 +158,39 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     }
 
     /// <summary>Ends a request. Returns who waits for the response, or null if it has left.</summary>
-    public Requester? Complete(RequestToken request)
+    public Requester? Complete(RequestToken request, int answerBytes = 0)
     {
         node.Levels.Forget(request);
         if (_requesters.TryGetValue(request.Source, out Requester? requester))
         {
             requester.Pending--;
+            Flow.End(requester, request, answerBytes);
         }
 
         return requester;
+    }
+
+    /// <summary>Ends a request with a response that may be large, unless its read must run again.</summary>
+    public void Deliver(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof = default)
+    {
+        int bytes = response.Result.Length;
+        if (!TryDefer(request, bytes, mustWait: false) && Complete(request, bytes) is { } requester)
+        {
+            requester.Respond(response, proof);
+            FlowControl.OnSent(requester, bytes);
+        }
+    }
+
+    private bool TryDefer(RequestToken request, int answerBytes, bool mustWait)
+    {
+        bool isDeferred = (mustWait || answerBytes >= FlowControl.LargeBytes)
+            && _requesters.TryGetValue(request.Source, out Requester? requester) && Flow.TryDefer(requester, request, answerBytes, mustWait);
+        if (isDeferred)
+        {
+            node.Levels.Forget(request);
+        }
+
+        return isDeferred;
     }
 
     public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
@@ -192,7 +258,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return;
         }
 
-        Complete(request)?.Respond(response with { RequestId = new RequestId(request.Request) }, proof);
+        Deliver(request, response with { RequestId = new RequestId(request.Request) }, proof);
     }
 
     private void Answer(RequestToken request, in ClientResponse response, ReadOnlyMemory<byte> proof)
@@ -204,7 +270,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
         else
         {
-            Complete(request)?.Respond(response, proof);
+            Deliver(request, response, proof);
         }
     }
 

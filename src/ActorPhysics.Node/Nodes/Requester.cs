@@ -23,6 +23,20 @@ internal abstract class Requester
     /// <summary>Whether it relies on a redirect to read an outbox from the leader.</summary>
     public virtual bool ReadsOutboxFromLeader => false;
 
+    /// <summary>How many bytes of large answers may be on their way to it; 0 exempts it from <see cref="FlowControl"/>.</summary>
+    public virtual int AnswerWindowBytes => 0;
+
+    /// <summary>Null if it is exempt.</summary>
+    public RequesterFlow? Flow { get; set; }
+
+    /// <summary>Calls back, on any thread, once the responses so far have left this node. One call is open at a time.</summary>
+    public virtual void WhenDelivered(Action delivered) => delivered();
+
+    /// <summary>Stops or resumes taking its requests, if its transport can. Pauses nest.</summary>
+    public virtual void PauseRequests(bool isPaused)
+    {
+    }
+
     /// <summary>Whether it has proved to be that node.</summary>
     public virtual bool MaySpeakFor(NodeId node) => node != default && node == Node;
 

@@ -36,6 +36,7 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
     private bool _resuming;
     private bool _flushAsked;
     private bool _refusedAsFull;
+    private (Action Callback, long LeftBytes)? _whenSent;
 
     private protected Connection(EventLoop loop, EndPoint remote, IConnectionHandler handler, TransportOptions options, ILogger logger)
     {
@@ -141,6 +142,19 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
         return SendResult.Accepted;
     }
 
+    /// <summary>Calls back once the present output has left; never if the connection ends first. One call is open at a time.</summary>
+    internal void WhenSent(Action callback)
+    {
+        if (IsOpen && OutgoingBytes > 0)
+        {
+            _whenSent = (callback, OutgoingBytes);
+        }
+        else if (IsOpen)
+        {
+            callback();
+        }
+    }
+
     /// <summary>Ends the handshake: from now on both sides may send frames up to their agreed bounds.</summary>
     /// <param name="peerMaxBodyBytes">The longest body that the peer accepts; 0 when it did not say.</param>
     /// <param name="longestSilence">How long the peer may say nothing before it is taken for dead.</param>
@@ -177,6 +191,7 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
 
         IsReadingPaused = false;
         _lastReceived = Loop.Now; // silence while this side did not listen says nothing of the peer
+        _partialSince = MonotonicTime.Never;
         if (!_resuming)
         {
             _resuming = true;
@@ -314,6 +329,15 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
         else if (bytes > 0 || _stalledSince == MonotonicTime.Never)
         {
             _stalledSince = Loop.Now;
+        }
+
+        if (_whenSent is { } awaited)
+        {
+            _whenSent = OutgoingBytes > 0 && awaited.LeftBytes > bytes ? (awaited.Callback, awaited.LeftBytes - bytes) : null;
+            if (_whenSent is null)
+            {
+                awaited.Callback();
+            }
         }
 
         if (_refusedAsFull && OutgoingBytes <= _options.OutgoingBufferBytes / 2)

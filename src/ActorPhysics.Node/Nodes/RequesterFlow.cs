@@ -1,0 +1,77 @@
+using ActorPhysics.Actors.Ports;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>What <see cref="FlowControl"/> keeps for one client. Used on the node's loop.</summary>
+internal sealed class RequesterFlow(Requester requester, int windowBytes, FlowControl control, IEventLoop loop) : ILoopWork
+{
+    private const int MinReads = 16;
+    private const int InitialReads = 64;
+    private const int MaxReads = 512;
+
+    private int _readLimit = InitialReads;
+    private int _runningReads;
+
+    // Bytes of large answers that are not known to have left, and how many of them the client was asked about.
+    private long _unconfirmedBytes;
+    private long _askedBytes;
+
+    public Requester Requester => requester;
+
+    /// <summary>By request id.</summary>
+    public Dictionary<ulong, HeldRequest> Requests { get; } = [];
+
+    /// <summary>Reads that have not run yet, so the size of their answers is unknown.</summary>
+    public Queue<HeldRequest> NewReads { get; } = new();
+
+    /// <summary>Large answers on their way. Reads whose answers found no room wait here to run again.</summary>
+    public ByteWindow Answers { get; } = new(windowBytes);
+
+    public int WaitingCount { get; set; }
+
+    public long WaitingBytes { get; set; }
+
+    public bool IsPaused { get; set; }
+
+    public bool IsGone { get; set; }
+
+    public bool HasReadSlot => _runningReads < _readLimit;
+
+    public void TakeReadSlot() => _runningReads++;
+
+    /// <summary>Many small reads may run at once. Large ones would keep the loop busy with answers that cannot be sent.</summary>
+    public void ReturnReadSlot(bool wasLarge)
+    {
+        _runningReads = Math.Max(0, _runningReads - 1);
+        _readLimit = wasLarge ? Math.Max(MinReads, _readLimit / 2) : Math.Min(MaxReads, _readLimit + 1);
+    }
+
+    /// <summary>Reads that take long must not hold up those for other keys and groups.</summary>
+    public void ResetReadSlots() => _runningReads = 0;
+
+    public void OnLargeAnswerSent(int bytes)
+    {
+        _unconfirmedBytes += bytes;
+        Answers.UsedBytes += bytes;
+        AskIfDue();
+    }
+
+    /// <summary>What the client was asked about has left.</summary>
+    void ILoopWork.RunOnLoop()
+    {
+        _unconfirmedBytes -= _askedBytes;
+        Answers.UsedBytes -= _askedBytes;
+        _askedBytes = 0;
+        AskIfDue();
+        control.RunSoon();
+    }
+
+    private void AskIfDue()
+    {
+        if (_askedBytes == 0 && _unconfirmedBytes >= windowBytes / 2 && !IsGone)
+        {
+            _askedBytes = _unconfirmedBytes;
+            requester.WhenDelivered(() => loop.Post(this));
+        }
+    }
+}
