@@ -137,7 +137,7 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
         }
 
         string question = string.Join('\n', [Question, _self, BootClock.Read().Microseconds.ToString(CultureInfo.InvariantCulture), .. _rules.Missing]);
-        foreach (Member member in _members.Values.Where(member => member.HasRole(ReplicaAwareDowning.ProviderRole) && member.Address != cluster.SelfAddress))
+        foreach (Member member in _members.Values.Where(member => member.Address != cluster.SelfAddress))
         {
             Context.ActorSelection(Self.Path.ToStringWithAddress(member.Address)).Tell(question, Self);
         }
