@@ -1,7 +1,10 @@
+using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Tests.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.TestKit.TestActors;
+using Akka.TestKit.Xunit2;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Clustering.AkkaClusters;
@@ -27,11 +30,19 @@ public sealed class FormationSpecs
     {
         await using var nodes = new HostedNodes();
         ActorSystem one = SystemOf(await StartAsync(nodes, 1));
+        await one.GetActorPhysics().Started;
 
-        // This system gives up joining after several times the wait of a first seed node.
-        await using var other = new HostedNodes();
-        ActorSystem clock = SystemOf(await StartAsync(other, 2, "akka.cluster.shutdown-after-unsuccessful-join-seed-nodes = 4 s"));
-        await clock.WhenTerminated.WaitAsync(Patience);
+        // Node 2 never answers. Node 1 asks it for several times the wait of a first seed node.
+        var mute = (ExtendedActorSystem)ActorSystem.Create("hosted", $$"""
+            akka { loglevel = OFF, actor.provider = remote }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{nodes.Addresses[1].Split(':')[1]}} }
+            """);
+        using var kit = new TestKit(mute);
+        mute.SystemActorOf(Props.Create(() => new ForwardActor(kit.TestActor)), ClusterJoiner.ActorName);
+        for (int question = 0; question < 5; question++)
+        {
+            await kit.ExpectMsgAsync<string>(Patience);
+        }
 
         Assert.Empty(Cluster.Get(one).State.Members);
         await UntilOneClusterAsync(one, SystemOf(await StartAsync(nodes, 3)));
