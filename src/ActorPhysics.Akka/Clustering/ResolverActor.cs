@@ -179,7 +179,9 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
                 break;
             case Downing.Minority minority:
                 // Akka's resolver acts only on the leader, so members that run it rely on this one.
-                Down([.. minority.Side.Where(id => id != _self && !_responders.Contains(id) && !_rules.Missing.Contains(id, StringComparer.Ordinal)), _self], "this member is cut off from the majority");
+                Down(
+                    [.. minority.Side.Where(id => id != _self && !_responders.Contains(id) && !_rules.Missing.Contains(id, StringComparer.Ordinal)), _self],
+                    "this member is cut off from the majority");
                 break;
             case Downing.BrokenLink link when !_isCheckingGroups:
                 _isCheckingGroups = true;
