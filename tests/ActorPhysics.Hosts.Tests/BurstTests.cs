@@ -118,8 +118,8 @@ public sealed class BurstTests
         ActorSystem system = PluginSystem.Create(PluginSystem.Ours(cluster, "shards = 2"));
         try
         {
-            await AllAsync(20, async i => await (await Entity.StartAsync(system, $"e{i}")).SaveAsync(ValueOf(i, 1 << 20)));
-            await AllAsync(20, async i => Assert.Equal(ValueOf(i, 1 << 20), (byte[]?)(await Entity.StartAsync(system, $"e{i}")).Recovered.Snapshot?.Snapshot));
+            await AllAsync(40, async i => await (await Entity.StartAsync(system, $"e{i}")).SaveAsync(ValueOf(i, 2 << 20)));
+            await AllAsync(40, async i => Assert.Equal(ValueOf(i, 2 << 20), (byte[]?)(await Entity.StartAsync(system, $"e{i}")).Recovered.Snapshot?.Snapshot));
         }
         finally
         {

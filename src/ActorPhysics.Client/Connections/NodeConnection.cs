@@ -34,7 +34,7 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
     /// <summary>A busy node answers some while others wait; one that answers nobody is believed for a part of the patience only.</summary>
     public static TimeSpan BearableSilence(TimeSpan patience) => patience / 4;
 
-    /// <summary>How long the small request had waited that was answered last.</summary>
+    /// <summary>How long the request had waited that was answered last; zero if it or its result was large.</summary>
     public TimeSpan LastWait { get; private set; }
 
     /// <summary>When the last large request or result was answered, and when that request had been sent.</summary>
@@ -45,7 +45,7 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
     {
         if (request.IsLarge || resultBytes >= PendingRequest.LargeBytes)
         {
-            _lastLarge = (LastHeard, request.SentAt);
+            (_lastLarge, LastWait) = ((LastHeard, request.SentAt), TimeSpan.Zero);
         }
         else
         {
