@@ -43,7 +43,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private readonly IActorRef _actor;
     private readonly IActorRef? _joiner;
     private readonly IActorRef? _splitDetector;
-    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<bool> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string _clusterSplit = "";
 
@@ -67,7 +67,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         }
 
         _rules = new FoundingRules(Settings.Options);
-        (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
+        (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
         Func<string> clusterSplit = () => _clusterSplit;
         _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, rules, clusterSplit, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
         _client = new SystemClient(system, Settings, _actor);
@@ -231,6 +231,9 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     /// <summary>Returns a configured group's initial configuration. It verifies the certificates in replies until the members change.</summary>
     public GroupConfiguration FoundingOf(string group) => _rules.FoundingOf(Settings.Options.Groups[Settings.Groups.IndexOf(SettingOf(group))]);
+
+    /// <summary>Whether the node has started, and never before on this database.</summary>
+    internal bool IsFirstStart => _started.Task is { IsCompletedSuccessfully: true, Result: true };
 
     /// <summary>Joins the Akka cluster of the known nodes, or forms it with them.</summary>
     internal void JoinCluster()

@@ -28,6 +28,7 @@ internal sealed class ClusterJoiner : UntypedActor, IWithTimers
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FormingMargin = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ConfigGroupWait = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AnswerWait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromSeconds(30);
 
     // A sole founder that restarts must hear of the running nodes before it forms a cluster of its own.
@@ -214,6 +215,7 @@ internal sealed class ClusterJoiner : UntypedActor, IWithTimers
             return;
         }
 
+        _rules.MayFoundAlone = _node!.IsFirstStart && now.Since(_began) >= AnswerWait;
         bool wasCampaigning = _rules.Campaign is not null;
         if (_rules.Advance(now))
         {

@@ -44,6 +44,11 @@ internal sealed class FormationRules(NodeId self, ImmutableSortedSet<NodeId> fou
     /// <summary>The config group's answer, which shows that this node reaches a quorum of it. Default without one.</summary>
     public ImmutableArray<NodeAnswer> Registered { get; set; }
 
+    /// <summary>
+    /// The node has never run, and has waited for answers. If it is the lowest founder and has heard nobody, it needs no votes: applications start it first, and wait for it.
+    /// </summary>
+    public bool MayFoundAlone { get; set; }
+
     /// <summary>When this node's campaign began, which also identifies it; null if there is none.</summary>
     public MonotonicTime? Campaign { get; private set; }
 
@@ -111,8 +116,8 @@ internal sealed class FormationRules(NodeId self, ImmutableSortedSet<NodeId> fou
     }
 
     // Lists of nodes can differ between nodes. The founders cannot, and a quorum of the config group stands in for them, since they can be replaced.
-    private bool IsQuorum(HashSet<NodeId> nodes) =>
-        (!Registered.IsDefault || 2 * founders.Count(nodes.Contains) > founders.Count) && Electorate is var all && 2 * all.Count(nodes.Contains) > all.Count;
+    private bool IsQuorum(HashSet<NodeId> nodes) => (MayFoundAlone && self == founders.Min && !Waiters(WaiterKind.Holder).Any())
+        || ((!Registered.IsDefault || 2 * founders.Count(nodes.Contains) > founders.Count) && Electorate is var all && 2 * all.Count(nodes.Contains) > all.Count);
 
     private IEnumerable<NodeId> Waiters(WaiterKind kind) => _waiters.Where(each => each.Value.Kind == kind).Select(each => each.Key);
 }

@@ -30,7 +30,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private const int MaxFailedOpenings = 30;
 
     private readonly PhysicsSettings _settings;
-    private readonly TaskCompletionSource _started;
+    private readonly TaskCompletionSource<bool> _started;
     private readonly TaskCompletionSource _ended;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
@@ -60,9 +60,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private ulong _registryIncarnation;
     private int _failedOpenings;
 
-    /// <param name="started">Completed when the groups of the settings are recovered, or with the reason why they cannot be.</param>
+    /// <param name="started">Completed when the groups of the settings are recovered, with whether this is the first start; or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
-    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, FoundingRules rules, Func<string> clusterSplit, TaskCompletionSource started, TaskCompletionSource ended)
+    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, FoundingRules rules, Func<string> clusterSplit, TaskCompletionSource<bool> started, TaskCompletionSource ended)
     {
         (_settings, _setup, _rules, _clusterSplit, _started, _ended) = (settings, setup, rules, clusterSplit, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
@@ -476,7 +476,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             await _manifest.SaveAsync().ConfigureAwait(false);
         }
 
-        _started.TrySetResult();
+        _started.TrySetResult(_manifest.IsFirstStart);
     }
 
     private void Fail(Exception cause)

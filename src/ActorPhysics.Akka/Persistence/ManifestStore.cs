@@ -34,6 +34,9 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
     /// <summary>Whether the snapshot store's settings differ from those of the last start. Known after <see cref="CheckAsync"/>.</summary>
     public bool HasSnapshotStoreChanged => _ofNode is not null && _ofNode.SnapshotStore != _wanted.SnapshotStore;
 
+    /// <summary>Whether no start has finished on this database before. Known after <see cref="CheckAsync"/>.</summary>
+    public bool IsFirstStart => _ofNode is null;
+
     /// <exception cref="PhysicsConfigurationException">The settings would hide data that is in the database.</exception>
     /// <exception cref="JournalUnfitException">The journal has lost the registry.</exception>
     public async Task CheckAsync()

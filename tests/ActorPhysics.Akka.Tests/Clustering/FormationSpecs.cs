@@ -26,9 +26,12 @@ public sealed class FormationSpecs
     }
 
     [Fact]
-    public async Task Node_1_forms_no_cluster_before_another_founder_answers()
+    public async Task Node_1_forms_a_cluster_alone_only_at_its_first_start()
     {
         await using var nodes = new HostedNodes();
+        IHost first = await StartAsync(nodes, 1);
+        await UntilOneClusterAsync(SystemOf(first));
+        await first.StopAsync();
         ActorSystem one = SystemOf(await StartAsync(nodes, 1));
         await one.GetActorPhysics().Started;
 
