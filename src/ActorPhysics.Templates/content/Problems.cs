@@ -1,12 +1,13 @@
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Wire.Requests;
+using Akka.Actor;
 
 /// <summary>Answers every failure with a status code and ProblemDetails, in every environment. Messages and stack traces go to the log only.</summary>
 public static class Problems
 {
     public static void AddProblems(this IServiceCollection services) => services.AddProblemDetails(options => options.CustomizeProblemDetails = context =>
     {
-        if (context.Exception is OperationException or ObjectDisposedException)
+        if (context.Exception is OperationException or AskTimeoutException or ObjectDisposedException)
         {
             // A caller that repeats a command which may have taken effect can apply it twice.
             context.ProblemDetails.Extensions["mayHaveTakenEffect"] = context.Exception is not OperationException { MayHaveTakenEffect: false };
@@ -32,8 +33,8 @@ public static class Problems
             _ => failure.MayHaveTakenEffect ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status503ServiceUnavailable,
         },
 
-        // The node stopped during a transaction.
-        ObjectDisposedException => StatusCodes.Status504GatewayTimeout,
+        // The node stopped during the request.
+        AskTimeoutException or ObjectDisposedException => StatusCodes.Status504GatewayTimeout,
         _ => StatusCodes.Status500InternalServerError,
     };
 }

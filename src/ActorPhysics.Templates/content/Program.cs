@@ -20,8 +20,10 @@ builder.Services.ConfigureHttpJsonOptions(json =>
 
 var app = builder.Build();
 app.UseProblems();
-app.MapPost("/deposits", (Deposit deposit, IRequiredActor<Bank> bank) => bank.ActorRef.Ask<Balance>(deposit));
-app.MapGet("/accounts/{account}", (string account, IRequiredActor<Bank> bank) => bank.ActorRef.Ask<Balance>(new AskBalance(account)));
+// Longer than a request's own timeout. It ends the wait if the node stops first.
+TimeSpan patience = TimeSpan.FromSeconds(15);
+app.MapPost("/deposits", (Deposit deposit, IRequiredActor<Bank> bank) => bank.ActorRef.Ask<Balance>(deposit, patience));
+app.MapGet("/accounts/{account}", (string account, IRequiredActor<Bank> bank) => bank.ActorRef.Ask<Balance>(new AskBalance(account), patience));
 app.MapHealthChecks("/healthz", new() { Predicate = check => check.Tags.Contains("live") });
 app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
 app.Run();

@@ -170,7 +170,7 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
             { Difference: { IsOverruled: true } overruled } => $"halted until it has the group's state: {overruled.Description}.",
             { Difference: { } difference } => $"halted, because {difference.Description}. It takes the state from a replica that agrees with the log, if there is one. "
                 + "Otherwise roll the build back, and put the change behind a new machine version. "
-                + $"To keep the new results although callers were told the old ones, run `{_observer.AcceptCommand(difference.Entry)}`.",
+                + $"To keep the new results although callers may have been told the old ones, run `{_observer.AcceptCommand(difference.Entry)}`.",
             { Fault: { } fault } =>
                 $"halted at entry {halt.Entry.Value}. Restart with code that handles the command or, if every replica halted here, run `{command}`. {fault.Message}",
             _ => $"halted at entry {halt.Entry.Value}. Its quarantine was begun and not finished: run `{command}` again.",
