@@ -28,6 +28,12 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
             {
                 await AdvanceAsync(deadline.IsPast, cancellation).ConfigureAwait(false);
             }
+            else if (survey.Reports[accepted] is { DiffersAt.Value: > 0 } chosen && (chosen.SplitsTransaction || chosen.DiffersAt > chosen.Accepted.At))
+            {
+                throw new RequestRefusedException(ResponseOutcome.Refused, $"The acceptance is logged, but group {group.Value} has halted again: " + (chosen.SplitsTransaction
+                    ? SplitReason(chosen)
+                    : $"a transaction that was prepared earlier commits with other results in entry {chosen.DiffersAt.Value}. Accept that entry too, or roll the build back."));
+            }
             else if (deadline.IsPast || survey.Reports.Values.All(report => report.DiffersAt == LogIndex.Zero))
             {
                 return accepted;
@@ -52,8 +58,7 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
         if (obstacle is null)
         {
             (_mayBeLogged, _logEnd) = (true, _logEnd ?? leader!.LogEnd);
-            QuarantineReport chosen = Voters(leader!).Select(voter => voter.Report).OfType<QuarantineReport>().OrderBy(report => report.Replica).MaxBy(report => report.DiffersAt)!;
-            await survey.AskAsync(node, new QuarantineOrder(QuarantineStep.Accept, entry) { Replica = chosen.Replica }, cancellation).ConfigureAwait(false);
+            await survey.AskAsync(node, new QuarantineOrder(QuarantineStep.Accept, entry) { Replica = Choose(leader!)!.Replica }, cancellation).ConfigureAwait(false);
         }
         else if (_mayBeLogged && isLate)
         {
@@ -66,6 +71,12 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
                 $"Other results of entry {entry.Value} of group {group.Value} cannot be accepted: {obstacle.Reason}".TrimEnd());
         }
     }
+
+    private static string SplitReason(QuarantineReport report) =>
+        $"in entry {report.DiffersAt.Value} this build would let a transaction take effect in only some of its groups. Roll the build back.";
+
+    private QuarantineReport? Choose(QuarantineReport leader) =>
+        Voters(leader).Select(voter => voter.Report).OfType<QuarantineReport>().OrderBy(report => report.Replica).MaxBy(report => report.DiffersAt);
 
     /// <summary>A member that does not answer, or is being replaced, has no report.</summary>
     private IEnumerable<(NodeId Node, QuarantineReport? Report)> Voters(QuarantineReport leader) => leader.Members
@@ -85,6 +96,7 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
         }
 
         Obstacle? obstacle = Voters(leader).Select(voter => ObstacleAt(voter.Node, voter.Report, leader)).OfType<Obstacle>().MaxBy(found => found.IsFinal);
+        obstacle ??= Choose(leader) is { SplitsTransaction: true } splitting ? new Obstacle(SplitReason(splitting), IsFinal: true) : null;
         ulong[] differing = [.. survey.Reports.Values.Select(report => report.DiffersAt.Value).Where(at => at != 0).Distinct().Order()];
         return obstacle ?? (differing.Contains(entry.Value) ? null : new Obstacle($"the replicas differ in entry {string.Join(" and ", differing)}.", IsFinal: true));
     }

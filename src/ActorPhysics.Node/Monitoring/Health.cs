@@ -71,6 +71,8 @@ public sealed class Health
             .. Starting(status, HealthLevel.Unhealthy),
             .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
             .. Behind(replicas),
+            .. status.Groups.Where(group => group.Fitness == ReplicaFitness.Rejoining).Select(group =>
+                new HealthProblem(HealthLevel.Unhealthy, $"group '{group.Name}' on {status.Node} has lost its storage, and has not rejoined yet") { Kind = ProblemKind.Starting, Node = status.Node }),
             .. replicas.SelectMany(replica => Leaderless([replica], replica.Group.Fitness == ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),

@@ -54,9 +54,13 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public ReplicaFitness Fitness =>
         StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
+        : Node.Loop.Now < RejoinsUntil ? ReplicaFitness.Rejoining
         : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
         : IsResident && Actor is not { HasCaughtUp: true } ? ReplicaFitness.CatchingUp
         : ReplicaFitness.Fit;
+
+    /// <summary>How long a lost replica keeps its node unready. It is bounded, because its successor may be placed elsewhere.</summary>
+    public Core.Time.MonotonicTime? RejoinsUntil { get; set; }
 
     /// <summary>What the replica's actor failed with; null while it runs.</summary>
     protected Exception? Fault { get; set; }

@@ -75,7 +75,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
         }
     }
 
-    /// <summary>The node starts without one of its <see cref="Residents"/>, because it cannot run it.</summary>
+    /// <summary>The node goes on without one of its <see cref="Residents"/>, because it cannot run it.</summary>
     public void LeaveOut(GroupId group, ReplicaId replica, string reason) => _leftOut[group] = (replica, reason);
 
     /// <summary>The replica that was left out, for as long as the node holds it.</summary>
@@ -260,9 +260,13 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
             {
                 Replace(group);
             }
-            else if (fault is NotSupportedException or UnrecoverableReplicaException && _refused.Add(group.Id))
+            else if (fault is NotSupportedException or UnrecoverableReplicaException)
             {
-                group.OnStopped(fault.Message);
+                LeaveOut(group.Id, group.Replica, fault.Message);
+                if (_refused.Add(group.Id))
+                {
+                    group.OnStopped(fault.Message);
+                }
             }
 
             pending.Waiting.ForEach(waiting => waiting(AnswerAfter(fault)));

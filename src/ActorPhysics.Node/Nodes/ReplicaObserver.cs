@@ -16,6 +16,8 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
     // With more groups than this, role changes are logged at debug level.
     private const int MaxGroupsLogged = 100;
 
+    private static readonly TimeSpan RejoinPatience = TimeSpan.FromMinutes(1);
+
     private ReplicaActor Actor => group.Actor!;
 
     public void RoleChanged(GroupConfiguration configuration, RoleChanged change)
@@ -103,6 +105,7 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
         group.RetiredBecause = reason;
         if (Actor.IsLost)
         {
+            group.RejoinsUntil = node.Loop.Now + RejoinPatience;
             NodeLog.ReplicaLost(node.Logger, group.Name, group.Replica.ToString(), reason);
         }
 

@@ -56,6 +56,7 @@ internal sealed record QuarantineReport(
     public LogIndex DiffersAt { get; init; }
     public (LogIndex At, ReplicaId Replica) Accepted { get; init; }
     public bool IsLearner { get; init; }
+    public bool SplitsTransaction { get; init; }
 
     public static QuarantineReport? Decode(ReadOnlySpan<byte> bytes) => GeneratedMessages.TryParse(Protos.QuarantineReport.Parser, bytes, out Protos.QuarantineReport? message)
         ? new QuarantineReport(
@@ -73,6 +74,7 @@ internal sealed record QuarantineReport(
             DiffersAt = new LogIndex(message.DiffersAt),
             Accepted = (new LogIndex(message.AcceptedAt), new ReplicaId(message.AcceptedReplica)),
             IsLearner = message.IsLearner,
+            SplitsTransaction = message.SplitsTransaction,
         }
         : null;
 
@@ -96,6 +98,7 @@ internal sealed record QuarantineReport(
             AcceptedAt = Accepted.At.Value,
             AcceptedReplica = Accepted.Replica.Value,
             IsLearner = IsLearner,
+            SplitsTransaction = SplitsTransaction,
         };
         if (HaltedOrdinal is { } halted)
         {

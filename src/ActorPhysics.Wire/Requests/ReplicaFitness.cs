@@ -13,4 +13,7 @@ internal enum ReplicaFitness
 
     /// <summary>The replica failed on a command that no other member could apply either.</summary>
     Poisoned = 3,
+
+    /// <summary>The replica has just found that it lost its storage, and a new one is about to take its place.</summary>
+    Rejoining = 4,
 }

@@ -77,6 +77,23 @@ public sealed class ChangedResultsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_changed_vote_in_a_transaction_of_two_groups_cannot_be_accepted()
+    {
+        await StartAsync(1, "groups = [ { id = 1, name = till, machine = till }, { id = 2, name = other, machine = till } ]");
+        await _client.Transactions.ExecuteAsync([Step(new PayIn(-7)), Step(new PayIn(7), group: 2)]);
+        await CheckedAsync(LogIndex.Zero);
+        await CrashIntoAsync(TillBuild.Stricter);
+        string reason = await HaltedAsync();
+        var entry = new LogIndex(ulong.Parse(reason.Split("for entry ")[1].Split(' ')[0], System.Globalization.CultureInfo.InvariantCulture));
+
+        await AssertRefusedAsync(Recovery.AcceptResultsAsync(entry, force: true), "only some of its groups");
+
+        Assert.Contains("cannot be accepted", reason, StringComparison.Ordinal);
+        await CrashIntoAsync(TillBuild.First);
+        await AssertAllHoldAsync(493);
+    }
+
+    [Fact]
     public async Task A_new_member_of_a_result_is_no_difference_under_an_old_or_a_new_leader()
     {
         await StartAsync(3);
@@ -268,8 +285,8 @@ public sealed class ChangedResultsTests : IAsyncLifetime
         await AssertAllHoldAsync(0);
     }
 
-    private static TransactionStep Step(TillCommand command) =>
-        TransactionStep.Do(TestCluster.FirstGroup, JsonSerializer.SerializeToUtf8Bytes(command, JsonPayload.Strict));
+    private static TransactionStep Step(TillCommand command, ulong group = 1) =>
+        TransactionStep.Do(new GroupId(group), JsonSerializer.SerializeToUtf8Bytes(command, JsonPayload.Strict));
 
     private async Task StartAsync(int nodes, string settings = "")
     {

@@ -21,6 +21,9 @@ public enum TillBuild
     /// <summary>Both of <see cref="Fixed"/> and <see cref="WithNote"/>.</summary>
     FixedWithNote,
 
+    /// <summary>As the first, but objects in a transaction where the first does not.</summary>
+    Stricter,
+
     /// <summary>Every result differs from that of the first.</summary>
     Reworded,
 }
@@ -46,7 +49,7 @@ internal static class Till
         : StateMachineRegistry.WithBuiltIns().Add("till", () => new Till<TillResult>(build, (accepted, _) => new(accepted, build == TillBuild.Reworded ? "ok" : "done")));
 }
 
-internal sealed class Till<TResult>(TillBuild build, Func<bool, long, TResult> resultOf) : StateMachine<TillCommand, TResult, int, long>
+internal sealed class Till<TResult>(TillBuild build, Func<bool, long, TResult> resultOf) : StateMachine<TillCommand, TResult, int, long>, ITransactional<TillCommand, TResult, int, long>
 {
     private long _balance;
 
@@ -61,6 +64,10 @@ internal sealed class Till<TResult>(TillBuild build, Func<bool, long, TResult> r
         _balance += !accepted ? 0 : command is PayIn ? command.Cents : -command.Cents;
         return resultOf(accepted, _balance);
     }
+
+    public StateMachine<TillCommand, TResult, int, long> Fork() => new Till<TResult>(build, resultOf) { _balance = _balance };
+
+    public string? ObjectionIn(TResult result) => build == TillBuild.Stricter ? "not any more" : null;
 
     public override long Query(int query) => _balance;
 

@@ -1,6 +1,8 @@
 using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
@@ -8,6 +10,41 @@ namespace ActorPhysics.Hosts.Tests.Deployments;
 public sealed class ReadinessTests
 {
     private const long Poison = 13;
+
+    [Theory]
+    [BothHosts]
+    public async Task A_node_is_not_ready_while_its_build_cannot_read_a_shard_of_the_backup(Host host)
+    {
+        await using HostCluster old = await new HostCluster(Host.Standalone, nodes: 1) { Machines = (_, machines) => new Build { Version = 2 }.AddTo(machines) }.StartAsync();
+        await old.UntilRegisteredAsync();
+        ActorPhysicsClient client = await old.ConnectAsync();
+        await new ControlClient(client).CreateSpaceAsync(new SpaceSettings { Name = "sums", Specification = "sum", Replicas = 1 });
+        (string file, string target) = (Path.Combine(old.Folder, "backup"), Path.Combine(old.Folder, "restored"));
+        await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output));
+        BackupFile.Restore(file, target);
+        string settings = string.Join('\n', (await File.ReadAllLinesAsync(BackupFile.SettingsIn(target)!)).Where(line => line.StartsWith("  cluster.", StringComparison.Ordinal)));
+
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, settings) { Machines = (_, machines) => new Build().AddTo(machines) }.StartAsync();
+
+        await HostCluster.UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Problems
+            .Any(problem => problem.Level == HealthLevel.Unhealthy && problem.Description.Contains("cannot be restored", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_node_that_has_lost_its_storage_is_not_ready_until_it_has_rejoined()
+    {
+        await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 3, new Build()).StartAsync();
+        await deployment.AddAsync(1);
+        await Task.WhenAll(deployment.Cluster.KillAsync(2), deployment.Cluster.WipeAsync(3));
+
+        // One other member can tell it of its loss, and cannot replace it alone.
+        await deployment.Cluster.StartAsync(3);
+        await HostCluster.UntilAsync(async () => (await deployment.ReplicaAsync(3)).Role == Wire.Requests.ReplicaRole.Retired);
+
+        Assert.Equal(HealthLevel.Unhealthy, (await deployment.HealthAsync(3)).Level);
+        await deployment.Cluster.StartAsync(2);
+        await deployment.UntilAsync(3, HealthLevel.Healthy);
+    }
 
     [Theory]
     [BothHosts]

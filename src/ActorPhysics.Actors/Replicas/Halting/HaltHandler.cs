@@ -97,7 +97,7 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
 
     private void ReviewDifference(Halt halt, Difference difference, QuarantineIndex orders)
     {
-        if (orders.AcceptsStateOf(settings.Self, halt.Entry))
+        if (!difference.SplitsTransaction && orders.AcceptsStateOf(settings.Self, halt.Entry))
         {
             engine.Results!.OnAccepted();
             _acceptedAt = orders.LastAcceptance.At;
@@ -170,7 +170,8 @@ internal sealed class HaltHandler(ReplicaActor replica, ReplicaEngine engine, Re
             { Difference: { IsOverruled: true } overruled } => $"halted until it has the group's state: {overruled.Description}.",
             { Difference: { } difference } => $"halted, because {difference.Description}. It takes the state from a replica that agrees with the log, if there is one. "
                 + "Otherwise roll the build back, and put the change behind a new machine version. "
-                + $"To keep the new results although callers may have been told the old ones, run `{_observer.AcceptCommand(difference.Entry)}`.",
+                + (difference.SplitsTransaction ? "The new results cannot be accepted, because a transaction would take effect in only some of its groups."
+                    : $"To keep the new results although callers may have been told the old ones, run `{_observer.AcceptCommand(difference.Entry)}`."),
             { Fault: { } fault } =>
                 $"halted at entry {halt.Entry.Value}. Restart with code that handles the command or, if every replica halted here, run `{command}`. {fault.Message}",
             _ => $"halted at entry {halt.Entry.Value}. Its quarantine was begun and not finished: run `{command}` again.",

@@ -84,6 +84,7 @@ internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, R
             [.. quarantines.QuarantinedIn(entry)])
         {
             DiffersAt = engine.Halt?.Difference?.Entry ?? LogIndex.Zero,
+            SplitsTransaction = engine.Halt?.Difference is { SplitsTransaction: true },
             Accepted = quarantines.LastAcceptance.At <= boundaries.Committed ? quarantines.LastAcceptance : default,
             IsLearner = engine.Configurations.Newest.Find(self) is { Role: MemberRole.Learner },
         };

@@ -24,6 +24,9 @@ internal sealed record Difference(LogIndex Entry, string Description)
     /// <summary>The entry failed half way, so the state cannot go on even if the difference is accepted.</summary>
     public bool IsHalfApplied { get; init; }
 
+    /// <summary>This group would take another side in a transaction than its other groups did, so no operator may accept the difference.</summary>
+    public bool SplitsTransaction { get; init; }
+
     /// <summary>The state is given up because an operator accepted that of another replica. The build is not at fault.</summary>
     public bool IsOverruled { get; init; }
 }

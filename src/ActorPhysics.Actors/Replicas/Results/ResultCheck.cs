@@ -42,7 +42,7 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
         if (LoggedDigests.TryFind(entry.Commands.Span, out LoggedDigests logged))
         {
             bool isAccepted = orders.AcceptsStateOf(self, at.Index);
-            if (Compare(state, logged, at.Index) is { } difference && !isAccepted)
+            if (Compare(state, logged, at.Index) is { } difference && (!isAccepted || difference.SplitsTransaction))
             {
                 Found?.Invoke(difference);
                 if (settings.Halts)
@@ -66,7 +66,11 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
         }
         catch (InvariantViolationException fault) when (fault.Invariant == InvariantNames.ResultsRepeat)
         {
-            var broken = new Difference(at.Index, $"this build commits a transaction in entry {at.Index.Value} with other results than its vote promised") { IsHalfApplied = true };
+            var broken = new Difference(at.Index, $"this build commits a transaction in entry {at.Index.Value} with other results than its vote promised")
+            {
+                IsHalfApplied = true,
+                SplitsTransaction = digester!.HasBrokenPromise,
+            };
             Found?.Invoke(broken);
             return broken;
         }
@@ -99,6 +103,19 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
         return after;
     }
 
+    private static bool HasVote(CommandEntry entry)
+    {
+        for (var reader = new CommandBatchReader(entry.Commands.Span); reader.TryRead(out CommandView command);)
+        {
+            if (command.Kind == CommandKind.Prepare)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     private Difference? Compare(ReplicatedState state, LoggedDigests logged, LogIndex carrier)
     {
         if (logged.Accepted is { IsNone: false } accepted)
@@ -126,8 +143,12 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
                     continue;
                 }
 
-                first ??= new Difference(
-                    theirs.Entry, $"this build gives other {what} for entry {theirs.Entry.Value} ({state.CommandTypesIn(entry.Commands.Span)}) than the log records");
+                bool splits = !new EntryDigest(own).HasOutcomesOf(theirs) && HasVote(entry);
+                if (first is null || (splits && !first.SplitsTransaction))
+                {
+                    string types = state.CommandTypesIn(entry.Commands.Span);
+                    first = new Difference(theirs.Entry, $"this build gives other {what} for entry {theirs.Entry.Value} ({types}) than the log records") { SplitsTransaction = splits };
+                }
             }
         }
 

@@ -51,6 +51,9 @@ internal readonly ref struct EntryDigest(ReadOnlySpan<byte> bytes)
         };
     }
 
+    /// <summary>Whether the statuses of the commands and the votes of the transactions are the same.</summary>
+    public bool HasOutcomesOf(EntryDigest other) => At(OutcomesAt) == other.At(OutcomesAt);
+
     /// <summary>Whether each member that both have holds the same values.</summary>
     public bool SharedMembersAgree(EntryDigest other)
     {

@@ -23,8 +23,12 @@ internal sealed class ResultDigester(JsonMemberNames? names)
     /// <summary>An operator has accepted whatever this entry results in.</summary>
     public bool IsAccepted { get; private set; }
 
+    /// <summary>The machine objected to a part that it had voted for, so the part cannot commit whole.</summary>
+    public bool HasBrokenPromise { get; set; }
+
     public void Begin(bool isAccepted)
     {
+        HasBrokenPromise = false;
         (_outcomes, _effects, _results, _hasOutcomes, IsAccepted) = (0, 0, 0, false, isAccepted);
         _members?.Clear();
     }

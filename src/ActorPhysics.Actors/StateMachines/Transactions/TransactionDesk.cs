@@ -275,7 +275,8 @@ internal sealed class TransactionDesk(
             || _digester?.IsExtensionOf(pair.First.Span, pair.Second.Span) == true);
 
         // The vote may have come with a snapshot of an earlier build.
-        Invariant.Require(isAsPromised || _digester is { IsAccepted: true }, _digester is null ? "TransactionAtomicity" : InvariantNames.ResultsRepeat, (part, complaint), static x =>
+        _digester?.HasBrokenPromise = complaint is not null;
+        Invariant.Require(isAsPromised || (complaint is null && _digester is { IsAccepted: true }), _digester is null ? "TransactionAtomicity" : InvariantNames.ResultsRepeat, (part, complaint), static x =>
             $"{x.part.Id} was prepared at {x.part.Place} and its commands result in something else when it commits, although nobody could change its keys: {x.complaint?.Detail}");
         return FinishedPart.Committed(part.Id, part.Key, time, part.Results);
     }
