@@ -37,7 +37,8 @@ public sealed class RemoteTlsSpecs
 
             stranger.Sys.ActorSelection($"akka.ssl.tcp://hosted@{nodes.Addresses[0]}/user/actorphysics").Tell(new Identify(1), stranger.TestActor);
 
-            Assert.IsType<Warning>(await stranger.FishForMessageAsync(message => message is ActorIdentity || $"{message}".Contains(cause, StringComparison.Ordinal), Patience));
+            // An identity without a subject comes from the stranger's own dead letters.
+            Assert.IsType<Warning>(await stranger.FishForMessageAsync(message => message is ActorIdentity { Subject: not null } || $"{message}".Contains(cause, StringComparison.Ordinal), Patience));
         }
     }
 

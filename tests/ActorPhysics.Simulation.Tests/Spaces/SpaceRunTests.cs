@@ -143,7 +143,7 @@ public sealed class SpaceRunTests
 
     [Fact]
     public void A_retry_that_follows_its_session_to_a_new_shard_is_not_judged_by_that_shards_log() =>
-        Assert.Contains("Split", RunClean([SpaceSwarm.DrawAssigned(7_303_645)]).Keys);
+        Assert.Contains("Split", RunClean([SpaceSwarm.DrawAssigned(7_303_649)]).Keys);
 
     [Fact]
     public void A_primary_may_use_a_smaller_set_and_hand_over_before_the_config_groups_commit_is_seen() =>
