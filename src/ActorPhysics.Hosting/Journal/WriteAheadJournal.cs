@@ -221,8 +221,11 @@ public sealed class WriteAheadJournal : IReadableJournal, IDisposable
         try
         {
             state = opening.Prepare(shelf, options);
-            shelf.Start(opening.NeedsNewSegment);
+
+            // Before the shelf begins: its attempt to set the reserve aside may fill the disk for a moment.
             book = PromiseBook.Open(disk, folder, state.Journal);
+            book.Reserve([]);
+            shelf.Start(opening.NeedsNewSegment);
             var counters = new JournalCounters();
             var writer = new LogWriter(state, options, queue, shelf, book, counters, logger);
             if (opening.NeedsNewSegment)
