@@ -18,23 +18,22 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     private readonly string?[] _folders;
     private readonly long _maxMemoryBytes;
     private readonly long _minFreeDiskBytes;
-    private readonly HeapMeter _heap;
+    private readonly IResourceMeter _meter;
     private readonly ILogger _logger;
     private readonly ITimer _timer;
     private volatile CapacityReading _reading = CapacityReading.Ample;
     private long _reservedBytes;
 
     /// <param name="folder">Where the node's data is; null when that is not on this machine.</param>
-    public CapacityMonitor(NodeOptions options, string? folder, ILogger logger)
+    public CapacityMonitor(NodeOptions options, string? folder, IResourceMeter meter, ILogger logger)
     {
         QuotaSettings quota = options.Quota;
         MaxStateBytes = quota.MaxStateBytes ?? long.MaxValue;
-        _maxMemoryBytes = quota.MaxMemoryBytes ?? (long)(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes * DefaultHeapShare);
+        _maxMemoryBytes = quota.MaxMemoryBytes ?? (long)(meter.MaxHeapBytes * DefaultHeapShare);
         _minFreeDiskBytes = quota.MinFreeDiskBytes ?? Math.Max(options.Journal.SegmentBytes, options.Journal.DiskReserveBytes);
         _folders = _minFreeDiskBytes == 0 ? [null] : [folder, options.Store.Dir];
-        _heap = new HeapMeter(_maxMemoryBytes);
-        _logger = logger;
-        _timer = TimeProvider.System.CreateTimer(_ => Measure(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        (_meter, _logger) = (meter, logger);
+        _timer = meter.Time.CreateTimer(_ => Measure(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public CapacityReading Reading => _reading;
@@ -45,7 +44,7 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
 
     public void ReserveDisk(long deltaBytes) => Interlocked.Add(ref _reservedBytes, deltaBytes);
 
-    public void Released(long bytes) => _heap.Released(bytes);
+    public void Released(long bytes) => _meter.Released(bytes);
 
     public void Dispose() => _timer.Dispose();
 
@@ -54,14 +53,14 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
         long pauseMs = MinPauseMs;
         try
         {
-            long live = _heap.MeasureLiveBytes(), free = _folders.Min(FreeDiskBytes), reserved = Interlocked.Read(ref _reservedBytes);
+            long live = _meter.MeasureLiveBytes(_maxMemoryBytes), free = _folders.Min(_meter.FreeDiskBytes), reserved = Interlocked.Read(ref _reservedBytes);
             long diskRoom = free - reserved - _minFreeDiskBytes;
             Publish(new CapacityReading(
                 live < _maxMemoryBytes ? null : $"the node uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {_maxMemoryBytes / Mebibyte} MiB",
                 diskRoom > 0 ? null : $"the disk has {free / Mebibyte} MiB free, snapshots need {reserved / Mebibyte} MiB, and quota.min-free-disk-bytes is {_minFreeDiskBytes / Mebibyte} MiB",
                 IsTight: live >= _maxMemoryBytes / 3 * 2 || diskRoom < _minFreeDiskBytes,
                 free));
-            pauseMs = Math.Clamp(Math.Min(_maxMemoryBytes - GC.GetTotalMemory(forceFullCollection: false), diskRoom) / FastestGrowthBytesPerMs, MinPauseMs, MaxPauseMs);
+            pauseMs = Math.Clamp(Math.Min(_maxMemoryBytes - _meter.HeapBytes, diskRoom) / FastestGrowthBytesPerMs, MinPauseMs, MaxPauseMs);
         }
         catch (OutOfMemoryException)
         {
@@ -82,19 +81,6 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
         else if (before is not null && now is null)
         {
             LogRoomAgain(_logger);
-        }
-    }
-
-    /// <summary>A disk that cannot be measured sets no limit.</summary>
-    private static long FreeDiskBytes(string? folder)
-    {
-        try
-        {
-            return folder is not null && new DriveInfo(Path.GetFullPath(folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : long.MaxValue;
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return long.MaxValue;
         }
     }
 

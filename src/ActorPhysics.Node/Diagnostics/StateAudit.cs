@@ -57,8 +57,8 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
             }
 
             _hashing++;
-            _worker ??= new BackgroundWorker($"{node.Options.OwnNode.Name}-digests");
-            _worker.Start(new BlockingJob(() => work(_stopping.Token), Finish), node.Loop);
+            IBackgroundWorker worker = node.Ports.DigestWorker ?? (_worker ??= new BackgroundWorker($"{node.Options.OwnNode.Name}-digests"));
+            worker.Start(new BlockingJob(() => work(_stopping.Token), Finish), node.Loop);
             return true;
         }
 

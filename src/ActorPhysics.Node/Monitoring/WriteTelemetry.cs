@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Text;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
@@ -13,7 +15,7 @@ namespace ActorPhysics.Hosting.Monitoring;
 /// Times commands from arrival to result, and continues a client's trace through the commit to the deliveries of its effects. While nobody listens,
 /// it times only a sample for the status. Used on the loop.
 /// </summary>
-internal sealed class WriteTelemetry(string node, Histogram<double>? commitDuration, IEffectCarrier carrier) : IEffectCarrier
+internal sealed class WriteTelemetry(string node, Histogram<double>? commitDuration, IEffectCarrier carrier, IEventLoop loop, IReplicaClock clock) : IEffectCarrier
 {
     private const int MaxTracesKept = 16 * 1024;
     private const string PlaceTag = "actorphysics.command";
@@ -24,14 +26,16 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
     private readonly Dictionary<CommandPlace, ActivityContext> _traces = [];
     private readonly Queue<CommandPlace> _oldestFirst = new();
 
+    private long NowMs => loop.Now.Microseconds / 1000;
+
     /// <summary>A replica has taken the command; <see cref="Applied"/> or <see cref="Refused"/> follows.</summary>
     public void Begin(RequestToken token, in ClientRequest request, GroupTraffic? traffic)
     {
-        GroupTraffic? sampled = traffic?.TrySample(Environment.TickCount64) == true ? traffic : null;
+        GroupTraffic? sampled = traffic?.TrySample(NowMs) == true ? traffic : null;
         bool isTraced = !request.TraceParent.IsEmpty && Telemetry.Source.HasListeners();
         if ((isTraced || sampled is not null || commitDuration is { Enabled: true }) && !_open.ContainsKey(token))
         {
-            _open.Add(token, new OpenWrite(Stopwatch.GetTimestamp(), isTraced ? StartCommitSpan(request) : null, sampled));
+            _open.Add(token, new OpenWrite(clock.Now, isTraced ? StartCommitSpan(request) : null, sampled));
         }
     }
 
@@ -42,8 +46,9 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
             return;
         }
 
-        commitDuration?.Record(Stopwatch.GetElapsedTime(write.Since).TotalSeconds);
-        write.Sampled?.Record(Stopwatch.GetElapsedTime(write.Since), Environment.TickCount64);
+        TimeSpan took = clock.Now.Since(write.Since);
+        commitDuration?.Record(took.TotalSeconds);
+        write.Sampled?.Record(took, NowMs);
         if (write.Span is { } span)
         {
             Remember(place, span.Context);
@@ -104,5 +109,5 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
         }
     }
 
-    private readonly record struct OpenWrite(long Since, Activity? Span, GroupTraffic? Sampled);
+    private readonly record struct OpenWrite(MonotonicTime Since, Activity? Span, GroupTraffic? Sampled);
 }

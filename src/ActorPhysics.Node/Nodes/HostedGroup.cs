@@ -145,6 +145,14 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public abstract void OnRoleChanged(GroupConfiguration configuration, RoleChanged change);
 
+    public virtual void OnConfigurationChanged(GroupConfiguration configuration)
+    {
+    }
+
+    public virtual void OnApplied(int entries)
+    {
+    }
+
     /// <summary>What an operator runs to quarantine an entry.</summary>
     public abstract string QuarantineCommand(LogIndex entry);
 

@@ -28,7 +28,7 @@ using ControlDesk = ActorPhysics.Actors.ControlPlane.ControlDesk;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>
-/// What a node does, in either host: it hosts replicas, serves requests and admin calls, reports to the config group, delivers effects and finishes
+/// What a node does, in every host: it hosts replicas, serves requests and admin calls, reports to the config group, delivers effects and finishes
 /// abandoned transactions. Used on the loop, once that runs. See docs/design/group-loops.md for who may touch a replica.
 /// </summary>
 internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
@@ -47,10 +47,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         (Options, Local, Machines, Ports) = (options, local, machines, ports);
         Catalog = new MachineCatalog(options, machines, ports.StoreFolder);
         StartupChecks.Run(options, Catalog, ports.Logger);
-        Clock = new NodeClock(ports.Time);
         Origins = new GroupOrigins(options, ports.Registry);
-        LogCache = new LogCache(options.Limits.LogCacheBytes, new PooledWorker());
-        Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Logger);
+        LogCache = new LogCache(options.Limits.LogCacheBytes, ports.Pool);
+        Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Resources, ports.Logger);
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
         Causal = new CausalSpaces(this);
@@ -79,8 +78,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
-        var carrier = new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
-        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier);
+        IEffectCarrier carrier = ports.Effects ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
+        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
         (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options));
         Admin = new AdminRequests(this, _recovery, _replacer);
@@ -119,9 +118,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public ReplicaRegistry Registry => Ports.Registry;
 
-    public IRandomSource Random { get; } = new SystemRandomSource();
+    public IRandomSource Random => Ports.Random;
 
-    public IReplicaClock Clock { get; }
+    public IReplicaClock Clock => Ports.Clock;
 
     public CapacityMonitor Capacity { get; }
 

@@ -1,14 +1,17 @@
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>What a host supplies to the <see cref="NodeCore"/>: scheduling, transport and storage.</summary>
+/// <summary>What a host supplies to the <see cref="NodeCore"/>: scheduling, transport and storage. The core reaches the world in no other way; the optional ports default to the real machine.</summary>
 /// <param name="Loop">The core lives on it. Other loops of the node share its thread, or are paused while it works.</param>
 /// <param name="ConfigLoop">The config actor's loop.</param>
 /// <param name="Worker">Runs blocking work.</param>
@@ -22,6 +25,21 @@ internal sealed record NodePorts(
     TimeProvider Time,
     ILogger Logger)
 {
+    public IRandomSource Random { get; init; } = new SystemRandomSource();
+
+    public IReplicaClock Clock { get; init; } = new NodeClock(Time);
+
+    /// <summary>Runs reads that must not wait behind <see cref="Worker"/>, in any order.</summary>
+    public IBackgroundWorker Pool { get; init; } = new PooledWorker();
+
+    /// <summary>Hashes states; null for a thread of the node's own.</summary>
+    public IBackgroundWorker? DigestWorker { get; init; }
+
+    public IResourceMeter Resources { get; init; } = new ResourceMeter();
+
+    /// <summary>Delivers effects; null for the registered and configured deliverers.</summary>
+    public IEffectCarrier? Effects { get; init; }
+
     /// <summary>Where the node's data lies; null if it is on a database server.</summary>
     public string? DataFolder { get; init; }
 

@@ -29,12 +29,7 @@ internal sealed class PeerInbox(ReplicaManager replicas, NodeMetrics metrics, Gr
 
             foreach (Unverified<LineMessage> claim in _decoded)
             {
-                // A full mailbox drops the message as a network would. The protocol resends what matters.
-                if (!claim.TryTrust((from, replicas), static (sent, on) => on.replicas.ActorOf(sent.Envelope.Group)!.ObjectionTo(sent, on.from), out LineMessage? message, out _)
-                    || !replicas.ActorOf(message.Envelope.Group)!.TryTell(new PeerMail(message, from), MailClass.Peer))
-                {
-                    metrics.MessageDropped();
-                }
+                TryDeliver(from, claim);
             }
 
             return null;
@@ -43,5 +38,18 @@ internal sealed class PeerInbox(ReplicaManager replicas, NodeMetrics metrics, Gr
         {
             _decoded.Clear();
         }
+    }
+
+    /// <summary>A full mailbox drops the message as a network would. The protocol resends what matters.</summary>
+    public bool TryDeliver(NodeId from, Unverified<LineMessage> claim)
+    {
+        if (claim.TryTrust((from, replicas), static (sent, on) => on.replicas.ActorOf(sent.Envelope.Group)!.ObjectionTo(sent, on.from), out LineMessage? message, out _)
+            && replicas.ActorOf(message.Envelope.Group)!.TryTell(new PeerMail(message, from), MailClass.Peer))
+        {
+            return true;
+        }
+
+        metrics.MessageDropped();
+        return false;
     }
 }

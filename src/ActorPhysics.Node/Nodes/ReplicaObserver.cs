@@ -43,12 +43,14 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     public void ConfigurationChanged(GroupConfiguration configuration)
     {
+        group.OnConfigurationChanged(configuration);
         NodeLog.Configuration(node.Logger, group.Name, configuration.ToString());
         node.Control?.ConfigurationChanged(Actor);
     }
 
     public void Applied(int entries, int commands)
     {
+        group.OnApplied(entries);
         group.Commands += commands;
         node.Metrics.Applied(group.Name, entries, commands);
         node.Control?.Applied(Actor);

@@ -2,8 +2,29 @@ using System.Diagnostics;
 
 namespace ActorPhysics.Hosting.Capacity;
 
-/// <summary>Measures the live objects of the process. Only a full collection tells them from garbage, so it starts one when the answer matters.</summary>
-internal sealed class HeapMeter(long quotaBytes)
+/// <summary>The port through which a node measures its memory and disks.</summary>
+internal interface IResourceMeter
+{
+    /// <summary>Its timers pace the measurements.</summary>
+    TimeProvider Time { get; }
+
+    /// <summary>What the heap may grow to.</summary>
+    long MaxHeapBytes { get; }
+
+    /// <summary>Garbage included.</summary>
+    long HeapBytes { get; }
+
+    long MeasureLiveBytes(long quotaBytes);
+
+    /// <summary><see cref="long.MaxValue"/> if the disk cannot be measured.</summary>
+    long FreeDiskBytes(string? folder);
+
+    /// <summary>A replica has let go of about this much memory. From any thread.</summary>
+    void Released(long bytes);
+}
+
+/// <summary>Measures this process and its disks. Only a full collection tells live objects from garbage, so it starts one when the answer matters.</summary>
+internal sealed class ResourceMeter : IResourceMeter
 {
     // Compacting stops every thread, so it is done only when little is left to move.
     private const long MaxCompactedBytes = 64 * 1024 * 1024;
@@ -18,14 +39,31 @@ internal sealed class HeapMeter(long quotaBytes)
     private long _releasedBytes;
     private long? _compactAfterIndex;
 
-    /// <summary>From any thread.</summary>
+    public TimeProvider Time => TimeProvider.System;
+
+    public long MaxHeapBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    public long HeapBytes => GC.GetTotalMemory(forceFullCollection: false);
+
     public void Released(long bytes) => Interlocked.Add(ref _releasedBytes, bytes);
 
-    public long MeasureLiveBytes()
+    public long FreeDiskBytes(string? folder)
+    {
+        try
+        {
+            return folder is not null && new DriveInfo(Path.GetFullPath(folder)) is { TotalSize: > 0 } drive ? drive.AvailableFreeSpace : long.MaxValue;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return long.MaxValue;
+        }
+    }
+
+    public long MeasureLiveBytes(long quotaBytes)
     {
         GCMemoryInfo blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking), background = GC.GetGCMemoryInfo(GCKind.Background);
         GCMemoryInfo full = blocking.Index > background.Index ? blocking : background;
-        long used = GC.GetTotalMemory(forceFullCollection: false);
+        long used = HeapBytes;
         long live = Math.Min(used, full.PromotedBytes);
         if (full.Index > _compactAfterIndex)
         {
