@@ -55,11 +55,7 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
     /// <summary>Handles a leader's request. The result is the id of the replica that takes the member's place.</summary>
     public void Accept(IOrderAsker asker, in ClientRequest request)
     {
-        if (!asker.IsNode)
-        {
-            asker.Answer(ResponseOutcome.NotAuthorized, "only nodes replace replicas");
-        }
-        else if (ReplaceReplicaOperation.TryRead(request.Operation, out ReplaceReplicaOperation replace))
+        if (ReplaceReplicaOperation.TryRead(request.Operation, out ReplaceReplicaOperation replace))
         {
             Replace(asker, request.Group, replace);
         }

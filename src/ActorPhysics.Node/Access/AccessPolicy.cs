@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
@@ -8,9 +9,14 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Access;
 
-/// <summary>What one client may ask for. A kind of request or command that is not listed here needs the admin role.</summary>
+/// <summary>Returns why a client may not send the request, or null.</summary>
+internal delegate string? AccessRule(AccessPolicy client, in ClientRequest request, string? group);
+
+/// <summary>What one client may ask for. A kind of command that is not listed here needs the admin role.</summary>
 internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants, GroupId configGroup)
 {
+    public const string NodesOnly = "only nodes send that";
+
     /// <summary>Null if no grants are configured, and every client may do everything.</summary>
     public static AccessPolicy? For(PeerCertificate client, NodeOptions options) => options.Access.Grants.IsDefaultOrEmpty
         ? null
@@ -18,29 +24,28 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
 
     public bool HasGrants => grants.Length > 0;
 
+    private GroupId ConfigGroup => configGroup;
+
     /// <summary>Returns why the request is refused, or null.</summary>
     /// <param name="group">The name of the request's group; null if this node does not host it.</param>
-    public string? Check(in ClientRequest request, string? group) => request.Kind switch
-    {
-        // A node that joins reports as a client. The handler checks that its certificate names that node.
-        RequestKind.NodeReport => null,
-        RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica or RequestKind.RetireGroup => "only nodes send that",
+    public string? Check(in ClientRequest request, string? group) => RequestTable.Of(request.Kind).Access(this, request, group);
 
-        // The handler checks the role that the operation needs in its space or group.
-        RequestKind.Causal or RequestKind.Byzantine => RequireAnywhere(AccessRole.Read),
+    public static AccessRule Anywhere(AccessRole role) => (policy, in _, _) => policy.RequireAnywhere(role);
 
-        // Every client needs these two to find leaders and shards.
-        RequestKind.Status => RequireAnywhere(AccessRole.Read),
-        RequestKind.Read when request.Group == configGroup => RequireAnywhere(AccessRole.Read),
-        RequestKind.Read => RequireInGroup(AccessRole.Read, group),
-        RequestKind.WeakWrite => RequireInGroup(AccessRole.Write, group),
-        RequestKind.WeakWriteQuery => RequireAnywhere(AccessRole.Write),
-        RequestKind.Command when CommandView.TryRead(request.Operation, out CommandView command, out _) =>
-            request.Group == configGroup ? CheckConfigCommand(command) : RequireInGroup(RoleFor(command.Kind), group),
-        RequestKind.History => RequireInGroup(AccessRole.Read, group),
-        RequestKind.TransferLeadership or RequestKind.ReadOutbox or RequestKind.Quarantine => RequireInGroup(AccessRole.Admin, group),
-        _ => Require(AccessRole.Admin),
-    };
+    public static AccessRule InGroup(AccessRole role) => (policy, in _, group) => policy.RequireInGroup(role, group);
+
+    public static AccessRule InCluster(AccessRole role) => (policy, in _, _) => policy.Require(role);
+
+    public static AccessRule NoRole => (_, in _, _) => NodesOnly;
+
+    /// <summary>Every client reads the config group, to find leaders and shards.</summary>
+    public static AccessRule ReadsGroup => (policy, in request, group) =>
+        request.Group == policy.ConfigGroup ? policy.RequireAnywhere(AccessRole.Read) : policy.RequireInGroup(AccessRole.Read, group);
+
+    public static AccessRule ByCommand => (policy, in request, group) =>
+        !CommandView.TryRead(request.Operation, out CommandView command, out _) ? policy.Require(AccessRole.Admin)
+        : request.Group == policy.ConfigGroup ? policy.CheckConfigCommand(command)
+        : policy.RequireInGroup(RoleFor(command.Kind), group);
 
     private static AccessRole RoleFor(CommandKind kind) => kind switch
     {
@@ -62,7 +67,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
             SplitShard split => Require(AccessRole.Admin, split.Space),
             MergeShards merge => Require(AccessRole.Admin, merge.Space),
             DrainNode or RemoveNode or BeginMove or CancelHandoff => Require(AccessRole.Admin),
-            _ => "only nodes send that",
+            _ => NodesOnly,
         },
         _ => Require(AccessRole.Admin),
     };

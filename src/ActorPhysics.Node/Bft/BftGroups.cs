@@ -30,17 +30,14 @@ internal sealed class BftGroups(NodeCore node)
         }
     }
 
-    public bool Handles(in ClientRequest request) => request.Kind == RequestKind.Byzantine
-        || (_groups.Count > 0 && request.Kind != RequestKind.Status && (request.Kind == RequestKind.Backup || _groups.ContainsKey(request.Group)));
+    /// <summary>Whether a request must go to <see cref="RefuseUnsigned"/> instead of its handler.</summary>
+    public bool Refuses(ByzantineRefusal refusal, GroupId group) =>
+        _groups.Count > 0 && refusal != ByzantineRefusal.Never && (refusal == ByzantineRefusal.IfClusterHasByzantineGroups || _groups.ContainsKey(group));
 
     public void Accept(Requester requester, in ClientRequest request, RequestToken token)
     {
         bool isByzantine = _groups.TryGetValue(request.Group, out HostedBftMember? member);
-        if (request.Kind != RequestKind.Byzantine)
-        {
-            RefuseUnsigned(requester, request, token);
-        }
-        else if (requester.Node != default)
+        if (requester.Node != default)
         {
             node.Router.Complete(token);
             if (member?.Driver?.Receive(requester.Node, request.Operation) != true)
@@ -108,7 +105,7 @@ internal sealed class BftGroups(NodeCore node)
             node.Router.Respond(token, reply is null ? ResponseOutcome.Unavailable : ResponseOutcome.Ok, reply is null ? "this member has no result" : "", result: reply);
     }
 
-    private void RefuseUnsigned(Requester requester, in ClientRequest request, RequestToken token)
+    public void RefuseUnsigned(Requester requester, in ClientRequest request, RequestToken token)
     {
         if (requester.Node != default && request.Kind == RequestKind.Command && CommandView.TryRead(request.Operation, out CommandView command, out _)
             && command.Kind is CommandKind.Probe or CommandKind.Finish)

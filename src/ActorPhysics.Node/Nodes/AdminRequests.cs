@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Replicas;
@@ -15,44 +16,60 @@ namespace ActorPhysics.Hosting.Nodes;
 internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, ReplicaReplacer replacer)
 {
     private readonly OrderDesk _orders = new(node.Options.Config.Group, node.Replicas.ActorOf, node.Replicas, NewCourier(node), () => node.Reporter, () => node.Control?.Reports);
+    private readonly ForcedRecovery _recovery = recovery;
+    private readonly ReplicaReplacer _replacer = replacer;
 
-    public static bool Handles(RequestKind kind) => OrderDesk.AreOfKind(kind) || kind is RequestKind.Backup or RequestKind.Causal
-        || kind is RequestKind.Status or RequestKind.DiscardReplica or RequestKind.RecoverGroup or RequestKind.GroupRecovered or RequestKind.ReplaceLostReplica;
+    public delegate void Handler(NodeCore node, PendingReply reply, in ClientRequest request);
 
-    public void Accept(Requester requester, in ClientRequest request, RequestToken token)
+    public delegate bool Decoder<T>(ReadOnlySpan<byte> operation, [MaybeNullWhen(false)] out T decoded);
+
+    public static RequestHandler ToNode(Handler handle) => (node, requester, in request, token) => handle(node, new PendingReply(node.Router, requester, request.Group, token), request);
+
+    /// <summary>Refuses an operation that cannot be decoded.</summary>
+    public static RequestHandler ToNode<T>(Decoder<T> decode, Action<NodeCore, PendingReply, T> handle) => ToNode((node, reply, in request) =>
     {
-        var reply = new PendingReply(node.Router, requester, token);
-        switch (request.Kind)
+        if (decode(request.Operation, out T? decoded))
         {
-            case RequestKind.Status when StatusOperation.TryRead(request.Operation, out StatusOperation status):
-                node.Status.Answer(requester, request.Group, status, encoded => reply.Answer(encoded.Span));
-                break;
-            case RequestKind.DiscardReplica when DiscardReplicaOperation.TryRead(request.Operation, out DiscardReplicaOperation discard):
-                node.Replicas.Discard(request.Group, discard.Replica, reply.Answer);
-                break;
-            case RequestKind.RecoverGroup when RecoverGroupOperation.TryRead(request.Operation, out RecoverGroupOperation recover):
-                recovery.Recover(request.Group, recover, reply.Answer);
-                break;
-            case RequestKind.GroupRecovered when RecoveryCodec.TryDecode(request.Operation, out GroupRecovery? recovered) && recovered.Group == request.Group:
-                recovery.Learn(recovered, reply.Answer);
-                break;
-            case RequestKind.NodeReport when !reply.IsNode && NodeReportCodec.TryDecode(request.Operation, out var report, out _)
-                && requester.MaySpeakFor(report.Node) && node.Directory.IsDuplicate(report.Node, report.Address):
-                reply.Answer(ResponseOutcome.Refused, $"duplicate node id: {report.Node} runs at {node.Directory.TextOf(report.Node)}");
-                break;
-            case RequestKind.ReplaceLostReplica:
-                replacer.Accept(reply, request);
-                break;
-            case RequestKind.Causal:
-                node.Causal.Requests.Accept(requester, request, token);
-                break;
-            case RequestKind.Backup:
-                node.Backups.Accept(reply, request);
-                break;
-            default:
-                _orders.Accept(reply, request);
-                break;
+            handle(node, reply, decoded);
         }
+        else
+        {
+            reply.AnswerMalformed();
+        }
+    });
+
+    public static void AnswerStatus(NodeCore node, PendingReply reply, StatusOperation status) =>
+        node.Status.Answer(reply.Requester, reply.Group, status, encoded => reply.Answer(encoded.Span));
+
+    public static void TakeOrder(NodeCore node, PendingReply reply, in ClientRequest request) => node.Admin._orders.Accept(reply, request);
+
+    public static void Discard(NodeCore node, PendingReply reply, DiscardReplicaOperation discard) => node.Replicas.Discard(reply.Group, discard.Replica, reply.Answer);
+
+    public static void ReplaceLost(NodeCore node, PendingReply reply, in ClientRequest request) => node.Admin._replacer.Accept(reply, request);
+
+    public static void Recover(NodeCore node, PendingReply reply, RecoverGroupOperation recover) => node.Admin._recovery.Recover(reply.Group, recover, reply.Answer);
+
+    public static void LearnRecovery(NodeCore node, PendingReply reply, in ClientRequest request)
+    {
+        if (RecoveryCodec.TryDecode(request.Operation, out GroupRecovery? recovered) && recovered.Group == request.Group)
+        {
+            node.Admin._recovery.Learn(recovered, reply.Answer);
+        }
+        else
+        {
+            reply.AnswerMalformed();
+        }
+    }
+
+    public static void TakeReport(NodeCore node, PendingReply reply, in ClientRequest request)
+    {
+        if (!reply.IsNode && NodeReportCodec.TryDecode(request.Operation, out var report, out _) && reply.MaySpeakFor(report.Node) && node.Directory.IsDuplicate(report.Node, report.Address))
+        {
+            reply.Answer(ResponseOutcome.Refused, $"duplicate node id: {report.Node} runs at {node.Directory.TextOf(report.Node)}");
+            return;
+        }
+
+        TakeOrder(node, reply, request);
     }
 
     private static HandoffCourier NewCourier(NodeCore node)
@@ -63,8 +80,12 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         return new HandoffCourier(node.Loop, node.Requests, node.Id, bounds, group => node.Replicas.ActorOf(group)?.Ownership);
     }
 
-    private sealed class PendingReply(RequestRouter router, Requester requester, RequestToken token) : IOrderAsker
+    public sealed class PendingReply(RequestRouter router, Requester requester, GroupId group, RequestToken token) : IOrderAsker
     {
+        public Requester Requester => requester;
+
+        public GroupId Group => group;
+
         public bool IsNode => requester.Node != default;
 
         public bool MaySpeakFor(NodeId node) => requester.MaySpeakFor(node);
@@ -76,6 +97,8 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         public void Answer(HostingAnswer answer) => Answer(answer.Outcome, answer.Detail);
 
         public void Answer(HostingAnswer answer, RecoveryPlan? plan) => router.Respond(token, answer.Outcome, answer.Detail, result: plan?.Encode());
+
+        public void AnswerMalformed() => Answer(ResponseOutcome.BadRequest, "the order is malformed, or of a later version");
 
         public void AnswerNotLeader(LeaderHint leader) => router.Respond(token, ResponseOutcome.NotLeader, "this replica does not lead", leader);
     }

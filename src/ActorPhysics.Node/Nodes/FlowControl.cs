@@ -1,7 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
@@ -68,8 +67,9 @@ internal sealed class FlowControl(NodeCore node, IRequestRunner runner) : ILoopW
     /// <summary>False if the request may run now. Otherwise it is run or refused later.</summary>
     public bool TryHold(Requester requester, in ClientRequest request, RequestToken token)
     {
-        bool isRead = IsRead(request);
-        if (requester.Flow is not { } flow || !(isRead || request is { Kind: RequestKind.Command, Operation.Length: >= LargeBytes }))
+        RequestRow row = RequestTable.Of(request.Kind);
+        bool isRead = row.IsRead?.Invoke(request.Operation) == true;
+        if (requester.Flow is not { } flow || !(isRead || (row.WaitsIfLarge && request.Operation.Length >= LargeBytes)))
         {
             return false;
         }
@@ -192,9 +192,6 @@ internal sealed class FlowControl(NodeCore node, IRequestRunner runner) : ILoopW
         RunSoon();
         KeepTicking();
     }
-
-    private static bool IsRead(in ClientRequest request) =>
-        request.Kind is RequestKind.Read or RequestKind.ReadOutbox || (request.Kind == RequestKind.Causal && CausalRequests.IsRead(request.Operation));
 
     private static long CostOf(HeldRequest held) => held.Copy.WrittenCount + OverheadBytes;
 

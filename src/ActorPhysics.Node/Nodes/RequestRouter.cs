@@ -5,6 +5,7 @@ using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
@@ -50,7 +51,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         {
             RefuseAsOverloaded(token, "too many requests of this connection are under way");
         }
-        else if (requester.Access?.Check(request, node.Replicas.Find(request.Group)?.Name) is { } denial)
+        else if (DenialOf(requester, request) is { } denial)
         {
             node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
             Respond(token, ResponseOutcome.NotAuthorized, denial);
@@ -85,16 +86,27 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
     }
 
+    private string? DenialOf(Requester requester, in ClientRequest request) => RequestTable.Of(request.Kind).NodesOnly && requester.Node == default
+        ? AccessPolicy.NodesOnly
+        : requester.Access?.Check(request, node.Replicas.Find(request.Group)?.Name);
+
     private void Run(Requester requester, in ClientRequest request, RequestToken token)
     {
         if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop } group)
         {
             Forward(group, loop, request, token, isNode: requester.Node != default);
+            return;
+        }
+
+        node.Loops?.Pause();
+        RequestRow row = RequestTable.Of(request.Kind);
+        if (node.Byzantine.Refuses(row.Refused, request.Group))
+        {
+            node.Byzantine.RefuseUnsigned(requester, request, token);
         }
         else
         {
-            node.Loops?.Pause();
-            Dispatch(requester, request, token);
+            row.Handle(node, requester, request, token);
         }
     }
 
@@ -132,30 +144,6 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         node.Writes.Refused(token, refusal.Outcome);
         Refuse(token, refusal);
     });
-
-    private void Dispatch(Requester requester, in ClientRequest request, RequestToken token)
-    {
-        if (node.Byzantine.Handles(request))
-        {
-            node.Byzantine.Accept(requester, request, token);
-        }
-        else if (AdminRequests.Handles(request.Kind))
-        {
-            node.Admin.Accept(requester, request, token);
-        }
-        else if (request.Kind == RequestKind.WeakWriteQuery)
-        {
-            node.Levels.QueryWeakWrite(request.Operation, token);
-        }
-        else if (Offer(requester, request, token) is { } refusal)
-        {
-            Refuse(token, refusal);
-        }
-        else if (request.Kind == RequestKind.Command)
-        {
-            node.Writes.Begin(token, request, node.Replicas.Find(request.Group)?.Traffic);
-        }
-    }
 
     /// <summary>Ends a request. Returns who waits for the response, or null if it has left.</summary>
     public Requester? Complete(RequestToken request, int answerBytes = 0)
@@ -274,8 +262,58 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
     }
 
-    /// <returns>Null if the replica took the request.</returns>
-    private RequestRefusal? Offer(Requester requester, in ClientRequest request, RequestToken token)
+    /// <summary>Refuses a request whose replica does not run here, or whose causal token is bad.</summary>
+    public static RequestHandler ToReplica(ReplicaHandler handle) => (node, requester, in request, token) =>
+    {
+        if (node.Router.TryHandle(requester, request, token, handle) is { } refusal)
+        {
+            node.Router.Refuse(token, refusal);
+        }
+        else if (request.Kind == RequestKind.Command)
+        {
+            node.Writes.Begin(token, request, node.Replicas.Find(request.Group)?.Traffic);
+        }
+    };
+
+    public static RequestRefusal? Offer(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token) =>
+        group.Node.Router._requests.Offer(group.Actor!, request, token, isNode: requester.Node != default);
+
+    public static RequestRefusal? AnswerHistory(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token)
+    {
+        ReplicaActor replica = group.Actor!;
+        if (ReplicaHistory.DecodeQuery(request.Operation) is not { } entry)
+        {
+            return Offer(group, requester, request, token);
+        }
+
+        if (replica.Engine.Log.NeedsLoad(entry))
+        {
+            replica.Pager!.AnswerHistory(token, entry);
+            return null;
+        }
+
+        group.Node.Router.Respond(token, ResponseOutcome.Ok, "", result: replica.EncodeHistory(entry));
+        return null;
+    }
+
+    public static RequestRefusal? AnswerOutbox(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token)
+    {
+        ReplicaActor replica = group.Actor!;
+        if (!OutboxCodec.TryDecodeQuery(request.Operation, out int limit))
+        {
+            return Offer(group, requester, request, token);
+        }
+
+        if (requester.ReadsOutboxFromLeader && replica.Role != LineRole.Leader)
+        {
+            return ReplicaRequests.LeaderKnownTo(replica);
+        }
+
+        group.Replies.Served(token, QueryOutcome.Answered, OutboxPage.Of(replica.Outbox, limit).Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
+        return null;
+    }
+
+    private RequestRefusal? TryHandle(Requester requester, in ClientRequest request, RequestToken token, ReplicaHandler handle)
     {
         if (node.Replicas.Find(request.Group) is not { } group)
         {
@@ -293,35 +331,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
 
         group.Traffic.Reads += request.Kind == RequestKind.Read ? 1u : 0;
-        if (request.Kind == RequestKind.History && ReplicaHistory.DecodeQuery(request.Operation) is { } entry)
-        {
-            if (replica.Engine.Log.NeedsLoad(entry))
-            {
-                replica.Pager!.AnswerHistory(token, entry);
-                return null;
-            }
-
-            Respond(token, ResponseOutcome.Ok, "", result: replica.EncodeHistory(entry));
-            return null;
-        }
-
-        if (node.Levels.TryTake(replica, request, token, out RequestRefusal? refusal))
-        {
-            return refusal;
-        }
-
-        if (request.Kind != RequestKind.ReadOutbox || !OutboxCodec.TryDecodeQuery(request.Operation, out int limit))
-        {
-            return _requests.Offer(replica, request, token, isNode: requester.Node != default);
-        }
-
-        if (requester.ReadsOutboxFromLeader && replica.Role != LineRole.Leader)
-        {
-            return ReplicaRequests.LeaderKnownTo(replica);
-        }
-
-        group.Replies.Served(token, QueryOutcome.Answered, OutboxPage.Of(replica.Outbox, limit).Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
-        return null;
+        return node.Levels.TryTake(replica, request, token, out RequestRefusal? refusal) ? refusal : handle(group, requester, request, token);
     }
 
     private void Refuse(RequestToken request, RequestRefusal refusal)

@@ -16,7 +16,7 @@ internal static class BftRefusals
     public const string Space = "a space cannot be Byzantine: the crash-tolerant config group places and moves its shards. Name a group with its members and keys in the settings";
     public const string CausalSession = "a Byzantine group takes no part in causal sessions, whose reads would trust a single node: use the strong level";
 
-    /// <summary>Null for a request that the group serves once it is signed.</summary>
+    /// <summary>Null for a request that the group serves once it is signed. Leave a new kind to the last reason: older members sign that one for it.</summary>
     public static string? Of(in ClientRequest request) => request.Kind switch
     {
         RequestKind.Command => !CommandView.TryRead(request.Operation, out CommandView command, out string? malformed) ? malformed : Of(command),

@@ -56,9 +56,8 @@ public readonly ref struct ClientRequest
                 case Fields.PatienceMs:
                     patienceMs = reader.UInt32();
                     break;
-                case (int)RequestKind.ReplaceLostReplica or (int)RequestKind.Backup or (int)RequestKind.Causal or (int)RequestKind.Byzantine:
-                case >= (int)RequestKind.Command and <= (int)RequestKind.WeakWriteQuery:
-                case (int)RequestKind.History:
+                case (int)RequestKind.Command or (int)RequestKind.Read:
+                case > 0 when Enum.IsDefined((RequestKind)field):
                     kind = (RequestKind)field;
                     operation = reader.Bytes();
                     break;

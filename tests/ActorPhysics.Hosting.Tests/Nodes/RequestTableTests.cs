@@ -58,6 +58,31 @@ public sealed class RequestTableTests
     };
 
     [Fact]
+    public void Every_kind_has_a_row() => Assert.All(Enum.GetValues<RequestKind>(), kind => Assert.Equal(kind, RequestTable.Of(kind).Kind));
+
+    [Fact]
+    public void Every_kind_is_read_from_the_wire_as_itself() => Assert.All(Enum.GetValues<RequestKind>(), kind =>
+    {
+        Assert.True(ClientRequest.TryRead(ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(new ClientRequest { Kind = kind, Operation = Put }), out ClientRequest read));
+        Assert.Equal(kind, read.Kind);
+    });
+
+    [Fact]
+    public void Flow_control_holds_large_commands_and_repeats_only_reads()
+    {
+        Assert.Equal([RequestKind.Command], KindsWhere(row => row.WaitsIfLarge));
+        Assert.Equal([RequestKind.Read, RequestKind.ReadOutbox], KindsWhere(row => row.IsRead?.Invoke(Put) == true));
+        Assert.Equal([RequestKind.Read, RequestKind.ReadOutbox, RequestKind.Causal], KindsWhere(row => row.IsRead is not null));
+    }
+
+    [Fact]
+    public void A_Byzantine_group_answers_only_status_and_signed_requests_and_prevents_backups()
+    {
+        Assert.Equal([RequestKind.Status, RequestKind.Byzantine], KindsWhere(row => row.Refused == ByzantineRefusal.Never));
+        Assert.Equal([RequestKind.Backup], KindsWhere(row => row.Refused == ByzantineRefusal.IfClusterHasByzantineGroups));
+    }
+
+    [Fact]
     public async Task Each_kind_is_open_to_its_roles_and_to_no_others()
     {
         await using TestCluster cluster = await StartAsync();
@@ -111,6 +136,8 @@ public sealed class RequestTableTests
             }
         }
     }
+
+    private static RequestKind[] KindsWhere(Func<RequestRow, bool> matches) => [.. Enum.GetValues<RequestKind>().Where(kind => matches(RequestTable.Of(kind)))];
 
     private static async Task<TestCluster> StartAsync()
     {
