@@ -7,6 +7,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Crdts;
 using Akka.Event;
 using static ActorPhysics.Hosts.Tests.HostCluster;
@@ -64,6 +65,7 @@ public sealed class CausalSpaceTests
         await UntilAsync(async () => await Record.ExceptionAsync(() => LikesAsync(alone)) is RequestRefusedException);
         await IsRefusedAsync("n3 was removed", alone.UpdateAsync(CrdtUpdate.Increment("likes", 1000)));
         Assert.Equal(101, await LikesAsync(carts));
+        Assert.DoesNotContain(Health.OfNode(await cluster.StatusAsync(3)).Problems, problem => problem.Description.Contains("was removed", StringComparison.Ordinal));
 
         // What it lacks is trimmed, so it gets the state; the others get the update that only it had.
         Assert.True((await control.AddCausalMemberAsync(Space, Third)).IsSo);
@@ -111,6 +113,8 @@ public sealed class CausalSpaceTests
         await carts.UpdateAsync(CrdtUpdate.Put("a", new byte[500_000]));
         await carts.UpdateAsync(CrdtUpdate.Put("b", new byte[600_000]));
         await UntilAsync(async () => (await TryGrowAsync())?.Message.Contains("quota.max-state-bytes", StringComparison.Ordinal) == true);
+        Assert.Contains(Health.OfNode(await cluster.StatusAsync(1)).Problems, problem =>
+            problem.Level == HealthLevel.Degraded && problem.Description.StartsWith("space 'carts' on n1 has reached a quota", StringComparison.Ordinal));
 
         await carts.UpdateAsync(CrdtUpdate.Delete("a"));
         await UntilAsync(async () => await TryGrowAsync() is null);

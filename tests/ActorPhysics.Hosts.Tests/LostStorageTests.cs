@@ -4,6 +4,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Escrow;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 using Microsoft.Data.Sqlite;
@@ -128,6 +129,27 @@ public sealed class LostStorageTests
         CausalReplicaStatus replica = null!;
         await UntilAsync(async () => (replica = (await sales.StatusAsync()).Replicas[0]) is { Origin: not 0 } || replica.Problem.Contains("stopped", StringComparison.Ordinal));
         Assert.Contains("the only replica is damaged", replica.Problem, StringComparison.Ordinal);
+        Assert.Contains(Health.OfNode(await cluster.StatusAsync(1)).Problems, problem =>
+            problem.Level == HealthLevel.Unhealthy && problem.Description.StartsWith("space 'sales' on n1 is stopped: the only replica is damaged", StringComparison.Ordinal));
+        Assert.Contains("the only replica is damaged", (await cluster.RunAsync("health")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_causal_replica_keeps_its_node_unready_while_the_database_refuses_it_and_then_returns()
+    {
+        const string Settings = "node.restart-pause = 50 ms, spaces = [{ name = sales, mode = causal, replicas = 1 }]";
+        await using HostCluster cluster = await new HostCluster(Host.Akka, nodes: 1, Settings).StartAsync();
+        var sales = new CausalSpaceClient(await cluster.ConnectAsync(), "sales");
+        await sales.UpdateAsync(CrdtUpdate.Increment("sold", 5));
+        await QueryAsync(cluster, 1, $"CREATE TRIGGER outage BEFORE INSERT ON actorphysics_journal WHEN NEW.persistence_id LIKE '{SalesStream}' BEGIN SELECT RAISE(ABORT, 'down'); END; SELECT 1");
+
+        await Assert.ThrowsAnyAsync<RequestException>(() => sales.UpdateAsync(CrdtUpdate.Increment("sold", 100)).AsTask());
+        Assert.Contains(Health.OfNode(await cluster.StatusAsync(1)).Problems, problem => problem is { Level: HealthLevel.Unhealthy, Description: var text } && text.StartsWith("space 'sales'", StringComparison.Ordinal));
+
+        await QueryAsync(cluster, 1, "DROP TRIGGER outage; SELECT 1");
+        await UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Level == HealthLevel.Healthy);
+        await sales.UpdateAsync(CrdtUpdate.Increment("sold"));
+        Assert.Equal(6, (await sales.ReadAsync(new CrdtQuery("sold"))).Result.Number);
     }
 
     [Theory]
@@ -223,6 +245,7 @@ public sealed class LostStorageTests
 
         Assert.Contains("journal.kind is memory", status.Replicas[1].Problem, StringComparison.Ordinal);
         Assert.Equal(0, status.Replicas[0].StableEvents);
+        await UntilAsync(async () => (await cluster.RunAsync("health")).Output.Contains("space 'carts' on n2 is stopped", StringComparison.Ordinal));
     }
 
     private static async Task RestartAsync(HostCluster cluster, int node)

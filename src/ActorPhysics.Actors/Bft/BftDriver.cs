@@ -11,7 +11,7 @@ using ActorPhysics.Wire.Bft;
 namespace ActorPhysics.Actors.Bft;
 
 /// <summary>Where a <see cref="BftDriver"/> runs: a node or the simulator.</summary>
-internal interface IBftHost
+internal interface IBftHost : IDriverHost
 {
     LogTime WallTime { get; }
 
@@ -25,12 +25,6 @@ internal interface IBftHost
     void Send(NodeId peer, byte[] message);
 
     void Applied(CommittedBlock entry, int commands);
-
-    /// <summary>Callable from any thread.</summary>
-    void Warn(string problem);
-
-    /// <summary>The driver has stopped.</summary>
-    void Failed(Exception fault);
 }
 
 internal sealed record BftPorts(IEventLoop Loop, IBackgroundWorker Worker, IJournal Journal, ISnapshotStore Snapshots, IBftHost Host)
@@ -40,7 +34,7 @@ internal sealed record BftPorts(IEventLoop Loop, IBackgroundWorker Worker, IJour
 }
 
 /// <summary>Runs a <see cref="BftReplica"/>: its timer, writes, messages and state machine. It touches the journal only in turns of its own loop.</summary>
-internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILoopWork
+internal sealed class BftDriver : StepperDriver
 {
     private const int MaxHeldEffects = 4096;
     private const int MaxSnapshotsInProgress = 2;
@@ -57,19 +51,17 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     private readonly Queue<(BftEffect Effect, JournalSequence After)> _held = new();
     private readonly Queue<BlockExecutor> _downloaded = new();
     private JournalSequence _lastUrgent;
-    private JournalFault? _outcome;
     private string? _reportedBar;
     private int _snapshotsInProgress;
     private ulong _trimmed;
     private bool _isStopping;
     private bool _hasBegun;
     private bool _hasTicked;
-    private bool _isScheduled;
-    private bool _isStopped;
 
     /// <summary>Recovers the member into an empty <paramref name="state"/>. Blocks.</summary>
     /// <exception cref="InvalidDataException">The stored data does not fit the settings.</exception>
     public BftDriver(MemberState state, StateMachineDefinition machine, BftPorts ports)
+        : base(ports.Loop, ports.Host)
     {
         var stream = new JournalStreamId(state.Group.Id, GroupFounding.ReplicaOn(state.Self));
         (_state, _ports, _journal, _replies) = (state, ports, new BftJournal(stream, ports.Journal), new PendingReplies(state));
@@ -86,8 +78,8 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
 
     public BlockExecutor Executor { get; private set; }
 
-    /// <summary>Why the journal takes nothing at present; null if it does.</summary>
-    public string? Stall { get; private set; }
+    /// <summary>Why the last snapshot was refused as one that would not restore; null if it was saved.</summary>
+    public string? SnapshotRefusal { get; private set; }
 
     /// <summary>Why the member takes no part, and what to do; null if it is not barred.</summary>
     public string? Bar => !_state.IsBarred ? null
@@ -112,13 +104,11 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     /// <summary>Inputs are dropped while the disk or the machine is far behind, which bounds memory.</summary>
     private bool IsBusy => _isStopping || Stall is not null || _held.Count + _state.Effects.Count > MaxHeldEffects || _journal.UnwrittenBytes > _state.Options.MaxPoolBytes;
 
-    public void Start() => TimerFired(default, 0);
-
-    public void Stop()
+    public override void Stop()
     {
-        if (!_isStopped)
+        if (!IsStopped)
         {
-            _isStopped = true;
+            base.Stop();
             _replies.GiveUp();
         }
     }
@@ -163,7 +153,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     /// <param name="answer">Called once if the request is accepted: with the signed reply, or with null if there will be none.</param>
     public RequestAdmission Submit(SignedRequest request, Action<byte[]?> answer)
     {
-        RequestAdmission admission = IsBusy || _isStopped ? RequestAdmission.Full : Replica.Submit(request, _ports.Host.WallTime);
+        RequestAdmission admission = IsBusy || IsStopped ? RequestAdmission.Full : Replica.Submit(request, _ports.Host.WallTime);
         if (admission == RequestAdmission.Accepted)
         {
             Step(() => _replies.Await(request.Digest, answer));
@@ -189,9 +179,9 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         return true;
     }
 
-    public void TimerFired(TimerHandle timer, ulong tag) => Step(() =>
+    public override void TimerFired(TimerHandle timer, ulong tag) => Step(() =>
     {
-        _ports.Loop.SetTimer(_ports.Loop.Now + _state.Options.Tick, this, tag);
+        Loop.SetTimer(Loop.Now + _state.Options.Tick, this, tag);
         _hasTicked = true;
         if (Bar != _reportedBar && (_reportedBar = Bar) is { } bar)
         {
@@ -207,7 +197,18 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
     });
 
     /// <param name="then">Runs on the loop, with whether the work succeeded. A failure is logged.</param>
-    public void RunBlocking(Action work, Action<bool>? then = null) => _ports.Worker.Start(new Job(this, work, then), _ports.Loop);
+    public void RunBlocking(Action work, Action<bool>? then = null) => _ports.Worker.Start(
+        new BlockingJob(work, fault =>
+        {
+            if (fault is not null)
+            {
+                SnapshotRefusal = fault is UnrestorableStateException ? fault.Message : SnapshotRefusal;
+                _ports.Host.Warn(fault.Message);
+            }
+
+            Step(() => then?.Invoke(fault is null));
+        }),
+        Loop);
 
     /// <summary>Sends without waiting for the journal.</summary>
     public void SendNow(BftMessage message, NodeId to)
@@ -231,38 +232,54 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
         }
     }
 
-    void IRunnable.Run()
+    protected override void Appended()
     {
-        _isScheduled = false;
-        Guard(Turn);
-    }
-
-    void IJournalCallback.Durable(PersistTicket ticket)
-    {
-        _outcome = null;
-        _ports.Loop.Post(this);
-    }
-
-    void IJournalCallback.Failed(PersistTicket ticket, JournalFault fault)
-    {
-        _outcome = fault;
-        _ports.Loop.Post(this);
-    }
-
-    void ILoopWork.RunOnLoop() => Step(() =>
-    {
-        Stall = _outcome is { IsRecoverable: false } ? throw new JournalFaultException(_outcome) : _outcome?.Detail;
-        _journal.Appended(isDurable: Stall is null);
-        if (Stall is not null)
+        if (TakeOutcome())
         {
-            _ports.Host.Warn(Stall);
+            _journal.Appended();
+            if (!_hasBegun)
+            {
+                _hasBegun = true;
+                _ports.Host.Began();
+            }
         }
-        else if (!_hasBegun)
+    }
+
+    protected override void Turn()
+    {
+        Replica.Flush(_ports.Host.WallTime);
+        while (_state.Effects.TryDequeue(out BftEffect? effect))
         {
-            _hasBegun = true;
-            _ports.Host.Began();
+            if (effect is BftEffect.Store store)
+            {
+                _journal.Add(store.Record);
+                _lastUrgent = store.IsUrgent ? _journal.Last : _lastUrgent;
+            }
+            else
+            {
+                _held.Enqueue((effect, _lastUrgent));
+            }
         }
-    });
+
+        if (!IsAppending && _journal.Last > _journal.Durable && (_hasTicked || (Stall is null && _lastUrgent > _journal.Durable)))
+        {
+            _journal.Write(BeginAppend());
+        }
+
+        _hasTicked = false;
+        long limit = Executor.LogBytes + ApplyBytesPerTurn;
+        while (_held.TryPeek(out var next) && next.After <= _journal.Durable && (next.Effect is not BftEffect.Apply || _snapshotsInProgress < MaxSnapshotsInProgress))
+        {
+            Run(_held.Dequeue().Effect);
+            if (Executor.LogBytes >= limit || _state.Effects.Count > 0)
+            {
+                Schedule();
+                return;
+            }
+        }
+
+        HasCaughtUp |= Replica.CatchUp is { HasHeardQuorum: true, IsBehind: false } && Executor.State.Applied.Index.Value >= _state.Committed;
+    }
 
     private BlockExecutor? Recover()
     {
@@ -320,73 +337,6 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
             _ports.Host.Warn($"this build cannot read the snapshot of the last stop, and applies the blocks again. {refusal.Message}");
             return null;
         }
-    }
-
-    private void Step(Action input)
-    {
-        Guard(input);
-        Schedule();
-    }
-
-    private void Schedule()
-    {
-        if (!_isScheduled && !_isStopped)
-        {
-            _isScheduled = true;
-            _ports.Loop.Schedule(this);
-        }
-    }
-
-    private void Guard(Action work)
-    {
-        try
-        {
-            if (!_isStopped)
-            {
-                work();
-            }
-        }
-        catch (Exception fault)
-        {
-            Stop();
-            _ports.Host.Failed(fault);
-        }
-    }
-
-    private void Turn()
-    {
-        Replica.Flush(_ports.Host.WallTime);
-        while (_state.Effects.TryDequeue(out BftEffect? effect))
-        {
-            if (effect is BftEffect.Store store)
-            {
-                _journal.Add(store.Record);
-                _lastUrgent = store.IsUrgent ? _journal.Last : _lastUrgent;
-            }
-            else
-            {
-                _held.Enqueue((effect, _lastUrgent));
-            }
-        }
-
-        if (_hasTicked || (Stall is null && _lastUrgent > _journal.Durable))
-        {
-            _hasTicked = false;
-            _journal.Write(this);
-        }
-
-        long limit = Executor.LogBytes + ApplyBytesPerTurn;
-        while (_held.TryPeek(out var next) && next.After <= _journal.Durable && (next.Effect is not BftEffect.Apply || _snapshotsInProgress < MaxSnapshotsInProgress))
-        {
-            Run(_held.Dequeue().Effect);
-            if (Executor.LogBytes >= limit || _state.Effects.Count > 0)
-            {
-                Schedule();
-                return;
-            }
-        }
-
-        HasCaughtUp |= Replica.CatchUp is { HasHeardQuorum: true, IsBehind: false } && Executor.State.Applied.Index.Value >= _state.Committed;
     }
 
     private void Run(BftEffect effect)
@@ -449,6 +399,7 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
                 return;
             }
 
+            SnapshotRefusal = null;
             Replica.Checkpoints.Taken(saved);
             if (Replica.Checkpoints.Pending is { Count: CheckpointVotes.MaxPending } pending)
             {
@@ -465,20 +416,5 @@ internal sealed class BftDriver : IRunnable, ITimerTarget, IJournalCallback, ILo
                 saved = _snapshots.Save(capture);
             }
         }
-    }
-
-    private sealed class Job(BftDriver driver, Action work, Action<bool>? then) : IBackgroundJob
-    {
-        private bool _hasFailed;
-
-        public void Run() => work();
-
-        public void Failed(Exception fault)
-        {
-            _hasFailed = true;
-            driver._ports.Host.Warn(fault.Message);
-        }
-
-        public void RunOnLoop() => driver.Step(() => then?.Invoke(!_hasFailed));
     }
 }

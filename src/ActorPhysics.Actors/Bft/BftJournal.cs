@@ -66,28 +66,20 @@ internal sealed class BftJournal(JournalStreamId stream, IJournal journal)
         UnwrittenBytes += payload.Length;
     }
 
-    /// <summary>Starts an append, unless one is under way. Call <see cref="Appended"/> with its outcome.</summary>
+    /// <summary>Appends the oldest unwritten records. One append at a time: call <see cref="Appended"/> when it is durable.</summary>
     public void Write(IJournalCallback callback)
     {
-        if (_appending == 0 && _unwritten.Count > 0)
-        {
-            long bytes = 0;
-            JournalRecord[] batch = [.. _unwritten.Select(each => each.Record).TakeWhile((record, position) => (bytes += record.PayloadBytes + RecordOverheadBytes) <= journal.MaxAppendBytes || position == 0)];
-            _appending = batch.Length;
-            journal.Append(stream, Durable.Next, batch, default, callback);
-        }
+        long bytes = 0;
+        JournalRecord[] batch = [.. _unwritten.Select(each => each.Record).TakeWhile((record, position) => (bytes += record.PayloadBytes + RecordOverheadBytes) <= journal.MaxAppendBytes || position == 0)];
+        _appending = batch.Length;
+        journal.Append(stream, Durable.Next, batch, default, callback);
     }
 
-    public void Appended(bool isDurable)
+    public void Appended()
     {
-        if (isDurable)
-        {
-            (Durable, DurableIndex) = (Durable.Plus((ulong)_appending), _unwritten[_appending - 1].Index);
-            UnwrittenBytes -= _unwritten.Take(_appending).Sum(each => (long)each.Record.PayloadBytes);
-            _unwritten.RemoveRange(0, _appending);
-        }
-
-        _appending = 0;
+        (Durable, DurableIndex) = (Durable.Plus((ulong)_appending), _unwritten[_appending - 1].Index);
+        UnwrittenBytes -= _unwritten.Take(_appending).Sum(each => (long)each.Record.PayloadBytes);
+        _unwritten.RemoveRange(0, _appending);
     }
 
     public void Trim(ulong throughIndex)

@@ -8,7 +8,6 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Effects;
 using Akka;
@@ -30,27 +29,26 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
     /// <summary>Null unless the journal is an SQLite file.</summary>
     public required SqliteHighestQuery? Highest { get; init; }
 
-    public BirthRecorder Births { get; } = new();
-
     public bool MayShareStorage => true;
 
     public uint SnapshotStore => Manifest.SnapshotStore;
+
+    public TimeSpan RestartPause => Settings.RestartPause;
 
     public HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings) => new PersistentGroup(this, node, origin, settings);
 
     public ReplicaStorage Open(JournalStreamId replica) => OfflineStream.Open((ExtendedActorSystem)Context.System, Settings, replica, Owners, Stopping);
 
-    public void Open(NodeCore node, IAttachedReplica replica)
+    public void Open(NodeCore node, AttachedReplica replica)
     {
-        bool isCausal = replica is HostedCausalReplica;
-        if (isCausal && !_attached.Keys.Any(known => node.Registry.Causal.ContainsKey(known.Group)))
+        if (!replica.NeedsLeader && !_attached.Keys.Any(known => node.Registry.Causal.ContainsKey(known.Group)))
         {
             SystemChecks.WarnIfDowningEndsCausalReplica(Context.System, replica.Name);
         }
 
         AttachedStream stream = _attached[replica.Stream] = _attached.GetValueOrDefault(replica.Stream) ?? new AttachedStream(replica.Name, replica.Stream);
-        Props props = Props.Create(() => new AttachedReplicaActor(replica, stream, this)).WithDispatcher(PhysicsDispatcher.Id);
-        IActorRef child = Context.ActorOf(props, $"{(isCausal ? "causal" : "byzantine")}-{stream.Name}-{++_children}");
+        int run = stream.Run = ++_children;
+        IActorRef child = Context.ActorOf(Props.Create(() => new AttachedReplicaActor(replica, stream, run, this)).WithDispatcher(PhysicsDispatcher.Id), $"{replica.Id}-{run}");
         replica.OnEnded = _ => Context.Stop(child);
     }
 
@@ -160,7 +158,7 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
     public override void OnRoleChanged(GroupConfiguration configuration, RoleChanged change)
     {
         // The first role follows the run's first durable record.
-        host.Births.Record(Node, Stream);
+        Node.Births.Record(Node, Stream);
         host.Context.System.EventStream.Publish(new ReplicaRoleChanged(Node.Id, Id, change.Role, change.Epoch, configuration.Find(change.Leader)?.Node ?? default, change.Reason));
     }
 

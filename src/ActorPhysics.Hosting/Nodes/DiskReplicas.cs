@@ -19,10 +19,7 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
 
     private readonly NodeStorage _storage = storage;
     private readonly TcpNetwork _transport = transport;
-    private readonly Action<JournalFaultException> _journalFailed = journalFailed;
-
-    // Replicas whose first run is not yet marked on disk.
-    private readonly List<JournalStreamId> _unmarked = [];
+    private readonly BirthRecorder _births = new(storage.NoteRuns);
 
     public bool IsVolatile => _storage.Journal is MemoryJournal;
 
@@ -30,15 +27,9 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
 
     public ReplicaStorage Open(JournalStreamId replica) => new(_storage.Journal, _storage.Snapshots, _storage.HasRun(replica));
 
-    public void Open(NodeCore node, IAttachedReplica replica)
+    public void Open(NodeCore node, AttachedReplica replica)
     {
-        replica.OnEnded = fault =>
-        {
-            if (fault is JournalFaultException poisoned)
-            {
-                _journalFailed(poisoned);
-            }
-        };
+        replica.OnEnded = OnFault;
         replica.Attach(node.Loop, _storage.Journal, _storage.Snapshots);
     }
 
@@ -62,6 +53,14 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         }
     }
 
+    private void OnFault(Exception? fault)
+    {
+        if (fault is JournalFaultException poisoned)
+        {
+            journalFailed(poisoned);
+        }
+    }
+
     private void RequireRegistered(NodeCore node)
     {
         foreach (JournalStreamId stream in _storage.Journal.Streams)
@@ -76,7 +75,7 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         }
     }
 
-    private sealed class DiskGroup(DiskReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings) : HostedGroup(node, origin, settings), IRunnable
+    private sealed class DiskGroup(DiskReplicas host, NodeCore node, GroupOrigin origin, ReplicaSettings settings) : HostedGroup(node, origin, settings)
     {
         private RecoveredState? _recovered;
         private bool _isMarked;
@@ -119,10 +118,7 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         public override void ActorFailed(ActorFailure failure)
         {
             base.ActorFailed(failure);
-            if (failure.Fault is JournalFaultException fault)
-            {
-                host._journalFailed(fault);
-            }
+            host.OnFault(failure.Fault);
         }
 
         public override void OnRoleChanged(GroupConfiguration configuration, RoleChanged change)
@@ -131,30 +127,12 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
             if (!_isMarked)
             {
                 _isMarked = true;
-                host._unmarked.Add(Stream);
-                if (host._unmarked.Count == 1)
-                {
-                    Node.Loop.Schedule(this);
-                }
+                host._births.Record(Node, Stream);
             }
         }
 
         public override string QuarantineCommand(LogIndex entry) => $"actorphysics quarantine {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
 
         public override string AcceptCommand(LogIndex entry) => $"actorphysics accept {Id.Value} {entry.Value} --nodes {Node.Options.OwnNode.Address}";
-
-        /// <summary>Marks all replicas that began in this turn of the loop, with one sync.</summary>
-        void IRunnable.Run()
-        {
-            JournalStreamId[] replicas = [.. host._unmarked];
-            host._unmarked.Clear();
-            Node.RunBlocking(() => host._storage.NoteRuns(replicas), fault =>
-            {
-                if (fault is not null)
-                {
-                    NodeLog.RunsNotNoted(Node.Logger, replicas.Length, fault.Message);
-                }
-            });
-        }
     }
 }

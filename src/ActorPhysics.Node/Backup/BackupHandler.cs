@@ -3,7 +3,6 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 
@@ -90,5 +89,5 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         dropped.Cut.Dispose();
     }
 
-    private IEnumerable<ReplicaActor> Leaders() => node.Replicas.Actors.Where(replica => replica.Role == LineRole.Leader && replica.KeepsState);
+    private IEnumerable<ReplicaActor> Leaders() => node.Leaders.Where(replica => replica.KeepsState);
 }

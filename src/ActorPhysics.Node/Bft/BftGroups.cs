@@ -19,12 +19,11 @@ internal sealed class BftGroups(NodeCore node)
     private readonly Dictionary<GroupId, HostedBftMember?> _groups = node.Options.Groups.Where(group => group.IsByzantine)
         .ToDictionary(group => group.Id, group => node.Options.MembersOf(group).Contains(node.Id) ? new HostedBftMember(node, group) : null);
 
-    /// <param name="only">One group, or <c>default</c> for all.</param>
-    public IEnumerable<HostedBftMember> Members(GroupId only = default) => _groups.Values.OfType<HostedBftMember>().Where(member => only == default || member.Stream.Group == only);
+    public IEnumerable<HostedBftMember> Members => _groups.Values.OfType<HostedBftMember>();
 
     public void Start()
     {
-        foreach (HostedBftMember member in Members())
+        foreach (HostedBftMember member in Members)
         {
             member.Start();
         }
@@ -76,7 +75,7 @@ internal sealed class BftGroups(NodeCore node)
 
         if (member.Driver is not { } driver)
         {
-            return (ResponseOutcome.Unavailable, member.EndedBecause ?? "the member is being recovered");
+            return (ResponseOutcome.Unavailable, member.StoppedBecause ?? "the member is being recovered");
         }
 
         if (driver.Bar is { } bar)

@@ -14,12 +14,12 @@ namespace ActorPhysics.Hosting.Bft;
 /// <summary>Describes a member for <c>status</c>, <c>diagnose</c> and <c>describe</c>.</summary>
 internal static class BftReports
 {
-    public static GroupStatus StatusOf(NodeCore node, HostedBftMember member, Requester? requester)
+    public static GroupStatus StatusOf(HostedBftMember member)
     {
-        BftDriver? driver = member.Driver;
+        (NodeCore node, BftDriver? driver) = (member.Node, member.Driver);
         MemberState? state = driver?.Replica.State;
         NodeId leader = state is { IsViewStarted: true, MayVote: true } && driver!.Replica.CatchUp.HasHeardQuorum ? state.Leader : default;
-        ReplicaRole role = driver is null ? (member.EndedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped)
+        ReplicaRole role = driver is null ? (member.StoppedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped)
             : driver.Bar is not null ? ReplicaRole.Stopped
             : leader == default ? ReplicaRole.Candidate
             : leader == node.Id ? ReplicaRole.Leader
@@ -27,17 +27,16 @@ internal static class BftReports
         BoundariesView at = driver?.Boundaries ?? default;
         var own = new ReplicaStatus(
             member.Stream.Replica, node.Id, role, IsLocal: true, at.Appended, at.Durable, at.Applied, at.Committed, at.TrimmedThrough.Index, at.StableRead, 0, null,
-            member.EndedBecause ?? (driver?.Bar is { } bar ? $"it {bar}" : ""));
+            member.StoppedBecause ?? (driver?.Bar is { } bar ? $"it {bar}" : ""));
         IEnumerable<ReplicaStatus> peers = role == ReplicaRole.Leader ? driver!.Replica.CatchUp.Peers.Select(peer => PeerOf(peer.Key, peer.Value.Committed, at.Committed)) : [];
         return new GroupStatus(
             member.Stream.Group, member.Founding.Incarnation, member.Name, member.Founding.Epoch, new LeaderEpoch(state?.View ?? 0),
-            GroupFounding.ReplicaOn(leader), leader, node.Directory.TextOf(leader, requester), [own, .. peers])
+            GroupFounding.ReplicaOn(leader), leader, LeaderAddress: "", [own, .. peers])
         {
             Configuration = member.Founding,
             IsConfigurationCommitted = true,
             Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key" : "",
-            HighestReplicaHere = member.Stream.Replica,
-            Fitness = member.Fitness,
+            Warnings = [.. new[] { driver?.Executor.State.QueryMistake, driver?.SnapshotRefusal }.OfType<string>()],
             SizeBytes = (ulong)(driver?.SizeBytes ?? 0),
             StateBytes = (ulong)member.StateBytes,
             QuotaReached = member.QuotaReached ?? "",

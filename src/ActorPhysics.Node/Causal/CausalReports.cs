@@ -1,8 +1,10 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Protos.Causal;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Causal;
 
@@ -26,12 +28,30 @@ internal static class CausalReports
         return reply;
     }
 
+    public static GroupStatus StatusOf(HostedCausalReplica hosted)
+    {
+        ReplicaRole role = hosted.Driver is not null ? ReplicaRole.Follower : hosted.StoppedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped;
+        ReplicaStatus own = hosted.Node.Status.Local(hosted.Stream.Replica, role, hosted.StoppedBecause);
+        IEnumerable<ReplicaStatus>? laggards = hosted.Driver?.Replica.Laggards
+            .Select(peer => own with { Replica = new ReplicaId(peer.Node.Value), Node = peer.Node, IsLocal = false, LagEntries = (ulong)peer.Lacks });
+        return new GroupStatus(hosted.Id, default, hosted.Name, default, default, ReplicaId.None, default, "", [own, .. laggards ?? []])
+        {
+            SizeBytes = (ulong)(hosted.Driver?.Storage is { } storage ? storage.CheckpointBytes + storage.JournalBytes : 0),
+            QuotaReached = hosted.QuotaReached ?? "",
+        };
+    }
+
+    public static CausalEvidence EvidenceOf(HostedCausalReplica hosted, bool withDesign) => new(
+        hosted.Id, hosted.Name, ProblemOf(hosted.Node, hosted.Node.Registry.Causal[hosted.Id]) ?? hosted.Driver?.QuotaReached ?? "", hosted.Driver?.Replica.Durable.Count ?? 0, [.. hosted.Driver?.Replica.Laggards ?? []])
+    {
+        Design = withDesign ? DesignCard.OfCausal(hosted.Node, hosted.Space) : [],
+    };
+
     /// <summary>Why the node serves no clients of the space; null if it does.</summary>
     public static string? ProblemOf(NodeCore node, CausalItem item) => !item.Space.IsServedBy(node.Id) ? item.Space.WhyNotServedBy(node.Id) : node.Causal.Find(item.Group) switch
     {
         { Driver: { } driver } => driver.Stall,
-        { EndedBecause: { } reason } => $"the replica on {node.Id} has stopped: {reason}",
-        _ when node.Ports.Replicas.IsVolatile => $"a causal space needs a journal that survives the process; journal.kind is memory on {node.Id}",
+        { StoppedBecause: { } reason } => $"the replica on {node.Id} has stopped: {reason}",
         _ => $"the replica on {node.Id} is being recovered",
     };
 
@@ -41,7 +61,7 @@ internal static class CausalReports
         {
             Space = CausalCodec.ToMessage(item.Space),
             Problem = ProblemOf(node, item) ?? "",
-            IsRecovering = node.Causal.Find(item.Group) is { Driver: null, EndedBecause: null },
+            IsRecovering = node.Causal.Find(item.Group) is { Driver: null, StoppedBecause: null },
             WasRemoved = item.HasCopy && !item.Space.IsServedBy(node.Id),
         };
         if (node.Causal.Find(item.Group) is not { Driver.Replica: var replica } hosted)

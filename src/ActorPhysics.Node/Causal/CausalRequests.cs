@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.Causal;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -129,9 +128,9 @@ internal sealed class CausalRequests(NodeCore node)
         }
         else if (asked.Sync is { } sync)
         {
-            hosted.Accept(token, hasToken: false, replica => replica.Receive(node.Loop.Now, token, requester.Node, CausalCodec.FromMessage(sync)));
+            hosted.Accept(token, hasToken: false, () => driver.Replica.Receive(node.Loop.Now, token, requester.Node, CausalCodec.FromMessage(sync)));
         }
-        else if (asked.Call.Replicas > 0 && QuotaReached(driver) is { } quota && MayGrow(asked.Call))
+        else if (asked.Call.Replicas > 0 && hosted.QuotaReached is { } quota && MayGrow(asked.Call))
         {
             node.Router.Respond(token, ResponseOutcome.Refused, $"Quota reached: {quota}. Reads and deletes still work.");
         }
@@ -154,10 +153,8 @@ internal sealed class CausalRequests(NodeCore node)
         TimeSpan wait = TimeSpan.FromMilliseconds(0.75 * (request.PatienceMs is 0 or > LongestWaitMs ? LongestWaitMs : request.PatienceMs));
         Dot[] after = session is null ? [] : [.. session.VectorOf(hosted.Space.Space).Select(entry => new Dot(entry.Key, entry.Value))];
         var call = new CausalCall(token, asked.Payload.Memory, (int)Math.Min(asked.Replicas, int.MaxValue), after, node.Loop.Now + wait, node.Clock.WallTime);
-        hosted.Accept(token, session is not null, replica => replica.Call(call));
+        hosted.Accept(token, session is not null, () => hosted.Driver!.Replica.Call(call));
     }
-
-    private string? QuotaReached(CausalDriver driver) => node.Capacity.Reading.DiskShortage ?? node.Capacity.Reading.MemoryShortage ?? driver.QuotaReached;
 
     private void Announced(RequestToken token, Exception? fault)
     {

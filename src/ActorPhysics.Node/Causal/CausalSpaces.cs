@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
@@ -19,10 +18,7 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
 
     public CausalRequests Requests { get; } = new(node);
 
-    public IEnumerable<HostedCausalReplica> Replicas => _replicas.Values;
-
-    /// <summary>Never 0. From the operating system, so that two copies of a virtual machine draw different ones.</summary>
-    public static ulong NewIdentity() => Math.Max(1, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+    public IEnumerable<HostedCausalReplica> Replicas => _replicas.Values.OrderBy(replica => replica.Id);
 
     public HostedCausalReplica? Find(GroupId group) => _replicas.GetValueOrDefault(group);
 
@@ -62,7 +58,7 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
 
     private CausalItem ItemFor(CausalSpaceRecord space) => node.Registry.Causal.GetValueOrDefault(space.Group) is { HasCopy: true } known
         ? known with { Space = space }
-        : new CausalItem(space, space.Members.Contains(node.Id) ? new CausalCopy(NewIdentity()) : default);
+        : new CausalItem(space, space.Members.Contains(node.Id) ? new CausalCopy(node.Ports.NewIdentity()) : default);
 
     private void Reconcile()
     {
@@ -70,22 +66,23 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
         {
             HostedCausalReplica? replica = Find(item.Group);
             bool isMember = item.Space.Members.Contains(node.Id);
-            if (!isMember)
+            if (replica is not null && !isMember)
             {
-                replica?.End(item.Space.WhyNotServedBy(node.Id), mayRestart: true);
+                replica.IsRemoved = true;
+                replica.End(item.Space.WhyNotServedBy(node.Id), mayRestart: false);
             }
             else if (replica is not null && replica.Space.Version != item.Space.Version)
             {
                 replica.Reconfigure(item.Space);
             }
 
-            if (replica is { IsClosed: true } && (!isMember || node.Loop.Now >= replica.RestartAt))
+            if (replica is { IsRemoved: true, IsClosed: true })
             {
                 _replicas.Remove(item.Group);
             }
-            else if (replica is null && isMember && !node.Ports.Replicas.IsVolatile)
+            else if (replica is null && isMember)
             {
-                node.Ports.Replicas.Open(node, _replicas[item.Group] = new HostedCausalReplica(node, item));
+                (_replicas[item.Group] = new HostedCausalReplica(node, item)).Start();
             }
             else if (replica is null && item.Space.IsDeleted && !_isErasing)
             {

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Nodes;
@@ -13,135 +14,70 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Causal;
 
-/// <summary>One run of this node's replica of a causal space: it recovers, connects a <see cref="CausalDriver"/> to the node, and ends.</summary>
-internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICausalHost, IAttachedReplica
+/// <summary>This node's replica of a causal space. It connects a <see cref="CausalDriver"/> to the node.</summary>
+internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : AttachedReplica(node, item.Space.Name, item.StreamOn(node.Id)), ICausalHost
 {
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(2);
 
     // Unanswered requests, and whether each came with a token.
     private readonly Dictionary<RequestToken, bool> _open = [];
-    private CausalDriver? _driver;
-    private bool _isRecovering;
-    private bool _isLoopGone;
-    private string _lastWarning = "";
 
     public CausalSpaceRecord Space { get; private set; } = item.Space;
 
-    public string Name => Space.Name;
-
-    public JournalStreamId Stream { get; } = item.StreamOn(node.Id);
-
     /// <summary>Null while it recovers, and after its end.</summary>
-    public CausalDriver? Driver => EndedBecause is null ? _driver : null;
-
-    public string? EndedBecause { get; private set; }
-
-    /// <summary>When another run may take its place.</summary>
-    public MonotonicTime RestartAt { get; private set; } = MonotonicTime.Never;
-
-    /// <summary>Whether it has ended and no longer uses the storage.</summary>
-    public bool IsClosed => EndedBecause is not null && (_isLoopGone || (!_isRecovering && _driver is not { IsWriting: true }));
+    public CausalDriver? Driver => StoppedBecause is null ? (CausalDriver?)LastDriver : null;
 
     public long SentBytes { get; private set; }
 
-    public Action<Exception?>? OnEnded { get; set; }
+    public string? QuotaReached => Node.Capacity.Reading.DiskShortage ?? Node.Capacity.Reading.MemoryShortage ?? Driver?.QuotaReached;
 
-    public void Attach(IEventLoop loop, IJournal journal, ISnapshotStore snapshots)
-    {
-        CausalStorage? storage = null;
-        var history = new CausalHistory(new CrdtStore(node.Machines.Crdts));
-        _isRecovering = true;
-        node.Ports.Worker.Start(new BlockingJob(() => storage = Recover(journal, snapshots, history), Start), loop);
+    public override bool NeedsLeader => false;
 
-        void Start(Exception? fault)
-        {
-            _isRecovering = false;
-            if (fault is not null)
-            {
-                Failed(fault);
-            }
-            else if (EndedBecause is null)
-            {
-                var options = new CausalOptions { MaxDeltaBytes = node.Options.Limits.MaxCommandBytes };
-                options = options with
-                {
-                    BatchBytes = Math.Min(options.BatchBytes, options.MaxDeltaBytes),
+    /// <summary>It serves once it is recovered. Neither a new copy nor one that can never run here keeps the node from being ready.</summary>
+    public override ReplicaFitness Fitness => Driver is not null || Node.Ports.Replicas.IsVolatile ? ReplicaFitness.Fit
+        : StoppedBecause is not null ? ReplicaFitness.Unfit
+        : Node.Registry.Causal[Id].Copy.HasData ? ReplicaFitness.CatchingUp
+        : ReplicaFitness.Fit;
 
-                    // A page and the value that ends it must fit into Akka's frame, of which a command takes up to half.
-                    PageBytes = Math.Min(options.PageBytes, options.MaxDeltaBytes / 2),
-                    MaxStateBytes = Math.Min(options.MaxStateBytes, node.Capacity.MaxStateBytes),
-                };
-                var replica = new CausalReplica(node.Id, storage!.Member, CausalSpaces.NewIdentity(), Space, history, options);
-                (_driver = new CausalDriver(replica, storage, options, loop, node.Ports.Worker, this)).Start();
-            }
-        }
-    }
+    /// <summary>A backup asks every member for an export instead.</summary>
+    public override ReplicaActor? Leading => null;
 
-    public void Detach(string reason, bool mayRestart)
-    {
-        _isLoopGone = true;
-        if (mayRestart)
-        {
-            Warn(reason);
-        }
+    /// <summary>Its events merge to the same state in every build.</summary>
+    public override FinalSnapshotOffer? FinalSnapshot => null;
 
-        End(reason, mayRestart);
-    }
+    /// <summary>It emits no effects, and its members differ by design.</summary>
+    public override (LogTime? Effect, LogTime? Divergence) Oldest => default;
+
+    public override GroupStatus? Status(StatusOperation asked) => IsRemoved ? null : CausalReports.StatusOf(this);
+
+    public override NodeEvidence AddTo(NodeEvidence evidence, StatusOperation asked) =>
+        IsRemoved || !Space.IsServedBy(Node.Id) ? evidence : evidence with { Causal = evidence.Causal.Add(CausalReports.EvidenceOf(this, asked.WithDesign)) };
+
+    public override ReplicatedStateCapture? CaptureState() => null;
 
     public void Reconfigure(CausalSpaceRecord space)
     {
         Space = space;
-        Driver?.Step(replica => replica.Reconfigure(space));
+        Driver?.Step(() => Driver.Replica.Reconfigure(space));
     }
 
     /// <summary>Passes on a request that the replica will answer. It must be running.</summary>
-    public void Accept(RequestToken request, bool hasToken, Action<CausalReplica> input)
+    public void Accept(RequestToken request, bool hasToken, Action input)
     {
         _open[request] = hasToken;
         Driver!.Step(input);
     }
 
-    public void End(string reason, bool mayRestart, Exception? fault = null)
-    {
-        if (EndedBecause is not null)
-        {
-            return;
-        }
-
-        (EndedBecause, RestartAt) = (reason, mayRestart ? node.Loop.Now + RestartPause : MonotonicTime.Never);
-        _driver?.Stop();
-        foreach (RequestToken request in _open.Keys)
-        {
-            node.Router.Respond(request, ResponseOutcome.Unknown, reason);
-        }
-
-        _open.Clear();
-        OnEnded?.Invoke(fault);
-    }
-
-    public void Failed(Exception fault)
-    {
-        CausalLog.Stopped(node.Logger, Space.Name, fault.Message);
-        End(fault.Message, mayRestart: fault is not (JournalFaultException or InvalidDataException), fault);
-    }
-
-    public void Warn(string problem)
-    {
-        if (problem != _lastWarning)
-        {
-            CausalLog.WriteFailed(node.Logger, Space.Name, _lastWarning = problem);
-        }
-    }
+    public override void Failed(Exception fault) => End(fault.Message, MayPass(fault), fault);
 
     public void Send(NodeId peer, byte[] request, Action<SyncAck?> answer)
     {
         SentBytes += request.Length;
-        node.Requests.Ask(peer, Stream.Group, RequestKind.Causal, request, SyncTimeout, reply =>
+        Node.Requests.Ask(peer, Stream.Group, RequestKind.Causal, request, SyncTimeout, reply =>
         {
             if (reply.Outcome == ResponseOutcome.NoSuchGroup)
             {
-                node.Causal.Announcer.Tell(peer, [Space]);
+                Node.Causal.Announcer.Tell(peer, [Space]);
             }
 
             answer(reply.IsDone ? CausalCodec.DecodeAck(reply.Result.Span) : null);
@@ -154,7 +90,7 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
         {
             case CausalEffect.Reply reply:
                 _open.Remove(reply.Request, out bool hasToken);
-                node.Router.Deliver(reply.Request, new ClientResponse
+                Node.Router.Deliver(reply.Request, new ClientResponse
                 {
                     RequestId = new RequestId(reply.Request.Request),
                     Result = CausalCodec.Encode(reply),
@@ -166,15 +102,41 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
                 byte[] ack = CausalCodec.Encode(acknowledge.Ack);
                 SentBytes += ack.Length;
                 _open.Remove(acknowledge.Request);
-                node.Router.Respond(acknowledge.Request, ResponseOutcome.Ok, "", result: ack);
+                Node.Router.Respond(acknowledge.Request, ResponseOutcome.Ok, "", result: ack);
                 break;
             case CausalEffect.Refuse refuse:
                 _open.Remove(refuse.Request);
-                node.Router.Respond(refuse.Request, OutcomeOf(refuse.Kind), refuse.Reason);
+                Node.Router.Respond(refuse.Request, OutcomeOf(refuse.Kind), refuse.Reason);
                 break;
             default:
                 throw new ArgumentException($"{response.GetType().Name} is no response", nameof(response));
         }
+    }
+
+    protected override Func<StepperDriver> Recover(IEventLoop loop, IJournal journal, ISnapshotStore snapshots)
+    {
+        var history = new CausalHistory(new CrdtStore(Node.Machines.Crdts));
+        CausalStorage storage = Read(journal, snapshots, history);
+        var options = new CausalOptions { MaxDeltaBytes = Node.Options.Limits.MaxCommandBytes };
+        options = options with
+        {
+            BatchBytes = Math.Min(options.BatchBytes, options.MaxDeltaBytes),
+
+            // A page and the value that ends it must fit into Akka's frame, of which a command takes up to half.
+            PageBytes = Math.Min(options.PageBytes, options.MaxDeltaBytes / 2),
+            MaxStateBytes = Math.Min(options.MaxStateBytes, Node.Capacity.MaxStateBytes),
+        };
+        return () => new CausalDriver(new CausalReplica(Node.Id, storage.Member, Node.Ports.NewIdentity(), Space, history, options), storage, options, loop, Node.Ports.Worker, this);
+    }
+
+    protected override void OnEnding(bool mayRestart, Exception? fault)
+    {
+        foreach (RequestToken request in _open.Keys)
+        {
+            Node.Router.Respond(request, ResponseOutcome.Unknown, StoppedBecause!);
+        }
+
+        _open.Clear();
     }
 
     private static ResponseOutcome OutcomeOf(CausalRefusal refusal) => refusal switch
@@ -187,15 +149,15 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
         _ => ResponseOutcome.Refused,
     };
 
-    private CausalToken TokenOf(Dot[] heads) => CausalToken.OfVector(node.Local.Cluster, Space.Space, heads.Select(head => KeyValuePair.Create(head.Origin, head.Sequence)));
+    private CausalToken TokenOf(Dot[] heads) => CausalToken.OfVector(Node.Local.Cluster, Space.Space, heads.Select(head => KeyValuePair.Create(head.Origin, head.Sequence)));
 
-    private CausalStorage Recover(IJournal journal, ISnapshotStore snapshots, CausalHistory history)
+    private CausalStorage Read(IJournal journal, ISnapshotStore snapshots, CausalHistory history)
     {
         // Read on the worker, after the last write of an earlier run.
-        CausalItem known = node.Registry.Causal[Stream.Group];
+        CausalItem known = Node.Registry.Causal[Stream.Group];
         var storage = new CausalStorage(Stream, journal, snapshots, known.Copy, Register);
         storage.Recover(history);
-        if (storage.LacksCheckpoint && known.SnapshotStore != node.Ports.Replicas.SnapshotStore)
+        if (storage.LacksCheckpoint && known.SnapshotStore != Node.Ports.Replicas.SnapshotStore)
         {
             // One replica can be repaired by its peers, but a wrong store on all nodes would leave the space empty.
             throw new InvalidDataException("the snapshot store lacks the checkpoint, and its settings may have changed. Put them back, or copy the old store's contents");
@@ -203,31 +165,31 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : ICau
 
         if (storage.Loss is { } loss)
         {
-            CausalLog.Damaged(node.Logger, Space.Name, known.Space.Members.Length > 1 ? loss : throw new InvalidDataException($"the only replica is damaged: {loss}"));
+            CausalLog.Damaged(Node.Logger, Space.Name, known.Space.Members.Length > 1 ? loss : throw new InvalidDataException($"the only replica is damaged: {loss}"));
         }
         else if (storage.WasForgotten)
         {
-            CausalLog.Forgotten(node.Logger, Space.Name);
+            CausalLog.Forgotten(Node.Logger, Space.Name);
         }
 
-        byte[]? backup = storage.CheckpointBytes == 0 ? node.Importer.ReadCausal(Space) : null;
+        byte[]? backup = storage.CheckpointBytes == 0 ? Node.Importer.ReadCausal(Space) : null;
         if (backup is not null)
         {
             history.Merge(CausalCodec.DecodeCheckpoint(backup).Image);
         }
 
-        storage.TakeOver(history, CausalSpaces.NewIdentity(), hasImported: backup is not null);
+        storage.TakeOver(history, Node.Ports.NewIdentity(), hasImported: backup is not null);
         return storage;
     }
 
     /// <summary>On the worker.</summary>
     private void Register(CausalCopy copy)
     {
-        CausalItem known = node.Registry.Causal[Stream.Group];
-        CausalItem next = known with { Copy = copy, SnapshotStore = node.Ports.Replicas.SnapshotStore };
+        CausalItem known = Node.Registry.Causal[Stream.Group];
+        CausalItem next = known with { Copy = copy, SnapshotStore = Node.Ports.Replicas.SnapshotStore };
         if (next != known)
         {
-            node.Registry.Write(next);
+            Node.Registry.Write(next);
         }
     }
 }

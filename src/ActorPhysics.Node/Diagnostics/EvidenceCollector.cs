@@ -1,9 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
-using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Bft;
-using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
@@ -18,32 +15,13 @@ internal sealed class EvidenceCollector(NodeCore node)
 
     public JournalLatency Journal { get; } = new(node.Ports.Time, node.Metrics.FsyncDuration);
 
-    public NodeStatus AddTo(NodeStatus status, GroupId only, bool withDesign = false) => status with
-    {
-        Evidence = new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
+    public NodeEvidence Read(GroupId only, StatusOperation asked) => node.AllReplicas(only).Aggregate(
+        new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
         {
-            Causal = only == default ? [.. node.Registry.Causal.Values.Where(item => item.Space.IsServedBy(node.Id)).Select(item => EvidenceOf(item, withDesign))] : [],
-            Byzantine = [.. node.Byzantine.Members(only).Select(BftReports.EvidenceOf)],
             SlowWrite = Journal.SlowWrite,
             Certificate = _credentials is null ? null : FirstToExpire(_credentials.Current),
         },
-        Groups =
-        [
-            .. status.Groups.Select(group => node.Replicas.Find(group.Group) is { Actor: { } actor } hosted
-                ? group with { Evidence = ReplicaReport.EvidenceOf(actor) with { Digests = hosted.Digests?.Recent ?? [] } }
-                : group),
-        ],
-    };
-
-    private CausalEvidence EvidenceOf(CausalItem item, bool withDesign)
-    {
-        CausalDriver? driver = node.Causal.Find(item.Group)?.Driver;
-        string problem = CausalReports.ProblemOf(node, item) ?? driver?.QuotaReached ?? "";
-        return new CausalEvidence(item.Group, item.Space.Name, problem, driver?.Replica.Durable.Count ?? 0, [.. driver?.Replica.Laggards.Select(peer => (peer.Node, peer.Lacks, peer.IsReachable)) ?? []])
-        {
-            Design = withDesign ? DesignCard.OfCausal(node, item.Space) : [],
-        };
-    }
+        (evidence, replica) => replica.AddTo(evidence, asked));
 
     private (string Subject, TimeSpan Left) FirstToExpire(TlsMaterial material)
     {

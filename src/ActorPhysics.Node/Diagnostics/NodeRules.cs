@@ -11,7 +11,9 @@ internal static class NodeRules
 
     public static IEnumerable<Suspicion> Check(Survey survey, TimeSpan certificateWarning) =>
     [
-        .. Health.OfCluster(survey.Answers, survey.ExpectedGroups).Problems.Select(problem => Explain(problem, survey)).OfType<Suspicion>(),
+        // The rules for causal spaces say more about their replicas.
+        .. Health.OfCluster([.. survey.Answers.Select(status => status with { Leaderless = [] })], survey.ExpectedGroups).Problems
+            .Select(problem => Explain(problem, survey)).OfType<Suspicion>(),
         .. survey.Answers.SelectMany(status => Disk(status).Concat(Certificate(status, certificateWarning))),
         .. Versions(survey.Answers),
     ];

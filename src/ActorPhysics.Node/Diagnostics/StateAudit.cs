@@ -106,7 +106,7 @@ internal sealed partial class StateAudit(NodeCore node) : ITimerTarget, IDisposa
     {
         digests.CompareAt = digests.Difference is null ? null : node.Loop.Now + Interval!.Value;
         NodeId[] peers = [.. group.Actor!.Configurations.Newest.Members.Select(member => member.Node).Distinct().Where(peer => peer != node.Id)];
-        List<NodeStatus> answers = [node.Evidence.AddTo(node.Status.Read(group.Id), group.Id)];
+        List<NodeStatus> answers = [node.Status.Read(group.Id, asked: new StatusOperation { WithEvidence = true })];
         int open = peers.Length;
         digests.Difference = open == 0 ? null : digests.Difference;
         foreach (NodeId peer in peers)

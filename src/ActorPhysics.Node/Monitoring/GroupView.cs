@@ -5,7 +5,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Monitoring;
 
 /// <summary>A replica as its own node reports it.</summary>
-internal sealed record LocalReplica(NodeStatus Node, GroupStatus Group, ReplicaStatus Status)
+internal sealed record LocalReplica(NodeStatus Node, GroupStatus Group, ReplicaStatus Status, bool NeedsLeader = true)
 {
     public ReplicaEvidence Evidence => Group.Evidence ?? ReplicaEvidence.None;
 
@@ -17,16 +17,22 @@ internal sealed record LocalReplica(NodeStatus Node, GroupStatus Group, ReplicaS
     public bool KnowsLeader =>
         Group.LeaderReplica != ReplicaId.None && Status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Learner or ReplicaRole.Witness;
 
+    public bool LacksLeader => NeedsLeader && !KnowsLeader;
+
+    /// <summary>The replicas of groups with a leader.</summary>
     public static IEnumerable<LocalReplica> AllOf(NodeStatus status) =>
         from hosted in status.Groups
         from replica in hosted.Replicas
         where replica is { IsLocal: true, Role: not ReplicaRole.Retired }
         select new LocalReplica(status, hosted, replica);
 
+    public static IEnumerable<LocalReplica> OfAllKinds(NodeStatus status) => AllOf(status).Concat(
+        from space in status.Leaderless from replica in space.Replicas where replica.IsLocal select new LocalReplica(status, space, replica, NeedsLeader: false));
+
     public bool Follows(LocalReplica leader) =>
         KnowsLeader && Group.Incarnation == leader.Group.Incarnation && Group.LeaderEpoch == leader.Group.LeaderEpoch;
 
-    public override string ToString() => $"group '{Group.Name}' on {Status.Node}";
+    public override string ToString() => $"{(NeedsLeader ? "group" : "space")} '{Group.Name}' on {Status.Node}";
 }
 
 /// <summary>The replicas of one group that answered. Their reports are from slightly different moments.</summary>

@@ -64,7 +64,7 @@ public sealed class Health
     public static Health OfNode(NodeStatus status)
     {
         ArgumentNullException.ThrowIfNull(status);
-        LocalReplica[] replicas = [.. LocalReplica.AllOf(status)];
+        LocalReplica[] replicas = [.. LocalReplica.OfAllKinds(status)];
         bool isAnyFit = replicas.Any(replica => replica.Outage is null || replica.Group.Fitness == ReplicaFitness.Poisoned);
         return new Health(
         [
@@ -93,7 +93,7 @@ public sealed class Health
             return new Health([new(HealthLevel.Unhealthy, "no node answers") { Kind = ProblemKind.SilentNode }]);
         }
 
-        LocalReplica[] replicas = [.. answers.SelectMany(LocalReplica.AllOf)];
+        LocalReplica[] replicas = [.. answers.SelectMany(LocalReplica.OfAllKinds)];
         GroupView[] groups = GroupView.AllOf(answers);
         IEnumerable<GroupId> missing = answers.Select(status => status.ConfigGroup).Union(expectedGroups ?? [])
             .Except(groups.Select(group => group.Id)).Where(group => group != default);
@@ -134,7 +134,7 @@ public sealed class Health
     // Reads and deletes still work, so the node stays ready.
     private static IEnumerable<HealthProblem> Shortages(NodeStatus status) => status.DiskShortage.Length > 0
         ? [new(HealthLevel.Degraded, $"the disk of {status.Node} is full: {status.DiskShortage}") { Kind = ProblemKind.FullDisk, Node = status.Node }]
-        : LocalReplica.AllOf(status).Where(replica => replica.Group.QuotaReached.Length > 0)
+        : LocalReplica.OfAllKinds(status).Where(replica => replica.Group.QuotaReached.Length > 0)
             .Select(replica => About(replica, HealthLevel.Degraded, ProblemKind.Quota, $"has reached a quota: {replica.Group.QuotaReached}"));
 
     /// <param name="belowMinimum">The level when writes are refused. Reads still work then.</param>
@@ -175,11 +175,11 @@ public sealed class Health
 
     /// <summary>Replicas that look sound, and have not shown that this build can apply their log.</summary>
     private static IEnumerable<HealthProblem> Behind(IEnumerable<LocalReplica> replicas) => replicas
-        .Where(replica => replica is { Outage: null, KnowsLeader: true, Group.Fitness: not ReplicaFitness.Fit })
-        .Select(replica => About(replica, HealthLevel.Unhealthy, ProblemKind.Starting, $"has not caught up: it has applied entry {replica.Status.Applied.Value}"));
+        .Where(replica => replica is { Outage: null, LacksLeader: false, Group.Fitness: not ReplicaFitness.Fit })
+        .Select(replica => About(replica, HealthLevel.Unhealthy, ProblemKind.Starting, replica.NeedsLeader ? $"has not caught up: it has applied entry {replica.Status.Applied.Value}" : "is being recovered"));
 
     private static IEnumerable<HealthProblem> Leaderless(IEnumerable<LocalReplica> replicas, HealthLevel level) =>
-        replicas.Where(replica => replica is { Outage: null, KnowsLeader: false }).Select(replica => new HealthProblem(level, $"{replica} has no leader{Because(replica.Group.Obstacle)}"));
+        replicas.Where(replica => replica is { Outage: null, LacksLeader: true }).Select(replica => new HealthProblem(level, $"{replica} has no leader{Because(replica.Group.Obstacle)}"));
 
     private static HealthProblem About(LocalReplica replica, HealthLevel level, ProblemKind kind, string what) =>
         new(level, $"{replica} {what}") { Kind = kind, Node = replica.Status.Node, Group = replica.Group.Group };

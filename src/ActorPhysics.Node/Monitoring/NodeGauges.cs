@@ -1,11 +1,8 @@
 using System.Diagnostics.Metrics;
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Bft;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
-using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -23,17 +20,17 @@ internal sealed class NodeGauges(NodeCore node)
 
     public void AddTo(Meter meter)
     {
-        meter.CreateObservableGauge("actorphysics.boundary", () => Read().SelectMany(Boundaries), "{index}", "The frontiers E, D, A, C, T and S of each replica.");
-        Add("leaders", "{replica}", "Replicas that lead.", Enumerable.Sum, sample => sample.Leads ? 1 : 0);
-        Add("leaderless", "{replica}", "Replicas that are stopped or know no leader.", Enumerable.Sum, sample => sample.IsLeaderless ? 1 : 0);
-        Add("replication.lag", "{entry}", "On a leader, the entries that its slowest follower lacks.", Enumerable.Max, sample => sample.Lag);
-        Add("disk.used", "By", "The newest snapshot and the retained log.", Enumerable.Sum, sample => sample.SizeBytes);
-        Add("outbox.pending", "{effect}", "Effects not yet delivered.", Enumerable.Sum, sample => sample.Pending);
-        Add("outbox.dead", "{effect}", "Effects that were given up.", Enumerable.Sum, sample => sample.Dead);
-        Add("outbox.age", "s", "The age of the effect that has waited longest.", Enumerable.Max, sample => sample.OutboxAgeSeconds);
+        meter.CreateObservableGauge("actorphysics.boundary", () => Read().Where(sample => sample.NeedsLeader).SelectMany(Boundaries), "{index}", "The frontiers E, D, A, C, T and S of each replica.");
+        Add("leaders", "{replica}", "Replicas that lead.", Enumerable.Sum, sample => sample is { IsStopped: false, Own.Role: ReplicaRole.Leader } ? 1 : 0);
+        Add("leaderless", "{replica}", "Replicas that are stopped or know no leader.", Enumerable.Sum, sample => sample is { IsStopped: true } or { NeedsLeader: true, Status.LeaderReplica.IsNone: true } ? 1 : 0);
+        Add("replication.lag", "{entry}", "On a leader, the entries that its slowest follower lacks.", Enumerable.Max, sample => sample.Status.Replicas.Max(peer => peer.LagEntries));
+        Add("disk.used", "By", "The newest snapshot and the retained log.", Enumerable.Sum, sample => sample.Status.SizeBytes);
+        Add("outbox.pending", "{effect}", "Effects not yet delivered.", Enumerable.Sum, sample => sample.Status.Activity?.EffectsOwed ?? 0);
+        Add("outbox.dead", "{effect}", "Effects that were given up.", Enumerable.Sum, sample => sample.Status.Activity?.DeadLetters ?? 0);
+        Add("outbox.age", "s", "The age of the effect that has waited longest.", Enumerable.Max, sample => sample.OutboxAgeSeconds ?? 0);
         Add("diverged", "{replica}", "Replicas whose state differs from their peers', or whose results differed from the log's.", Enumerable.Sum, sample => sample.DivergedSeconds is null ? 0 : 1);
         Add("diverged.age", "s", "How long ago that was first seen.", Enumerable.Max, sample => sample.DivergedSeconds ?? 0);
-        Add("warnings", "{warning}", "Mistakes of the application that degrade a replica's health.", Enumerable.Sum, sample => sample.Warnings);
+        Add("warnings", "{warning}", "Mistakes of the application that degrade a replica's health.", Enumerable.Sum, sample => sample.Status.Warnings.Length);
         meter.CreateObservableGauge("actorphysics.disk.available", DiskAvailable, "By", "Free space on the volume of the node's data.");
         meter.CreateObservableGauge("actorphysics.memory.used", () => Environment.WorkingSet, "By", "The working set of the process.");
         meter.CreateObservableGauge("actorphysics.memory.limit", () => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, "By", "The memory that the heap may take.");
@@ -44,9 +41,9 @@ internal sealed class NodeGauges(NodeCore node)
 
     private static IEnumerable<Measurement<long>> Boundaries(Sample sample)
     {
-        BoundariesView at = sample.Boundaries;
+        ReplicaStatus at = sample.Own;
         (string Name, LogIndex Index)[] frontiers =
-            [("E", at.Appended), ("D", at.Durable), ("A", at.Applied), ("C", at.Committed), ("T", at.TrimmedThrough.Index), ("S", at.StableRead)];
+            [("E", at.Appended), ("D", at.Durable), ("A", at.Applied), ("C", at.Committed), ("T", at.TrimmedThrough), ("S", at.StableRead)];
         return frontiers.Select(frontier => new Measurement<long>((long)frontier.Index.Value, sample.Tag, new KeyValuePair<string, object?>("frontier", frontier.Name)));
     }
 
@@ -81,37 +78,23 @@ internal sealed class NodeGauges(NodeCore node)
         }
     }
 
-    private Sample[] Take() => [.. node.Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => SampleOf(group, group.Actor!)), .. node.Byzantine.Members().Select(SampleOf)];
+    private Sample[] Take() =>
+    [
+        .. from replica in node.AllReplicas()
+           let status = replica.Status(asked: default)
+           where status is { Replicas: [{ Role: not ReplicaRole.Retired }, ..] }
+           let oldest = replica.Oldest
+           select new Sample(status, replica.NeedsLeader, SecondsSince(oldest.Effect), SecondsSince(oldest.Divergence)),
+    ];
 
-    private Sample SampleOf(HostedGroup group, ReplicaActor replica)
-    {
-        double now = node.Clock.WallTime.UnixMilliseconds;
-        double oldest = replica.Outbox.Pending.IsEmpty ? now : replica.Outbox.Pending.Values.First().Effect.EmittedAt.UnixMilliseconds;
-        (LineStatus status, bool isStopped) = (replica.Status, replica.IsStopped || replica.IsHalted);
-        return new Sample(
-            new("group", group.Name), status.Boundaries, !isStopped && status.Role == LineRole.Leader, isStopped || status.Leader == ReplicaId.None,
-            status.Peers.Select(peer => peer.LagEntries).DefaultIfEmpty().Max(), status.SizeBytes, replica.Outbox.Pending.Count, replica.Outbox.Dead.Count, Math.Max(0, now - oldest) / 1000)
-        {
-            DivergedSeconds = group.Warnings.DivergedSince(replica) is { } since ? Math.Max(0, now - since.UnixMilliseconds) / 1000 : null,
-            Warnings = group.Warnings.Read(replica).Length,
-        };
-    }
+    private double? SecondsSince(LogTime? time) => time is { } since ? Math.Max(0, (double)node.Clock.WallTime.UnixMilliseconds - since.UnixMilliseconds) / 1000 : null;
 
-    private Sample SampleOf(HostedBftMember member)
+    private sealed record Sample(GroupStatus Status, bool NeedsLeader, double? OutboxAgeSeconds, double? DivergedSeconds)
     {
-        GroupStatus status = BftReports.StatusOf(node, member, requester: null);
-        return new Sample(
-            new("group", member.Name), member.Driver?.Boundaries ?? default, status.LeaderNode == node.Id, status.LeaderNode == default,
-            status.Replicas.Max(peer => peer.LagEntries), status.SizeBytes, member.Driver?.Executor.State.Outbox.Pending.Count ?? 0, Dead: 0, OutboxAgeSeconds: 0)
-        {
-            DivergedSeconds = status.Divergence.Length > 0 ? 0 : null,
-        };
-    }
+        public KeyValuePair<string, object?> Tag => new("group", Status.Name);
 
-    private sealed record Sample(
-        KeyValuePair<string, object?> Tag, BoundariesView Boundaries, bool Leads, bool IsLeaderless, double Lag, double SizeBytes, int Pending, int Dead, double OutboxAgeSeconds)
-    {
-        public double? DivergedSeconds { get; init; }
-        public int Warnings { get; init; }
+        public ReplicaStatus Own => Status.Replicas[0];
+
+        public bool IsStopped => Own is { Role: ReplicaRole.Stopped } or { StoppedBecause.Length: > 0 };
     }
 }

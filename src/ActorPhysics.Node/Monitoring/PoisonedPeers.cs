@@ -27,11 +27,7 @@ internal sealed class PoisonedPeers(NodeCore node) : ITimerTarget
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
-        GroupId[] catchingUp =
-        [
-            .. node.Replicas.All.Where(group => group is { Fitness: ReplicaFitness.CatchingUp, RetiredBecause: null }).Select(group => group.Id),
-            .. node.Byzantine.Members().Where(member => member.Fitness == ReplicaFitness.CatchingUp).Select(member => member.Stream.Group),
-        ];
+        GroupId[] catchingUp = [.. node.AllReplicas().Where(replica => replica is { Fitness: ReplicaFitness.CatchingUp } and not HostedGroup { RetiredBecause: not null }).Select(replica => replica.Id)];
         foreach (GroupStatus group in catchingUp.Except(_poisoned).SelectMany(group => node.Status.Read(group).Groups).Where(IsWaiting).Take(MaxGroupsAsked))
         {
             foreach (NodeId peer in group.Configuration?.Members.Select(member => member.Node).Except([node.Id]) ?? [])

@@ -3,7 +3,8 @@ using ActorPhysics.Actors.Ports;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>Notes in the registry which replicas have begun, which tells a journal that was lost from one that never was. Used on the node's thread.</summary>
-internal sealed class BirthRecorder
+/// <param name="store">Notes them elsewhere instead, and blocks.</param>
+internal sealed class BirthRecorder(Action<JournalStreamId[]>? store = null)
 {
     private readonly HashSet<JournalStreamId> _waiting = [];
 
@@ -21,10 +22,10 @@ internal sealed class BirthRecorder
 
     private void Write(NodeCore node)
     {
-        BirthItem[] births = [.. _waiting.OrderBy(replica => replica.Replica).Select(replica => new BirthItem(replica))];
-        node.RunBlocking(() => node.Registry.Write(births), fault =>
+        JournalStreamId[] births = [.. _waiting.OrderBy(replica => (replica.Replica, replica.Group))];
+        node.RunBlocking(store is null ? () => node.Registry.Write([.. births.Select(replica => new BirthItem(replica))]) : () => store(births), fault =>
         {
-            _waiting.ExceptWith(births.Select(birth => birth.Replica));
+            _waiting.ExceptWith(births);
             if (fault is not null)
             {
                 NodeLog.RunsNotNoted(node.Logger, births.Length, fault.Message);

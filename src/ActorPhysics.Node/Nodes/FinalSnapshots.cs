@@ -1,8 +1,11 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Hosting.Bft;
+using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Hosting.Nodes;
+
+/// <param name="Take">Null if the replica has stopped.</param>
+internal sealed record FinalSnapshotOffer(ReplicatedState State, long StateBytes, LogIndex SnapshotThrough, Action<StopMail>? Take);
 
 /// <summary>The last step of an orderly stop: each replica of an application's machine takes a snapshot, so that the next build has no commands to replay.</summary>
 internal static class FinalSnapshots
@@ -49,28 +52,16 @@ internal static class FinalSnapshots
         List<Order> orders = [];
 
         // One worker writes them in turn, and a large state must not use up the time of many small ones.
-        foreach (HostedGroup group in node.Replicas.All.Where(WillReplay).OrderBy(group => group.Actor!.IsStopped ? 0 : group.Actor.Engine.StateBytes))
+        foreach ((string name, FinalSnapshotOffer? offer) in node.AllReplicas().Select(replica => (replica.Name, Offer: replica.FinalSnapshot))
+            .Where(each => each.Offer is { State: { IsLogOnly: false, Definition.IsBuiltIn: false } }).OrderBy(each => each.Offer!.StateBytes))
         {
             var mail = new StopMail(timeout);
-            ReplicaActor replica = group.Actor!;
-            orders.Add(new Order(group.Name, replica.Boundaries.SnapshotThrough.Value, replica.IsStopped ? Task.FromResult<string?>("the replica has stopped") : mail.Outcome.Task));
-            replica.Signal(mail);
-        }
-
-        foreach (HostedBftMember member in node.Byzantine.Members().Where(member => member.Driver is { } driver && IsOfApplication(driver.Executor.State)))
-        {
-            var mail = new StopMail(timeout);
-            orders.Add(new Order(member.Name, member.Driver!.Boundaries.SnapshotThrough.Value, mail.Outcome.Task));
-            member.Driver.TakeFinalSnapshot(mail);
+            orders.Add(new Order(name, offer!.SnapshotThrough.Value, offer.Take is null ? Task.FromResult<string?>("the replica has stopped") : mail.Outcome.Task));
+            offer.Take?.Invoke(mail);
         }
 
         return orders;
     }
-
-    /// <summary>A crash-stop replica never runs again.</summary>
-    private static bool WillReplay(HostedGroup group) => group is { Actor: { } replica, RetiredBecause: null, Origin.IsCrashStop: false } && IsOfApplication(replica.Engine.State);
-
-    private static bool IsOfApplication(ReplicatedState state) => !state.IsLogOnly && !state.Definition.IsBuiltIn;
 
     private sealed record Order(string Group, ulong SnapshotThrough, Task<string?> Outcome);
 }

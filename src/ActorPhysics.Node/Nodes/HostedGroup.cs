@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -9,6 +10,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Requests;
@@ -16,24 +18,17 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>This node's replica of a group. Each host derives from it to say where the replica is stored and how it is scheduled.</summary>
-internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSettings settings) : ISupervisionListener
+internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSettings settings)
+    : HostedReplica(node, origin.Name, new JournalStreamId(origin.Id, settings.Self)), ISupervisionListener
 {
     private bool _isStarted;
     private PoisonCheck? _poison;
-
-    public NodeCore Node { get; } = node;
 
     public GroupOrigin Origin { get; } = origin;
 
     public ReplicaSettings Settings { get; } = settings;
 
-    public GroupId Id => Origin.Id;
-
-    public string Name => Origin.Name;
-
     public ReplicaId Replica => Settings.Self;
-
-    public JournalStreamId Stream => new(Id, Replica);
 
     /// <summary>Null while the replica is being recovered, and when that failed.</summary>
     public ReplicaActor? Actor { get; protected set; }
@@ -46,13 +41,10 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public GroupTraffic Traffic { get; } = new();
 
-    /// <summary>Why the replica failed or halted; null while it runs.</summary>
-    public string? StoppedBecause { get; set; }
-
     /// <summary>Whether the node had the replica when it started. One that joins later does not make a serving node unready while it catches up.</summary>
     public bool IsResident { get; set; }
 
-    public ReplicaFitness Fitness =>
+    public override ReplicaFitness Fitness =>
         StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
         : Node.Loop.Now < RejoinsUntil ? ReplicaFitness.Rejoining
         : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
@@ -78,6 +70,42 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>Where the replica's replies go.</summary>
     public IRequestReplies Replies { get; private set; } = node.Router;
+
+    public override bool NeedsLeader => true;
+
+    public override bool IsDiskFull => Actor is { IsDiskFull: true };
+
+    public override ReplicaActor? Leading => Actor is { Role: LineRole.Leader } ? Actor : null;
+
+    /// <summary>A crash-stop replica never runs again.</summary>
+    public override FinalSnapshotOffer? FinalSnapshot => Actor is { } actor && RetiredBecause is null && !Origin.IsCrashStop
+        ? new(actor.Engine.State, actor.IsStopped ? 0 : actor.Engine.StateBytes, actor.Boundaries.SnapshotThrough, actor.IsStopped ? null : mail => actor.Signal(mail))
+        : null;
+
+    public override (LogTime? Effect, LogTime? Divergence) Oldest =>
+        Actor is { } actor ? (actor.Outbox.Pending.IsEmpty ? null : actor.Outbox.Pending.Values.First().Effect.EmittedAt, Warnings.DivergedSince(actor)) : default;
+
+    public override GroupStatus Status(StatusOperation asked)
+    {
+        if (Actor is not { } actor)
+        {
+            return StatusReporter.Inactive(Origin, Node.Status.Local(Replica, StoppedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped, StoppedBecause));
+        }
+
+        string? refusal = actor.Snapshots.Refusal is { } reason ? $"it cannot restore its leader's snapshot. {reason}" : null;
+        return ReplicaReport.StatusOf(actor, Node.Id, Name, StoppedBecause ?? RetiredBecause ?? refusal ?? "") with
+        {
+            Activity = new((ulong)Commands, Traffic.Reads, Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
+            Divergence = Digests?.Difference?.ToString() ?? "",
+            Warnings = Warnings.Read(actor),
+            Evidence = asked.WithEvidence ? ReplicaReport.EvidenceOf(actor) with { Digests = Digests?.Recent ?? [] } : null,
+            Design = asked.WithDesign ? new DesignCard(this).Answers() : null,
+        };
+    }
+
+    public override NodeEvidence AddTo(NodeEvidence evidence, StatusOperation asked) => evidence;
+
+    public override ReplicatedStateCapture? CaptureState() => Actor is { IsStopped: false, IsStateBroken: false, KeepsState: true } ? Actor.CaptureState() : null;
 
     /// <summary>The blocking part of recovery, off the loop.</summary>
     public virtual void Load()

@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
-using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Requests;
 
@@ -16,7 +15,7 @@ internal sealed class LeadershipHandover : Requester
     {
         var handover = new LeadershipHandover();
         node.Router.Admit(handover);
-        foreach (ReplicaActor replica in node.Replicas.Actors.Where(replica => replica.Role == LineRole.Leader && replica.Configurations.Newest.Members.Length > 1))
+        foreach (ReplicaActor replica in node.Leaders.Where(replica => replica.Configurations.Newest.Members.Length > 1))
         {
             handover.Pending += replica.TryTell(new TransferMail(new RequestToken(handover.Id, replica.Group.Value), default), MailClass.Request) ? 1 : 0;
         }

@@ -136,6 +136,11 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public BftGroups Byzantine { get; }
 
+    /// <summary>See <see cref="HostedReplica.Leading"/>.</summary>
+    public IEnumerable<ReplicaActor> Leaders => AllReplicas().Select(replica => replica.Leading).OfType<ReplicaActor>();
+
+    public BirthRecorder Births { get; } = new();
+
     public StagedStart Startup { get; }
 
     public PoisonedPeers PoisonedPeers { get; }
@@ -183,6 +188,11 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         new ProcessRun(new SystemRandomSource().NextBits() | 1),
         $"actorphysics {typeof(NodeCore).Assembly.GetName().Version}",
         VersionRange.Supported);
+
+    /// <summary>The replicas of all kinds.</summary>
+    /// <param name="only">One group, or <c>default</c> for all.</param>
+    public IEnumerable<HostedReplica> AllReplicas(GroupId only = default) => (only == default ? Replicas.All : Replicas.Find(only) is { } line ? [line] : [])
+        .Concat(Byzantine.Members.Concat<HostedReplica>(Causal.Replicas).Where(replica => only == default || replica.Id == only));
 
     /// <summary>Starts the replicas that the host has added, and connects to the other nodes.</summary>
     /// <param name="since">Since when no earlier process of this node can have run; null if that is unknown.</param>

@@ -1,9 +1,12 @@
+using System.Security.Cryptography;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
@@ -49,6 +52,12 @@ internal sealed record NodePorts(
     /// <summary>The default of <c>store.dir</c>; null if the node has no local files.</summary>
     public string? StoreFolder { get; init; }
 
+    /// <summary>Never 0; callable from any thread. From the operating system, so that two copies of a virtual machine draw different ones.</summary>
+    public Func<ulong> NewIdentity { get; init; } = static () => Math.Max(1, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+
+    /// <summary>This node's keys in a group that signs its votes. Throws <see cref="ArgumentException"/> if they cannot be used.</summary>
+    public Func<NodeOptions, GroupSettings, MemberKeys> Keys { get; init; } = MemberKeys.Load;
+
     /// <summary>Reads <see cref="NodeStatus.ClusterSplit"/>; null without Akka.Cluster.</summary>
     public Func<string>? ClusterSplit { get; init; }
 }
@@ -84,14 +93,17 @@ internal interface IReplicaFactory
     /// <summary>A hash of the snapshot store's settings; 0 where snapshots always lie beside the journal.</summary>
     uint SnapshotStore => 0;
 
+    /// <summary>Before a replica that lost its journal is recovered again.</summary>
+    TimeSpan RestartPause => TimeSpan.FromSeconds(2);
+
     /// <summary>Reads and starts nothing yet. Callable from any thread.</summary>
     HostedGroup Create(NodeCore node, GroupOrigin origin, ReplicaSettings settings);
 
     /// <summary>Opens a replica's data for blocking use off the loop. Write only while the replica does not run.</summary>
     ReplicaStorage Open(JournalStreamId replica);
 
-    /// <summary>Opens the storage of a causal or Byzantine replica, and then calls <see cref="IAttachedReplica.Attach"/>. Used on the loop.</summary>
-    void Open(NodeCore node, IAttachedReplica replica);
+    /// <summary>Opens the storage of a replica, and then calls <see cref="AttachedReplica.Attach"/>. Used on the loop.</summary>
+    void Open(NodeCore node, AttachedReplica replica);
 }
 
 /// <summary>One replica's journal and snapshots. The journal can be replayed once.</summary>

@@ -4,8 +4,6 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Bft;
-using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -17,95 +15,65 @@ internal sealed class StatusReporter(NodeCore node)
     /// <param name="only">One group, or <c>default</c> for all.</param>
     public void Answer(Requester requester, GroupId only, StatusOperation operation, Action<ReadOnlyMemory<byte>> answer)
     {
-        NodeStatus status = Read(only, requester);
-        status = operation.WithEvidence ? node.Evidence.AddTo(status, only, operation.WithDesign) : status;
-        if (operation.WithDesign && node.Replicas.Find(only) is { Actor: not null } described)
+        NodeStatus status = Read(only, requester, operation);
+        if (operation.WithStateHash)
         {
-            status = status with { Groups = [.. status.Groups.Select(group => group with { Design = new DesignCard(described).Answers() })] };
+            AnswerWithHashes(status, only, answer);
         }
-        else if (operation.WithDesign && only != default && node.Byzantine.Members(only).FirstOrDefault() is { } byzantine)
-        {
-            status = status with { Groups = [.. status.Groups.Select(group => group with { Design = BftReports.DesignOf(byzantine) })] };
-        }
-
-        if (!operation.WithStateHash)
+        else
         {
             answer(Encode(status));
-            return;
         }
-
-        IEnumerable<ReplicaActor> readable = node.Replicas.Actors
-            .Where(replica => replica is { IsStopped: false, IsStateBroken: false, KeepsState: true } && (only == default || replica.Group == only));
-        IEnumerable<(ReplicaActor?, ReplicatedStateCapture)> members =
-            node.Byzantine.Members(only).Where(member => member.Driver is not null).Select(member => ((ReplicaActor?)null, member.Driver!.Executor.Capture()));
-        node.Ports.Worker.Start(new HashJob(status, [.. readable.Select(replica => (replica, replica.CaptureState())), .. members], answer), node.Loop);
     }
 
     /// <param name="requester">Decides which addresses of nodes the status names.</param>
-    public NodeStatus Read(GroupId only = default, Requester? requester = null) =>
-        new(node.Id, node.Local.Cluster, node.Local.Run, node.Local.Software, [.. GroupsOf(only, requester)])
+    public NodeStatus Read(GroupId only = default, Requester? requester = null, StatusOperation asked = default)
+    {
+        StatusOperation ofGroups = asked with { WithDesign = asked.WithDesign && only != default };
+        ILookup<bool, GroupStatus?> byNeedOfLeader = node.AllReplicas(only)
+            .ToLookup(replica => replica.NeedsLeader, replica => replica.Status(ofGroups) is { } status ? status with { Fitness = replica.Fitness } : null);
+        IEnumerable<GroupOrigin> origins = only == default ? node.Origins.All : node.Origins.TryFind(only, out GroupOrigin? origin) ? [origin] : [];
+        IEnumerable<GroupStatus> groups = byNeedOfLeader[true].OfType<GroupStatus>().Concat(origins.Where(each => node.Replicas.Find(each.Id) is null).Select(WithoutReplica))
+            .Select(group => Complete(group, requester)).Where(group => !group.Replicas.IsEmpty).Select(node.PoisonedPeers.Review).OrderBy(group => group.Group);
+        return new(node.Id, node.Local.Cluster, node.Local.Run, node.Local.Software, [.. groups])
         {
+            Leaderless = [.. byNeedOfLeader[false].OfType<GroupStatus>()],
             Nodes = [.. node.Directory.Nodes.Select(known => known with { Address = node.Directory.TextOf(known.Node, requester) })],
             ConfigGroup = node.Options.Config.Group,
             SupportsAssignedAuthority = true,
-            DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.Replicas.Actors.Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
+            DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,
-        };
-
-    private IEnumerable<GroupStatus> GroupsOf(GroupId only, Requester? requester) => OriginsOf(only).Select(origin => StatusOf(origin, requester)).OfType<GroupStatus>()
-        .Concat(node.Byzantine.Members(only).Select(member => BftReports.StatusOf(node, member, requester))).Select(node.PoisonedPeers.Review).OrderBy(group => group.Group);
-
-    private IEnumerable<GroupOrigin> OriginsOf(GroupId only) => only == default ? node.Origins.All : node.Origins.TryFind(only, out GroupOrigin? origin) ? [origin] : [];
-
-    private GroupStatus? StatusOf(GroupOrigin origin, Requester? requester)
-    {
-        ImmutableArray<ReplicaStatus> inactive = [.. node.Registry.Of(origin.Id).Entries
-            .Where(entry => entry.State == HostingState.Retired).Select(entry => Inactive(entry.Replica.Replica, ReplicaRole.Retired, entry.Reason))];
-        HostedGroup? group = node.Replicas.Find(origin.Id);
-        if (group?.Actor is { } actor)
-        {
-            return StatusOf(group, actor, inactive, requester);
-        }
-
-        ReplicaFitness fitness = group?.Fitness ?? ReplicaFitness.Fit;
-        if (group is not null)
-        {
-            inactive = inactive.Insert(0, Inactive(group.Replica, group.StoppedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped, group.StoppedBecause ?? ""));
-        }
-        else if (node.Replicas.LeftOutOf(origin) is var (replica, reason))
-        {
-            (inactive, fitness) = (inactive.Insert(0, Inactive(replica, ReplicaRole.Stopped, reason)), ReplicaFitness.Unfit);
-        }
-
-        // Without a running replica the configuration is unknown.
-        return inactive.IsEmpty ? null : new GroupStatus(origin.Id, origin.Founding.Incarnation, origin.Name, default, default, ReplicaId.None, default, "", inactive)
-        {
-            HighestReplicaHere = node.Replicas.HighestOf(origin.Id),
-            Fitness = fitness,
+            Evidence = asked.WithEvidence ? node.Evidence.Read(only, asked) : null,
         };
     }
 
-    private GroupStatus StatusOf(HostedGroup group, ReplicaActor actor, ImmutableArray<ReplicaStatus> retired, Requester? requester)
+    /// <summary>A replica of this node, without its boundaries.</summary>
+    public ReplicaStatus Local(ReplicaId replica, ReplicaRole role, string? stoppedBecause) =>
+        new(replica, node.Id, role, IsLocal: true, default, default, default, default, default, default, LagEntries: 0, StateHash: null, stoppedBecause ?? "");
+
+    /// <summary>Without a running replica the configuration is unknown.</summary>
+    public static GroupStatus Inactive(GroupOrigin origin, params ImmutableArray<ReplicaStatus> replicas) =>
+        new(origin.Id, origin.Founding.Incarnation, origin.Name, default, default, ReplicaId.None, default, "", replicas);
+
+    private GroupStatus WithoutReplica(GroupOrigin origin) => node.Replicas.LeftOutOf(origin) is var (replica, reason)
+        ? Inactive(origin, Local(replica, ReplicaRole.Stopped, reason)) with { Fitness = ReplicaFitness.Unfit }
+        : Inactive(origin);
+
+    /// <summary>Adds what the node knows and the replica does not.</summary>
+    private GroupStatus Complete(GroupStatus group, Requester? requester)
     {
-        string? refusal = actor.Snapshots.Refusal is { } reason ? $"it cannot restore its leader's snapshot. {reason}" : null;
-        GroupStatus status = ReplicaReport.StatusOf(actor, node.Id, group.Name, group.StoppedBecause ?? group.RetiredBecause ?? refusal ?? "");
-        return status with
+        ReplicaId own = group.Replicas.FirstOrDefault()?.Replica ?? ReplicaId.None;
+        IEnumerable<HostingEntry> retired = node.Registry.Of(group.Group).Entries.Where(entry => entry.State == HostingState.Retired && entry.Replica.Replica != own);
+        return group with
         {
-            Replicas = status.Replicas.AddRange(retired.Where(replica => replica.Replica != actor.Replica)),
-            LeaderAddress = node.Directory.TextOf(status.LeaderNode, requester),
-            HighestReplicaHere = node.Replicas.HighestOf(status.Group),
-            Fitness = group.Fitness,
-            Activity = new((ulong)group.Commands, group.Traffic.Reads, group.Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
-            Divergence = group.Digests?.Difference?.ToString() ?? "",
-            Warnings = group.Warnings.Read(actor),
+            Replicas = group.Replicas.AddRange(retired.Select(entry => Local(entry.Replica.Replica, ReplicaRole.Retired, entry.Reason))),
+            LeaderAddress = node.Directory.TextOf(group.LeaderNode, requester),
+            HighestReplicaHere = new ReplicaId(Math.Max(own.Value, node.Replicas.HighestOf(group.Group).Value)),
         };
     }
-
-    private ReplicaStatus Inactive(ReplicaId replica, ReplicaRole role, string reason) =>
-        new(replica, node.Id, role, IsLocal: true, default, default, default, default, default, default, LagEntries: 0, StateHash: null, StoppedBecause: reason);
 
     private static ReadOnlyMemory<byte> Encode(NodeStatus status)
     {
@@ -114,56 +82,40 @@ internal sealed class StatusReporter(NodeCore node)
         return output.WrittenMemory;
     }
 
-    private sealed class HashJob(
-        NodeStatus status, List<(ReplicaActor? Replica, ReplicatedStateCapture Capture)> captures, Action<ReadOnlyMemory<byte>> answer) : IBackgroundJob
-    {
-        private readonly List<(ReplicaActor Replica, InvariantViolationException Fault)> _broken = [];
-        private NodeStatus _status = status;
+    private static GroupStatus WithHash(GroupStatus group, SortedDictionary<GroupId, AppliedStateHash> hashes) => hashes.TryGetValue(group.Group, out AppliedStateHash hash)
+        ? group with { Replicas = [.. group.Replicas.Select(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired } ? replica with { StateHash = hash } : replica)] }
+        : group;
 
-        public void Run()
+    private void AnswerWithHashes(NodeStatus status, GroupId only, Action<ReadOnlyMemory<byte>> answer)
+    {
+        List<(ReplicaActor? Actor, ReplicatedStateCapture? Capture)> states = [.. node.AllReplicas(only).Select(replica => ((replica as HostedGroup)?.Actor, replica.CaptureState()))];
+        states.RemoveAll(state => state.Capture is null);
+        SortedDictionary<GroupId, AppliedStateHash> hashes = [];
+        List<(ReplicaActor Actor, InvariantViolationException Fault)> broken = [];
+        node.RunBlocking(() => states.ForEach(state => Hash(state.Actor, state.Capture!)), _ =>
         {
-            var hashes = new SortedDictionary<GroupId, AppliedStateHash>();
-            foreach ((ReplicaActor? replica, ReplicatedStateCapture capture) in captures)
+            broken.ForEach(each => each.Actor.Break(each.Fault));
+            answer(Encode(status with { Groups = [.. status.Groups.Select(group => WithHash(group, hashes))] }));
+        });
+
+        void Hash(ReplicaActor? actor, ReplicatedStateCapture capture)
+        {
+            using (capture)
             {
-                using (capture)
+                try
                 {
-                    try
-                    {
-                        hashes.Add(capture.Applied.Group, new AppliedStateHash(capture.ComputeHash().Value, capture.Applied.Index));
-                    }
-                    catch (InvariantViolationException fault) when (replica is not null)
-                    {
-                        // Hashing found the state damaged, so the replica must stop.
-                        _broken.Add((replica, fault));
-                    }
-                    catch (Exception)
-                    {
-                        // This group is reported without a hash. Its next snapshot logs the reason.
-                    }
+                    hashes.Add(capture.Applied.Group, new AppliedStateHash(capture.ComputeHash().Value, capture.Applied.Index));
+                }
+                catch (InvariantViolationException fault) when (actor is not null)
+                {
+                    // Hashing found the state damaged, so the replica must stop.
+                    broken.Add((actor, fault));
+                }
+                catch (Exception)
+                {
+                    // This group is reported without a hash. Its next snapshot logs the reason.
                 }
             }
-
-            _status = _status with { Groups = [.. _status.Groups.Select(group => WithHash(group, hashes))] };
         }
-
-        // The status is sent without hashes.
-        public void Failed(Exception fault)
-        {
-        }
-
-        public void RunOnLoop()
-        {
-            foreach ((ReplicaActor replica, InvariantViolationException fault) in _broken)
-            {
-                replica.Break(fault);
-            }
-
-            answer(Encode(_status));
-        }
-
-        private static GroupStatus WithHash(GroupStatus group, SortedDictionary<GroupId, AppliedStateHash> hashes) =>
-            hashes.TryGetValue(group.Group, out AppliedStateHash hash)
-                ? group with { Replicas = [.. group.Replicas.Select(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired } ? replica with { StateHash = hash } : replica)] }
-                : group;
     }
 }

@@ -49,7 +49,7 @@ internal sealed class CausalProcess : ICausalHost, IBackgroundWorker, ILoopFault
 
     public bool IsJournalTrimmed => _site.Disk.Records.Sum(record => record.Payload.Length) <= Math.Max(_run.Options.CheckpointBytes, _driver.Storage.CheckpointBytes);
 
-    public void Step(Action<CausalReplica> input) => Turn(() => _driver.Step(input));
+    public void Step(Action<CausalReplica> input) => Turn(() => _driver.Step(() => input(Replica)));
 
     /// <param name="answer">Gets null if the process ends first.</param>
     public void Call(byte[] payload, int replicas, Dot[] after, Action<CausalEffect?> answer) =>

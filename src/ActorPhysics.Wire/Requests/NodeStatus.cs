@@ -33,6 +33,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>Which nodes are members of another Akka cluster than this one, in words; empty if it knows of none.</summary>
     internal string ClusterSplit { get; init; } = "";
 
+    /// <summary>The replicas of spaces without a leader. They are apart from <see cref="Groups"/>, where clients look for leaders.</summary>
+    internal ImmutableArray<GroupStatus> Leaderless { get; init; } = [];
+
     /// <summary>False from a release without primary-backup groups.</summary>
     internal bool SupportsAssignedAuthority { get; init; }
 
@@ -203,6 +206,7 @@ internal static class StatusMapping
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
             ClusterSplit = status.ClusterSplit,
+            Leaderless = { status.Leaderless.Select(ToMessage) },
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
             GroupsStarted = (uint)status.GroupsStarted,
@@ -225,6 +229,7 @@ internal static class StatusMapping
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
         ClusterSplit = message.ClusterSplit,
+        Leaderless = [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),

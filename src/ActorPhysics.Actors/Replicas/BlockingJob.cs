@@ -1,6 +1,4 @@
-using ActorPhysics.Actors.Replicas;
-
-namespace ActorPhysics.Hosting.Nodes;
+namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>Work for the background worker, and what follows it on the loop.</summary>
 /// <param name="then">Gets the exception that <paramref name="work"/> threw, or null.</param>
