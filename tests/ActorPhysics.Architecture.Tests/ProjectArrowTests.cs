@@ -22,7 +22,7 @@ public sealed class ProjectArrowTests
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Hosting", "Client"],
-        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client"],
+        ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client", "Node"],
         ["Client"] = ["Core", "Wire"],
         ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "Client", "Simulation", "Checking"],
     };

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Sessions;
 using Microsoft.Extensions.Configuration;
 
@@ -64,6 +65,9 @@ public sealed record NodeOptions
 
     /// <summary>The session limits that release 0.1.0 derived from the same settings, if its host ignored some. Its logs must replay under those.</summary>
     internal SessionLimits? UnrecordedSessions { get; init; }
+
+    /// <summary>Takes the place of what <see cref="Config"/> and <see cref="Spaces"/> give. The simulator draws policies that no setting names.</summary>
+    internal ConfigPolicy? ConfigPolicy { get; init; }
 
     /// <summary>The entry of this node in the cluster's list.</summary>
     public ClusterNodeSettings OwnNode => Cluster.Nodes.First(node => node.Id == Node.Id);

@@ -88,7 +88,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             Reporter = NewReporter(config);
             Control = new ControlDesk(
                 config.Id,
-                options.Config.ToPolicy(options.Spaces),
+                options.ConfigPolicy ?? options.Config.ToPolicy(options.Spaces),
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
                 new ConfigHost(Id, Requests, Directory, Clock));

@@ -1,17 +1,9 @@
 using System.Buffers;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Space;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Line.Inputs;
-using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Monitors;
-using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
@@ -19,91 +11,53 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Clients;
 
 /// <summary>Carries requests from clients to simulated nodes and the replies back. It delays and drops them; partitions between nodes do not affect it.</summary>
-internal sealed class ClientNetwork(EventQueue events, SimulatedNetwork network, NetworkWeather weather, IReadOnlyList<SimulatedNode> nodes, SeededRandom random)
+internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom random)
 {
-    private const ulong Source = 1;
-
-    private readonly Dictionary<ulong, Action<ClientReply>> _waiting = [];
-    private ulong _requests;
-
-    public EventQueue Events => events;
-    public IReadOnlyList<SimulatedNode> Nodes => nodes;
-    public ITraceWriter? Trace { get; init; }
+    public SimulatedCluster Cluster => cluster;
+    public EventQueue Events => cluster.Events;
+    public ITraceWriter? Trace => cluster.Trace;
     public GroupId ConfigGroup { get; init; }
 
     /// <summary>In a space without a config group, every node answers for <see cref="ConfigGroup"/> with this.</summary>
     public Func<SpaceAnswer>? StandInConfig { get; init; }
 
-    /// <summary>The sessions that clients have opened, by nonce.</summary>
-    public Dictionary<ulong, SessionId> Sessions { get; } = [];
-
-    /// <summary>Sends a command or a query to a node's replica of a group.</summary>
-    /// <param name="moment">For a snapshot read.</param>
-    public void Ask(int node, GroupId group, byte[] encoded, ConsistencyLevel level, LogTime? moment, KeyRange? scope, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
+    /// <param name="reply">Gets null if the connection breaks after the request was sent.</param>
+    public void Ask(SimulatedNode node, in ClientRequest request, Action<ClientReply?> reply)
     {
-        if (IsStandIn(group))
+        (byte[] bytes, bool isStandIn, RequestKind kind) = (ProcessNetwork.Encode(request), request.Group == ConfigGroup && StandInConfig is not null, request.Kind);
+        Carry(TimeSpan.Zero, () =>
         {
-            Carry(TimeSpan.Zero, () => reply(Served(ConfigCodec.Encode(StandInConfig!()))));
-        }
-        else if (nodes[node].Find(group) is { Actor: not null } replica)
-        {
-            _waiting.Add(++_requests, reply);
-            replica.Offer(new RequestToken(Source, _requests), encoded, level, moment, scope);
-        }
-        else
-        {
-            Carry(TimeSpan.Zero, () => reply(new ClientReply.Undelivered(ResponseOutcome.NoSuchGroup)));
-        }
-    });
+            if (node.Process is { } process)
+            {
+                process.Act(isStandIn ? () => Answer(AnswerOfStandIn(node.Node, kind)) : () => process.Network.AcceptFromClient(bytes, Answer));
+            }
+            else if (cluster.Network.IsHealed || random.OneIn(2))
+            {
+                // A dead node's machine refuses the connection, or says nothing.
+                Carry(TimeSpan.Zero, () => reply(ClientReply.Of(ResponseOutcome.Unavailable)));
+            }
+        });
 
-    /// <summary>Sends a whole encoded request to a node's <see cref="SimulatedNode.Levels"/>.</summary>
-    public void AskLevels(int node, byte[] request, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
-        nodes[node].Levels!.Accept(request, (response, proof) => Carry(nodes[node].Stall, () => reply(new ClientReply.Encoded(response, proof)))));
-
-    /// <summary>Asks a node for as much of a group's status as a leader search reads.</summary>
-    public void AskStatus(int node, GroupId group, Action<ClientReply> reply) => Reach(nodes[node], reply, () =>
-    {
-        NodeId self = nodes[node].Node;
-        GroupStatus? status = IsStandIn(group) ? StatusOf(group, default, self)
-            : nodes[node].Find(group)?.Actor is { Role: not LineRole.Retired } actor ? StatusOf(group, actor.Epoch, actor.LeaderNode)
-            : null;
-        var bytes = new ArrayBufferWriter<byte>();
-        new NodeStatus(self, default, default, "", status is null ? [] : [status]).WriteTo(bytes);
-        Carry(TimeSpan.Zero, () => reply(Served(bytes.WrittenSpan.ToArray())));
-    });
-
-    public void Answer(SimulatedReplica from, ulong request, ClientReply reply)
-    {
-        from.Group.Observatory.Note(from.Subject, reply);
-        _waiting.Remove(request, out Action<ClientReply>? waiter);
-        Carry(from.Node.Stall, () => waiter!(reply));
+        void Answer(ClientReply? answer) => Carry(node.Stall, () => reply(answer));
     }
 
-    private bool IsStandIn(GroupId group) => group == ConfigGroup && StandInConfig is not null;
-
-    private static GroupStatus StatusOf(GroupId group, LeaderEpoch epoch, NodeId leader) =>
-        new(group, default, "", default, epoch, default, leader, leader == default ? "" : ProcessDesk.AddressOf(leader), []);
-
-    private static ClientReply.Served Served(byte[] answer) => new(QueryOutcome.Answered, answer, default, default, default);
-
-    private void Reach(SimulatedNode node, Action<ClientReply> reply, Action arrive) => Carry(TimeSpan.Zero, () =>
+    private ClientReply AnswerOfStandIn(NodeId self, RequestKind kind)
     {
-        if (node.IsRunning)
+        if (kind != RequestKind.Status)
         {
-            node.Act(arrive);
+            return ClientReply.Of(ResponseOutcome.Ok, ConfigCodec.Encode(StandInConfig!()));
         }
-        else if (network.IsHealed || random.OneIn(2))
-        {
-            // A dead node's machine refuses the connection, or says nothing.
-            Carry(TimeSpan.Zero, () => reply(new ClientReply.Undelivered(ResponseOutcome.Unavailable)));
-        }
-    });
+
+        var bytes = new ArrayBufferWriter<byte>();
+        new NodeStatus(self, default, default, "", [new GroupStatus(ConfigGroup, default, "", default, default, default, self, SimulatedSettings.AddressOf(self).ToString(), [])]).WriteTo(bytes);
+        return ClientReply.Of(ResponseOutcome.Ok, bytes.WrittenSpan);
+    }
 
     private void Carry(TimeSpan departsAfter, Action arrive)
     {
-        if (network.IsHealed || !random.Chance(weather.DropsPerMillion))
+        if (cluster.Network.IsHealed || !random.Chance(cluster.Plan.Network.DropsPerMillion))
         {
-            events.Plan(events.Now + departsAfter + network.DrawLatency(), arrive);
+            Events.Plan(Events.Now + departsAfter + cluster.Network.DrawLatency(), arrive);
         }
     }
 }

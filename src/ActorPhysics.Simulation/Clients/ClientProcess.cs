@@ -2,9 +2,10 @@ using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Clients;
 
@@ -21,14 +22,14 @@ internal sealed class ClientProcess : ClientRuntime
         Client = new ActorPhysicsClient(new ClientCore(new ClientOptions
         {
             Name = name,
-            Nodes = [.. network.Nodes.Select(node => NodeAddress.Parse(ProcessDesk.AddressOf(node.Node)))],
+            Nodes = [.. network.Cluster.Nodes.Select(node => NodeAddress.Parse(SimulatedSettings.AddressOf(node.Node).ToString()))],
             ConfigGroup = network.ConfigGroup,
             RequestTimeout = plan.OperationDeadline,
             AttemptTimeout = plan.AttemptTimeout,
             LongestBackoff = TimeSpan.FromMilliseconds(100),
             InlineContinuations = true,
             RandomSeed = random.Below(int.MaxValue),
-            Clock = new Clock(this, new SimulatedClock(network.Events, TimeSpan.Zero, 0) { WallOffset = wallOffset }),
+            Clock = new SimulatedTime(network.Events, new SimulatedClock(network.Events, TimeSpan.Zero, 0) { WallOffset = wallOffset }, After),
             Runtime = this,
             Dialer = (_, link) => Task.FromResult(link.Attach(new SimulatedConnection(this, link, plan.MisdirectedPercent, random))),
         }));
@@ -44,7 +45,7 @@ internal sealed class ClientProcess : ClientRuntime
     public Action<PendingRequest>? Sending { get; init; }
 
     /// <summary>Sees each reply to such a transmission.</summary>
-    public Action<ClientReply>? Receiving { get; init; }
+    public Action<RequestKind, ResponseOutcome>? Receiving { get; init; }
 
     /// <summary>Lets a task run in the background. If it throws, so does the run.</summary>
     public void Watch(Task task) => _ = task.ContinueWith(
@@ -78,56 +79,5 @@ internal sealed class ClientProcess : ClientRuntime
                 work();
             }
         });
-    }
-
-    private sealed class Clock(ClientProcess process, SimulatedClock wall) : TimeProvider
-    {
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp()
-        {
-            process.Network.Events.RequireOwnThread();
-            return process.Network.Events.Now.SinceBeginning.Ticks;
-        }
-
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds((long)wall.WallTime.UnixMilliseconds);
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            var timer = new OneShotTimer(process, callback, state);
-            timer.Change(dueTime, period);
-            return timer;
-        }
-    }
-
-    private sealed class OneShotTimer(ClientProcess process, TimerCallback callback, object? state) : ITimer
-    {
-        private long _version;
-
-        public bool Change(TimeSpan dueTime, TimeSpan period)
-        {
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(period, TimeSpan.Zero);
-            long version = ++_version;
-            if (dueTime != Timeout.InfiniteTimeSpan)
-            {
-                process.After(dueTime, () =>
-                {
-                    if (version == _version)
-                    {
-                        callback(state);
-                    }
-                });
-            }
-
-            return true;
-        }
-
-        public void Dispose() => _version++;
-
-        public ValueTask DisposeAsync()
-        {
-            _version++;
-            return default;
-        }
     }
 }

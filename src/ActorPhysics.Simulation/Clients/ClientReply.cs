@@ -1,58 +1,17 @@
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Line.Effects;
-using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Clients;
 
-/// <summary>What a node says to a client.</summary>
-internal abstract class ClientReply
+/// <summary>A response on its way, in the shipped encoding.</summary>
+internal sealed record ClientReply(byte[] Response, ReadOnlyMemory<byte> Proof)
 {
-    /// <summary>The command took effect, or had done so.</summary>
-    public sealed class Applied(CommandStatus status, CommandPlace place, bool repeated, byte[] result, Coordinate frontier, ReadOnlyMemory<byte> proof) : ClientReply
-    {
-        public CommandStatus Status { get; } = status;
-        public CommandPlace Place { get; } = place;
-        public bool Repeated { get; } = repeated;
-        public byte[] Result { get; } = result;
-        public Coordinate Frontier { get; } = frontier;
-        public ReadOnlyMemory<byte> Proof { get; } = proof;
-    }
+    // The encoding needs an id, and the receiver of such a reply sets its own.
+    private static readonly RequestId AnyRequest = new(1);
 
-    /// <summary>The query was answered.</summary>
-    public sealed class Served(QueryOutcome outcome, byte[] answer, ConsistencyLevel level, Coordinate frontier, ReadOnlyMemory<byte> proof) : ClientReply
-    {
-        public QueryOutcome Outcome { get; } = outcome;
-        public byte[] Answer { get; } = answer;
-        public ConsistencyLevel Level { get; } = level;
-        public Coordinate Frontier { get; } = frontier;
-        public ReadOnlyMemory<byte> Proof { get; } = proof;
-    }
+    public static ClientReply Of(in ClientResponse response, ReadOnlyMemory<byte> proof) => new(ProtoEncoding.ToArray<ClientResponse.Encoder, ClientResponse>(response), proof);
 
-    public sealed class Refused(Refusal refusal, LeaderHint leader) : ClientReply
-    {
-        public Refusal Refusal { get; } = refusal;
-        public LeaderHint Leader { get; } = leader;
-    }
+    public static ClientReply Of(ResponseOutcome outcome, ReadOnlySpan<byte> result = default) => Of(new ClientResponse { RequestId = AnyRequest, Outcome = outcome, Result = result }, default);
 
-    /// <summary>A response as it is on the wire.</summary>
-    public sealed class Encoded(byte[] response, ReadOnlyMemory<byte> proof) : ClientReply
-    {
-        public byte[] Response { get; } = response;
-        public ReadOnlyMemory<byte> Proof { get; } = proof;
-    }
-
-    /// <summary>The request certainly reached no replica.</summary>
-    public sealed class Undelivered(ResponseOutcome outcome) : ClientReply
-    {
-        public ResponseOutcome Outcome { get; } = outcome;
-    }
-
-    /// <summary>The connection broke after the request had been sent.</summary>
-    public sealed class Broken : ClientReply
-    {
-        public static Broken Instance { get; } = new();
-    }
+    public ClientResponse Read() => ClientResponse.TryRead(Response, out ClientResponse response) ? response : throw new InvalidDataException("a response cannot be read");
 }

@@ -21,7 +21,6 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
     private ClientProcess? _process;
     private int _made;
     private int _unknown;
-    private bool _isRepeated;
     private bool _isSessionForeign;
 
     public int Index => index;
@@ -70,7 +69,7 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         {
             Record(operation, CommandStatus.Applied, await client.GetCore().Submit(request, CancellationToken.None).ConfigureAwait(false), before);
         }
-        catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge)
+        catch (RequestRefusedException refusal) when (refusal is { Outcome: ResponseOutcome.Refused or ResponseOutcome.ResultTooLarge, Reply.Frontier.Group.Value: not 0 })
         {
             Record(operation, refusal.Outcome == ResponseOutcome.Refused ? CommandStatus.Refused : CommandStatus.ResultTooLarge, refusal.Reply, before);
         }
@@ -117,11 +116,7 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         }
     }
 
-    private void OnReceiving(ClientReply reply)
-    {
-        _isRepeated = reply is ClientReply.Applied { Repeated: true };
-        Redirected += reply is ClientReply.Applied { Status: CommandStatus.WrongShard } or ClientReply.Served { Outcome: QueryOutcome.WrongShard } ? 1 : 0;
-    }
+    private void OnReceiving(RequestKind kind, ResponseOutcome outcome) => Redirected += outcome == ResponseOutcome.WrongShard ? 1 : 0;
 
     /// <param name="before">For each group, the highest index known to clients and the highest epoch led when the operation began.</param>
     private void Record(OperationRecord operation, CommandStatus status, in Reply<ReadOnlyMemory<byte>> reply, Dictionary<GroupId, (LogIndex, LeaderEpoch)> before)
@@ -132,11 +127,6 @@ internal sealed class SimulatedClient(int index, ClientPlan plan, IWorkload work
         (operation.Place, operation.Frontier, operation.TrunkAtCompletion) = (new CommandPlace(reply.Coordinate, reply.Ordinal), reply.Frontier, observatory.Trunk.End.Index);
         (operation.KnownBefore, operation.LedBefore) = before.GetValueOrDefault(group);
         SessionsShared += _isSessionForeign ? 1 : 0;
-        if (_isRepeated)
-        {
-            observatory.Marks.Mark(CoverageMark.Repeated);
-        }
-
         observatory.Answered(operation, reply.EncodedProof);
         if (operation.Level != ConsistencyLevel.FollowerRead)
         {

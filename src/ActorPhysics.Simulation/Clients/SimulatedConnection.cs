@@ -1,16 +1,9 @@
-using System.Text;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
-using ActorPhysics.Core.Space;
-using ActorPhysics.Simulation.Levels;
+using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Spaces.Control;
-using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
-using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Simulation.Clients;
 
@@ -19,7 +12,7 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
 {
     protected override void Write(PendingRequest request, in ClientRequest envelope)
     {
-        (RequestId id, bool isCallers, ulong nonce) = (envelope.RequestId, !request.IsInternal, request.Nonce.Value);
+        (RequestId id, RequestKind kind, bool isCallers) = (envelope.RequestId, request.Kind, !request.IsInternal);
         if (isCallers && !process.IsDead)
         {
             process.Sending?.Invoke(request);
@@ -31,71 +24,47 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
         }
 
         ClientNetwork network = process.Network;
-        int node = Core.Options.Nodes.IndexOf(Link.Address);
-        if (request.Kind == RequestKind.Status)
+        SimulatedNode node = random.Below(100) < MisdirectedPercentOf(request)
+            ? random.Pick([.. network.Cluster.Nodes])
+            : network.Cluster[SimulatedSettings.NodeAt(Link.Address.Host)];
+        if (kind != RequestKind.Status)
         {
-            network.AskStatus(node, request.Group, reply => Deliver(id, reply));
-            return;
+            string what = kind == RequestKind.Read ? $"{request.ReadLevel.Level}" : kind == RequestKind.Command ? $"{request.CommandKind}" : "";
+            network.Trace?.Note($"{Core.Options.Name} asks {node.Node}, try {request.Attempts + 1}: {kind} {what} in {request.Group}");
         }
 
-        if (request is { CausalSession: not null } or { Kind: RequestKind.WeakWriteQuery } or { ReadLevel.Level: ConsistencyLevel.BoundedStaleness })
+        network.Ask(node, envelope with { Operation = request.EncodeOperation() }, reply =>
         {
-            node = request.RouteKind == RouteKind.AnyReplica && random.OneIn(2) ? random.Below(network.Nodes.Count) : node;
-            network.Trace?.Note($"{Core.Options.Name} asks {network.Nodes[node].Node}: {request.Kind} in {request.Group}");
-            network.AskLevels(node, ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(envelope with { Operation = request.EncodeOperation() }), reply => Deliver(id, reply));
-            return;
-        }
-
-        // Any replica may answer a snapshot read.
-        bool isSnapshot = request.ReadLevel.IsSnapshot;
-        node = random.Below(100) < (isSnapshot ? 50 : misdirectedPercent) ? random.Below(network.Nodes.Count) : node;
-        (byte[] encoded, ConsistencyLevel level) = request.Kind == RequestKind.Read
-            ? (request.Payload.ToArray(), request.ReadLevel.Level)
-            : (request.EncodeOperation(), ConsistencyLevel.StrongWrite);
-        network.Trace?.Note($"{Core.Options.Name} asks {network.Nodes[node].Node}, try {request.Attempts + 1}: {level} ({request.CommandKind}) in {request.Group}");
-        KeyRange? scope = !request.Scope.IsEmpty && KeyScopeCodec.TryDecode(request.Scope.Span, out KeyRange range) ? range : null;
-        network.Ask(node, request.Group, encoded, level, isSnapshot ? request.ReadLevel.Moment : null, scope, reply =>
-        {
-            if (nonce != 0 && reply is ClientReply.Applied applied && SessionOpened.TryRead(applied.Result, out SessionOpened opened))
+            if (isCallers && !process.IsDead && reply is not null)
             {
-                network.Sessions[nonce] = opened.Session;
-            }
-
-            if (isCallers && !process.IsDead)
-            {
-                process.Receiving?.Invoke(reply);
+                process.Receiving?.Invoke(kind, reply.Read().Outcome);
             }
 
             Deliver(id, reply);
         });
     }
 
-    private void Deliver(RequestId id, ClientReply reply)
+    /// <summary>Only commands and reads may go astray: the other requests are about the node that is asked.</summary>
+    private int MisdirectedPercentOf(PendingRequest request) =>
+        request.Kind is not (RequestKind.Command or RequestKind.Read) ? 0
+        : request.ReadLevel.IsSnapshot ? 50
+        : request is { CausalSession: not null } or { ReadLevel.Level: ConsistencyLevel.BoundedStaleness } ? (request.RouteKind == RouteKind.AnyReplica ? 50 : 0)
+        : misdirectedPercent;
+
+    private void Deliver(RequestId id, ClientReply? reply)
     {
-        switch (reply)
+        if (process.IsDead)
         {
-            case var _ when process.IsDead:
-                break;
-            case ClientReply.Applied applied:
-                var response = new ClientResponse { RequestId = id, Outcome = ResponseOutcomes.Of(applied.Status), Result = applied.Result, Frontier = applied.Frontier };
-                Receive(response with { Coordinate = applied.Place.Coordinate, Ordinal = applied.Place.Ordinal }, applied.Proof);
-                break;
-            case ClientReply.Served served:
-                Receive(ResponseOutcomes.Answer(id, served.Outcome, served.Answer, served.Level, served.Frontier, knownLagEntries: 0), served.Proof);
-                break;
-            case ClientReply.Refused { Refusal: var refusal, Leader: var leader }:
-                byte[] address = leader.Node == default ? [] : Encoding.UTF8.GetBytes(ProcessDesk.AddressOf(leader.Node));
-                Receive(new ClientResponse { RequestId = id, Outcome = ResponseOutcomes.Of(refusal), LeaderAddress = address, LeaderEpoch = leader.Epoch }, default);
-                break;
-            case ClientReply.Encoded encoded:
-                Receive(LevelNode.Decode(encoded.Response), encoded.Proof);
-                break;
-            case ClientReply.Undelivered undelivered:
-                Receive(new ClientResponse { RequestId = id, Outcome = undelivered.Outcome }, default);
-                break;
-            default:
-                Close("The node's process ended.");
-                break;
+            return;
+        }
+
+        if (reply is null)
+        {
+            Close("The node's process ended.");
+        }
+        else
+        {
+            Receive(reply.Read() with { RequestId = id }, reply.Proof);
         }
     }
 }

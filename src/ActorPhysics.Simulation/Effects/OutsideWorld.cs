@@ -44,16 +44,6 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
     public void Carry(SimulatedReplica from, EffectDelivery delivery, Action<DeliveryResult> ended)
     {
         RequireAuthority(from, delivery);
-        SimulatedNode node = from.Node;
-        int run = node.Run;
-        void Answer(DeliveryResult result)
-        {
-            if (node.Run == run)
-            {
-                node.Act(() => ended(result));
-            }
-        }
-
         if (!IsHealed && random.Chance(DoubledPerMillion))
         {
             events.Plan(events.Now + Latency() + Patience, () => Arrive(delivery));
@@ -61,7 +51,7 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
 
         if (!IsHealed && random.Chance(LostPerMillion))
         {
-            events.Plan(events.Now + Patience, () => Answer(DeliveryResult.Failed("no answer")));
+            events.Plan(events.Now + Patience, () => ended(DeliveryResult.Failed("no answer")));
             return;
         }
 
@@ -69,7 +59,7 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
         {
             DeliveryResult result = Arrive(delivery);
             bool isLost = !IsHealed && random.Chance(LostPerMillion);
-            events.Plan(events.Now + (isLost ? Patience : Latency()), () => Answer(isLost ? DeliveryResult.Failed("the answer was lost") : result));
+            events.Plan(events.Now + (isLost ? Patience : Latency()), () => ended(isLost ? DeliveryResult.Failed("the answer was lost") : result));
         });
     }
 
@@ -77,6 +67,11 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
     public void Note(SimulatedReplica replica)
     {
         OutboxState outbox = replica.Actor!.Outbox;
+        if (outbox.IsUnused)
+        {
+            return;
+        }
+
         GroupId group = replica.Group.Founding.Group;
         foreach (OwedEffect owed in outbox.Pending.Values)
         {

@@ -5,16 +5,12 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
-using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
-using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
-using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Levels;
 
@@ -23,18 +19,13 @@ internal sealed class LevelWorld
 {
     private const ulong Purpose = 22;
 
-    private readonly SimulatedNetwork _network;
     private readonly SessionClient[] _sessions;
 
-    public LevelWorld(IClientWorld run, SimulationPlan plan, SimulatedNetwork network, KeyValueWorkload workload)
+    public LevelWorld(IClientWorld run, SimulationPlan plan, KeyValueWorkload workload)
     {
-        (Run, Plan, _network, Workload, Random) = (run, plan, network, workload, SeededRandom.For(plan.Seed, Purpose));
-        _sessions = [.. Enumerable.Range(plan.Clients.Count, plan.Clients.Sessions).Select(index => new SessionClient(index, this, Random.Fork()))];
-        foreach (SimulatedNode node in Clients.Nodes)
-        {
-            node.LevelWorld = this;
-        }
-
+        (Run, Plan, Workload) = (run, plan, workload);
+        SeededRandom random = SeededRandom.For(plan.Seed, Purpose);
+        _sessions = [.. Enumerable.Range(plan.Clients.Count, plan.Clients.Sessions).Select(index => new SessionClient(index, this, random.Fork()))];
         foreach (SessionClient session in _sessions)
         {
             session.PlanNext();
@@ -44,7 +35,6 @@ internal sealed class LevelWorld
     public IClientWorld Run { get; }
     public SimulationPlan Plan { get; }
     public KeyValueWorkload Workload { get; }
-    public SeededRandom Random { get; }
     public ClientNetwork Clients => Run.Clients;
     public List<OperationRecord> WeakWrites { get; } = [];
 
@@ -62,63 +52,36 @@ internal sealed class LevelWorld
         byte[] bytes = Encoding.UTF8.GetBytes(key);
         ReplicaActor[] owners =
         [
-            .. Clients.Nodes.SelectMany(node => node.Replicas).Select(replica => replica.Actor).OfType<ReplicaActor>()
+            .. Clients.Cluster.Nodes.SelectMany(node => node.Replicas).Select(replica => replica.Actor).OfType<ReplicaActor>()
                 .Where(actor => actor.Ownership is { } keys && keys.Space == Space?.Invoke() && keys.Owns(bytes) && LocalReads.Unfitness(actor) is null)
                 .OrderBy(actor => actor.Ownership!.Since),
         ];
         return owners is [var oldest, .., var newest] && oldest.Group != newest.Group ? oldest.Group : null;
     }
 
-    /// <summary>Carries a message to the process that runs on a node now.</summary>
-    public void Post(SimulatedNode from, SimulatedNode to, Action arrive)
+    /// <summary>Enters the weak writes into the history, under the sessions in which nodes forwarded them. Call it before the history is judged.</summary>
+    public void RecordForwardedWrites()
     {
-        if (from == to)
+        foreach (LoggedCommand command in LoggedCommands.Of(Run).Where(command => command.Kind == CommandKind.User))
         {
-            arrive();
-            return;
+            if (WeakWrites.Find(each => each.Drawn.Payload.AsSpan().SequenceEqual(command.Payload)) is not { } write)
+            {
+                continue;
+            }
+
+            Run.History.Commands[(command.Session, command.Sequence)] = write;
+            if (command.Result is null)
+            {
+                continue;
+            }
+
+            if (write.Result.Length > 0)
+            {
+                ObservatoryOf(command.Place.Coordinate.Group).Report(Symptom.ExecutedTwice, InvariantNames.ExactlyOnce, $"{write} took effect at {write.Place} and at {command.Place}");
+            }
+
+            // The client's own knowledge of the coordinate stays, for the judges to compare.
+            (write.Place, write.Result) = (write.Place == default ? command.Place : write.Place with { Ordinal = command.Place.Ordinal }, command.Result);
         }
-
-        int run = to.Run;
-        _network.Post(from.Index, to.Index, from.Stall, () =>
-        {
-            if (to.Run == run)
-            {
-                to.Act(arrive);
-            }
-        });
-    }
-
-    /// <summary>Enters a forwarder's session or weak write into the history. Returns what checks the leader's response, even if that is then lost.</summary>
-    public Action<byte[]> WatchForwarded(ReadOnlySpan<byte> encoded)
-    {
-        if (CommandView.TryRead(encoded, out CommandView command, out _) && command.Kind == CommandKind.OpenSession)
-        {
-            ulong nonce = command.Session.Value;
-            return bytes =>
-            {
-                if (LevelNode.Decode(bytes) is { Outcome: ResponseOutcome.Ok } response && SessionOpened.TryRead(response.Result, out SessionOpened opened))
-                {
-                    Clients.Sessions[nonce] = opened.Session;
-                }
-            };
-        }
-
-        byte[] payload = command.Payload.ToArray();
-        OperationRecord write = Run.History.Commands[(command.Session, command.Sequence)] = WeakWrites.FindLast(each => each.Drawn.Payload.AsSpan().SequenceEqual(payload))!;
-        return bytes =>
-        {
-            if (LevelNode.Decode(bytes) is not { Outcome: ResponseOutcome.Ok } response)
-            {
-                return;
-            }
-
-            var place = new CommandPlace(response.Coordinate, response.Ordinal);
-            if (write.Place != default && write.Place != place)
-            {
-                ObservatoryOf(response.Frontier.Group).Report(Symptom.ExecutedTwice, InvariantNames.ExactlyOnce, $"{write} took effect at {write.Place} and at {place}");
-            }
-
-            (write.Place, write.Result) = (place, response.Result.ToArray());
-        };
     }
 }

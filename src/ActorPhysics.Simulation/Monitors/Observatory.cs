@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
@@ -10,6 +11,7 @@ using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Monitors;
 
@@ -116,7 +118,6 @@ internal sealed class Observatory
     public void ProductFault(Subject subject, Exception fault)
     {
         string invariant = (fault as InvariantViolationException)?.Invariant ?? fault.GetType().Name;
-        subject.LastFault = fault.Message;
         Each(subject, static (monitor, subject) => monitor.Stopped(subject));
         Report(Symptom.InvariantThrown, invariant, $"{subject.Id}: {fault.Message}");
     }
@@ -212,29 +213,18 @@ internal sealed class Observatory
         }
     }
 
-    /// <summary>What a node says to a client leaves marks.</summary>
-    public void Note(Subject subject, ClientReply reply)
+    /// <summary>A replica answers a request.</summary>
+    /// <param name="readLevel">Null for a command.</param>
+    public void Told(Subject subject, Coordinate frontier, ConsistencyLevel? readLevel)
     {
-        if (reply is ClientReply.Served served)
+        foreach (Monitor monitor in MonitorsOf(subject))
         {
-            foreach (Monitor monitor in MonitorsOf(subject))
+            if (readLevel is { } level)
             {
-                monitor.Served(subject, served.Level, served.Frontier);
-                monitor.Told(subject, served.Frontier);
+                monitor.Served(subject, level, frontier);
             }
-        }
 
-        if (reply is ClientReply.Applied applied)
-        {
-            foreach (Monitor monitor in MonitorsOf(subject))
-            {
-                monitor.Told(subject, applied.Frontier);
-            }
-        }
-
-        if (reply is ClientReply.Refused refused)
-        {
-            Marks.Refused(refused.Refusal);
+            monitor.Told(subject, frontier);
         }
     }
 

@@ -39,8 +39,8 @@ internal sealed class Subject : IDiskWatcher
     public bool IsUp => Actor is not null;
     public bool HasCrashed { get; private set; }
 
-    /// <summary>Why the replica last stopped itself.</summary>
-    public string LastFault { get; set; } = "";
+    /// <summary>Its node no longer runs it.</summary>
+    public bool HasLeft { get; set; }
 
     /// <summary>The log as written.</summary>
     public ShadowLog Memory { get; private set; } = new();

@@ -39,6 +39,32 @@ internal static class FaultNodes
         _ => (Of(fault) & ~left) == 0 ? fault : null,
     };
 
+    /// <summary>The fault with a node in place of "whoever leads"; null if it names the leader and there is none.</summary>
+    /// <param name="findLeader">Asked only if the fault names the leader.</param>
+    public static Fault? Resolve(Fault fault, Func<int> findLeader)
+    {
+        Func<int, Fault>? on = fault switch
+        {
+            Crash { Node: Fault.Leader } crash => leader => crash with { Node = leader },
+            Pause { Node: Fault.Leader } pause => leader => pause with { Node = leader },
+            FullDisk { Node: Fault.Leader } full => leader => full with { Node = leader },
+            SlowDisk { Node: Fault.Leader } slow => leader => slow with { Node = leader },
+            FailedSync { Node: Fault.Leader } failed => leader => failed with { Node = leader },
+            DamagedJournal { Node: Fault.Leader } damaged => leader => damaged with { Node = leader },
+            DamagedSnapshot { Node: Fault.Leader } damaged => leader => damaged with { Node = leader },
+            FailingSnapshots { Node: Fault.Leader } failing => leader => failing with { Node = leader },
+            WallJump { Node: Fault.Leader } jump => leader => jump with { Node = leader },
+            Drift { Node: Fault.Leader } drift => leader => drift with { Node = leader },
+            LyingDisk { Node: Fault.Leader } lying => leader => lying with { Node = leader },
+            EditedSettings { Node: Fault.Leader } edited => leader => edited with { Node = leader },
+            RestoredDisk { Node: Fault.Leader } restored => leader => restored with { Node = leader },
+            Partition { From: 0 } cut => leader => cut with { From = 1 << leader, To = cut.To & ~(1 << leader) },
+            Partition { To: 0 } cut => leader => cut with { From = cut.From & ~(1 << leader), To = 1 << leader },
+            _ => null,
+        };
+        return on is null ? fault : findLeader() is >= 0 and int found ? on(found) : null;
+    }
+
     private static bool IsGone(int side, int left) => side != 0 && (side & left) == 0;
 
     private static int Bit(int node) => node == Fault.Leader ? 0 : 1 << node;

@@ -1,24 +1,24 @@
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Simulation.Monitors;
+using ActorPhysics.Simulation.Runs;
 
 namespace ActorPhysics.Simulation.Processes;
 
-/// <summary>One group of the simulated world: what all its replicas begin with, and who watches them.</summary>
-/// <param name="Founding">The configuration that it was founded with.</param>
-/// <param name="Settings">Of each replica, but for its name.</param>
-internal sealed record SimulatedGroup(GroupConfiguration Founding, ReplicaSettings Settings, Observatory Observatory)
+/// <summary>One group of the simulated world, and the monitors that watch it.</summary>
+internal sealed record SimulatedGroup(GroupConfiguration Founding, Observatory Observatory)
 {
-    /// <inheritdoc cref="Plans.SimulationPlan.LogCacheBytes"/>
-    public int LogCacheBytes { get; init; }
+    /// <summary>What it owned at its birth; null outside a space.</summary>
+    public KeysAtBirth? Keys { get; init; }
 
     /// <summary>Null if no result digests are logged.</summary>
-    public Runs.DifferingBuild? DifferingBuild { get; init; }
+    public DifferingBuild? DifferingBuild { get; init; }
 
-    /// <summary>Commands pass the leader's validation and admission.</summary>
-    public bool Admits { get; init; }
-
-    /// <summary>Memory is all there is.</summary>
-    public bool IsCrashStop => Founding.FailureModel is CrashStop;
+    /// <summary>A plan draws protocol options below the bounds that settings allow, so that small runs reach every limit.</summary>
+    public ReplicaSettings Adjust(ReplicaSettings settings, SimulatedNode node) => node.Edits.Apply(settings with
+    {
+        Options = node.Cluster.Plan.Options with { SeedsFromSnapshot = settings.Options.SeedsFromSnapshot || DifferingBuild is not null },
+        ResultCheck = DifferingBuild?.SettingsOf(node) ?? settings.ResultCheck,
+    });
 }

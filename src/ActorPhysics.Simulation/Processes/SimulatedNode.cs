@@ -1,9 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Messages;
-using ActorPhysics.Simulation.Levels;
+using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
@@ -12,56 +15,62 @@ using ActorPhysics.Simulation.World;
 namespace ActorPhysics.Simulation.Processes;
 
 /// <summary>
-/// A node of the simulated world: a medium and clocks that stay, and one process after the other that runs the shipped replica actors on them, on
-/// one event loop and one journal. It gives the process a turn whenever something happens to it, and lets the monitors look after each.
+/// A machine of the simulated world: a disk and clocks that stay, and one <see cref="NodeProcess"/> after the other. It gives the process a turn whenever
+/// something happens to it, and lets the monitors look after each.
 /// </summary>
-internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, SeededRandom random) : ILoopFaultListener, IBackgroundWorker
+internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPlan clock, SeededRandom random) : ILoopFaultListener
 {
     private readonly List<SimulatedReplica> _replicas = [];
-    private SimulatedLoop? _loop;
-    private SimulatedJournal? _journal;
-    private WorldTime _wakeAt = WorldTime.Never;
-    private WorldTime _pausedUntil;
+    private readonly List<SimulatedReplica> _known = [];
+
     // What arrived during a pause.
     private readonly Queue<Action> _deferred = new();
+    private WorldTime _wakeAt = WorldTime.Never;
+    private WorldTime _pausedUntil;
     private bool _resuming;
     private bool _turnPlanned;
     private bool _failed;
 
-    public IProcessWorld World => world;
+    public SimulatedCluster Cluster => cluster;
     public int Index => index;
     public NodeId Node => new((ulong)index + 1);
-
-    /// <summary>The replicas that live here, in the order of their coming.</summary>
-    public IReadOnlyList<SimulatedReplica> Replicas => _replicas;
-
     public DiskCondition Condition { get; } = new();
-    public SimulatedClock Clock { get; } = new(world.Events, clock.Start, clock.PartsPerMillion) { WallOffset = clock.WallOffset };
+    public NodeDisk Disk => field ??= new NodeDisk(Condition);
+    public SettingsEdits Edits { get; } = new();
+    public SimulatedClock Clock { get; } = new(cluster.Events, clock.Start, clock.PartsPerMillion) { WallOffset = clock.WallOffset };
 
-    /// <summary>What its process does besides running replicas; null where it does nothing else, or is down.</summary>
-    public virtual IProcessDesk? Desk => null;
+    /// <summary>Null while the node is down.</summary>
+    public NodeProcess? Process { get; private set; }
 
-    /// <summary>Null in a run without causal sessions.</summary>
-    public LevelWorld? LevelWorld { get; set; }
+    public bool IsRunning => Process is not null;
 
-    /// <summary>The router that the current process has for them.</summary>
-    public LevelNode? Levels { get; private set; }
-
-    /// <summary>Whether its process runs.</summary>
-    public bool IsRunning => _loop is not null;
-
-    /// <summary>Counts the processes of this node; what was meant for an earlier one is not for the present one.</summary>
+    /// <summary>Counts the processes of this node.</summary>
     public int Run { get; private set; }
     public ProcessVersion Version { get; private set; }
-    public bool IsPaused => _pausedUntil > world.Events.Now;
+    public bool IsPaused => _pausedUntil > cluster.Events.Now;
     public TimeSpan Stall => Clock.Stall;
 
-    /// <summary>The replica of a group that lives here, or null.</summary>
+    /// <summary>The replicas that the process runs, or the last one ran, in the order of their start.</summary>
+    public IReadOnlyList<SimulatedReplica> Replicas => _replicas;
+
+    /// <summary>Every replica that was ever loaded here.</summary>
+    public IReadOnlyList<SimulatedReplica> Known => _known;
+
+    /// <summary>The replica that began here last, even if it has left since. For runs of one group.</summary>
+    public Subject? Subject { get; private set; }
+
+    /// <inheritdoc cref="Subject"/>
+    public ReplicaActor? Actor => Subject?.Actor;
+
+    [MemberNotNullWhen(true, nameof(Actor), nameof(Subject))]
+    public bool IsUp => Actor is not null;
+
+    /// <summary>The one of <see cref="Replicas"/> that belongs to a group, or null.</summary>
     public SimulatedReplica? Find(GroupId group)
     {
         foreach (SimulatedReplica replica in _replicas)
         {
-            if (replica.Group.Founding.Group == group)
+            if (replica.Stream.Group == group)
             {
                 return replica;
             }
@@ -70,71 +79,67 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
         return null;
     }
 
-    /// <summary>From now on a replica that has never run lives here too. A process that is up begins it at once, or when its pause is over.</summary>
-    public SimulatedReplica Found(SimulatedGroup group, ReplicaId id)
+    public SimulatedReplica ReplicaOf(GroupOrigin origin, ReplicaId id)
     {
-        var replica = new SimulatedReplica(this, group, id);
+        if (_known.Find(replica => replica.Stream == new JournalStreamId(origin.Id, id)) is not { } known)
+        {
+            _known.Add(known = new SimulatedReplica(this, cluster.Run.GroupOf(origin), id));
+        }
+
+        return known;
+    }
+
+    /// <summary>The process begins to run the replica.</summary>
+    public void Enter(SimulatedReplica replica)
+    {
         _replicas.Add(replica);
-        Act(() => Begin(replica));
-        return replica;
+        (Subject = replica.Subject).HasLeft = false;
     }
 
-    /// <summary>A replica is gone for good, with all that it kept. Its process is down, or does not hear of it any more.</summary>
-    public void Discard(SimulatedReplica replica)
+    /// <summary>The process has stopped the replica.</summary>
+    public void Leave(SimulatedReplica replica)
     {
-        replica.Crash(random);
         _replicas.Remove(replica);
+        replica.Subject.Crashed();
+        replica.Subject.HasLeft = true;
     }
 
-    /// <summary>All replicas recover from the disk and begin. What cannot recover is told.</summary>
     public void Start(ProcessVersion version)
     {
-        Run++;
-        Version = version;
-        _failed = false;
-        _pausedUntil = default;
-        _wakeAt = WorldTime.Never;
-        _turnPlanned = false;
+        (Run, Version) = (Run + 1, version);
+        (_failed, _turnPlanned, _pausedUntil, _wakeAt) = (false, false, default, WorldTime.Never);
         _deferred.Clear();
+        _replicas.ForEach(replica => replica.Subject.HasLeft = true);
+        _replicas.Clear();
         Clock.StallAtNextLook = TimeSpan.Zero;
-        _loop = new SimulatedLoop(Clock, this);
-        _loop.BeginTurn();
-        _journal = new SimulatedJournal(Condition, world.Events, world.Disk, random.Fork(), RequestTurn);
-        Levels = LevelWorld is null ? null : new LevelNode(LevelWorld, this, _loop);
-        ProcessBegins(_loop);
-        bool begun = true;
-        foreach (SimulatedReplica replica in _replicas)
-        {
-            begun &= Begin(replica);
-        }
-
-        if (begun)
-        {
-            Turn();
-        }
+        Process = new NodeProcess(this, random.Fork());
+        Process.Start();
+        Turn();
     }
 
     /// <summary>The process is gone at once, with all that it had not made durable.</summary>
     public void Crash()
     {
-        if (!IsRunning)
+        if (Process is not { } process)
         {
             return;
         }
 
-        _loop = null;
-        _journal!.Close();
-        _journal = null;
-        foreach (SimulatedReplica replica in _replicas)
-        {
-            replica.Crash(random);
-        }
-
-        ProcessEnded();
-        world.ProcessEnded(this);
+        Process = null;
+        process.Crash();
+        _replicas.ForEach(replica => replica.Subject.Crashed());
+        cluster.Links.Ended(this);
     }
 
-    public void Pause(TimeSpan duration) => _pausedUntil = WorldTime.Max(_pausedUntil, world.Events.Now + duration);
+    /// <summary>Puts an older or empty disk in while the node is down.</summary>
+    public void Restore(NodeDisk copy)
+    {
+        Disk.CopyFrom(copy);
+        Edits.Clear();
+        _known.ForEach(replica => replica.Subject.RollBack());
+    }
+
+    public void Pause(TimeSpan duration) => _pausedUntil = WorldTime.Max(_pausedUntil, cluster.Events.Now + duration);
 
     public void Drift(int partsPerMillion)
     {
@@ -158,14 +163,17 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
         }
 
         FinishWork();
-        if (!IsRunning || Find(message.Envelope.Group) is not { Actor: { } actor } replica)
+        if (Process?.Network.Knows(from) != true || Find(message.Envelope.Group) is not { Actor: not null } replica)
         {
             return;
         }
 
         BeginTurn();
-        replica.Subject.Hears(message);
-        actor.TryTell(new PeerMail(message, from), MailClass.Peer);
+        if (Process.Core.Inbox.TryDeliver(from, new Unverified<LineMessage>(message)))
+        {
+            replica.Subject.Hears(message);
+        }
+
         EndTurn();
     }
 
@@ -191,102 +199,7 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
     /// <summary>As the node does: whatever this process said from now on would be a guess.</summary>
     public void JournalFailed() => _failed = true;
 
-    public void Start(IBackgroundJob job, IEventLoop home)
-    {
-        int run = Run;
-        TimeSpan latency = world.Disk.SnapshotLatency * Condition.Slowness;
-        world.Events.Plan(world.Events.Now + latency, () => Work(job, run));
-    }
-
-    /// <summary>A job takes no time here: its latency has passed before it runs.</summary>
-    public void Rest()
-    {
-    }
-
-    /// <summary>The connection with a peer broke or was made. In a turn of the process.</summary>
-    public void LinkChanged(NodeId peer, bool up)
-    {
-        foreach (SimulatedReplica replica in _replicas)
-        {
-            replica.Actor?.Signal(new PeerLinkMail(peer, up));
-        }
-
-        Desk?.LinkChanged(peer, up);
-        if (!up)
-        {
-            Levels?.LinkLost(peer);
-        }
-    }
-
-    public virtual void LoopFault(object source, Exception fault)
-    {
-        SimulatedReplica replica = _replicas.Find(replica => ReferenceEquals(replica.Actor, source)) ?? _replicas[0];
-        replica.Group.Observatory.ProductFault(replica.Subject, fault);
-    }
-
-    /// <summary>A process is about to run its replicas.</summary>
-    protected virtual void ProcessBegins(IEventLoop loop)
-    {
-    }
-
-    protected virtual void ProcessEnded()
-    {
-    }
-
-    /// <summary>A replica that has never run lives here from now on; in a turn of the process, or before it begins.</summary>
-    protected void Settle(SimulatedGroup group, ReplicaId id, bool begins)
-    {
-        var replica = new SimulatedReplica(this, group, id);
-        _replicas.Add(replica);
-        if (begins)
-        {
-            Begin(replica);
-        }
-    }
-
-    /// <summary>A replica ends for good, with all that it kept; in a turn of the process, or before it begins.</summary>
-    protected void Unsettle(SimulatedReplica replica)
-    {
-        replica.Actor?.Stop();
-        _journal?.Unmount(replica.Stream);
-        Discard(replica);
-    }
-
-    private bool Begin(SimulatedReplica replica)
-    {
-        try
-        {
-            IJournal face = Version == ProcessVersion.Later ? new LaterJournal(_journal!) : _journal!;
-            replica.Begin(_journal!, face, _loop!, random.NextBits());
-            Desk?.Settled(replica);
-            return true;
-        }
-        catch (Exception fault) when (fault is not OutOfMemoryException)
-        {
-            replica.Group.Observatory.ProductFault(replica.Subject, fault);
-            return false;
-        }
-    }
-
-    private void Work(IBackgroundJob job, int run)
-    {
-        if (run != Run || !IsRunning)
-        {
-            return;
-        }
-
-        try
-        {
-            job.Run();
-        }
-        catch (Exception fault) when (fault is SimulatedStorageException or InvalidDataException)
-        {
-            job.Failed(fault);
-        }
-
-        _loop!.Post(job);
-        RequestTurn();
-    }
+    public void LoopFault(object source, Exception fault) => cluster.Run.Faulted(fault);
 
     /// <summary>Once the pause is over, in the order of arrival, and if the process has not died by then.</summary>
     private void WhenRunning(Action again)
@@ -298,7 +211,7 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
         }
     }
 
-    private void PlanResumption(int run) => world.Events.Plan(_pausedUntil, () => Resume(run));
+    private void PlanResumption(int run) => cluster.Events.Plan(_pausedUntil, () => Resume(run));
 
     private void Resume(int run)
     {
@@ -320,7 +233,7 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
     private bool MustWait => IsPaused || (_deferred.Count > 0 && !_resuming);
 
     /// <summary>Something was posted to the loop: it gets a turn at once, or when the pause is over.</summary>
-    private void RequestTurn()
+    public void RequestTurn()
     {
         if (_turnPlanned)
         {
@@ -329,7 +242,7 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
 
         _turnPlanned = true;
         int run = Run;
-        world.Events.Plan(WorldTime.Max(world.Events.Now, _pausedUntil), () =>
+        cluster.Events.Plan(WorldTime.Max(cluster.Events.Now, _pausedUntil), () =>
         {
             if (run == Run && IsRunning)
             {
@@ -354,8 +267,9 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
     /// <summary>What waits already has a turn of its own, so that what a message leads to can be told from it.</summary>
     private void FinishWork()
     {
-        _loop!.BeginTurn();
-        if (_loop.HasWork || _loop.NextDue <= _loop.Now)
+        SimulatedLoop loop = Process!.Loop;
+        loop.BeginTurn();
+        if (loop.HasWork || loop.NextDue <= loop.Now)
         {
             Turn();
         }
@@ -368,12 +282,12 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
             replica.Subject.TurnBegins();
         }
 
-        _loop!.BeginTurn();
+        Process!.Loop.BeginTurn();
     }
 
     private void EndTurn()
     {
-        _loop!.Turn();
+        Process!.Loop.Turn();
         if (Clock.Stall > TimeSpan.Zero)
         {
             Pause(Clock.Stall);
@@ -386,7 +300,7 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
 
         if (_failed)
         {
-            world.ProcessGaveUp(this);
+            cluster.Run.GaveUp(this);
             return;
         }
 
@@ -395,16 +309,16 @@ internal class SimulatedNode(IProcessWorld world, int index, ClockPlan clock, Se
 
     private void PlanWake()
     {
-        if (_loop is null || _loop.NextDue.IsNever)
+        if (Process is null || Process.Loop.NextDue.IsNever)
         {
             return;
         }
 
-        WorldTime due = Clock.WhenReached(_loop.NextDue);
+        WorldTime due = Clock.WhenReached(Process.Loop.NextDue);
         if (due < _wakeAt)
         {
             _wakeAt = due;
-            world.Events.Plan(due, new Wake(this, Run, due));
+            cluster.Events.Plan(due, new Wake(this, Run, due));
         }
     }
 

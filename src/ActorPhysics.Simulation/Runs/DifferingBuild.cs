@@ -13,16 +13,16 @@ internal sealed class DifferingBuild(SimulationPlan plan, Func<bool> isMended)
 
     private readonly SeededRandom _random = SeededRandom.For(plan.Seed, Purpose);
 
-    public ResultCheckSettings SettingsOf(SimulatedReplica replica) => new(Halts: true, plan.Options.HeartbeatInterval * 2)
+    public ResultCheckSettings SettingsOf(SimulatedNode node) => new(Halts: true, plan.Options.HeartbeatInterval * 2)
     {
-        Compare = (own, logged) => own.DifferenceFrom(logged) ?? (Differs(replica) ? "results" : null),
+        Compare = (own, logged) => own.DifferenceFrom(logged) ?? (Differs(node) ? "results" : null),
     };
 
     /// <summary>Without two others that can lead, only an operator could end the halt.</summary>
-    private bool Differs(SimulatedReplica replica)
+    private bool Differs(SimulatedNode node)
     {
-        GroupConfiguration configuration = replica.Actor!.Configurations.Newest;
-        return replica.Node.Index == 0 && !isMended() && configuration.Members.Count(member => configuration.MayLead(member.Replica)) >= 3
+        GroupConfiguration configuration = node.Actor!.Configurations.Newest;
+        return node.Index == 0 && !isMended() && configuration.Members.Count(member => configuration.MayLead(member.Replica)) >= 3
             && _random.Below(100) < plan.DifferencesPercent;
     }
 }

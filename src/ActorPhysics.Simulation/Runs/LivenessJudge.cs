@@ -16,7 +16,7 @@ namespace ActorPhysics.Simulation.Runs;
 /// catches up. What is missing at the end of the stated time is what this judge names.
 /// </summary>
 internal sealed class LivenessJudge(
-    Observatory observatory, IReadOnlyList<Subject> core, IReadOnlyList<SimulatedClient> clients, ClientHistory history, WorldTime healedAt, LogIndex trunkBefore)
+    Observatory observatory, IEnumerable<Subject> core, IReadOnlyList<SimulatedClient> clients, ClientHistory history, WorldTime healedAt, LogIndex trunkBefore)
 {
     private ulong _leastOwed = ulong.MaxValue;
 
@@ -117,7 +117,7 @@ internal sealed class LivenessJudge(
     {
         if (Configuration.Find(subject.Id) is null)
         {
-            return !IsRemoved(subject) || subject.Role == LineRole.Retired || !CanBeTold(subject);
+            return !IsRemoved(subject) || subject.Role == LineRole.Retired || subject.HasLeft || !CanBeTold(subject);
         }
 
         if ((subject.IsLost && !subject.IsRolledBack) || (subject.HasCrashed && Configuration.FailureModel is CrashStop))

@@ -1,11 +1,7 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
-using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -17,8 +13,10 @@ namespace ActorPhysics.Simulation.Runs;
 /// Changes who belongs to the group, as a config actor would: asks whoever leads, naming the ConfigEpoch seen there, and goes on asking until the
 /// group is on its way or the wish is forgotten. It starts a replica where the trunk says that one belongs, or sooner.
 /// </summary>
-internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, Func<SimulatedProcess?> leader, Action<SimulatedProcess, ReplicaId> host)
+internal sealed class Operator(SimulationRun run, IReadOnlyList<SimulatedNode> processes, Func<SimulatedNode?> leader, Action<SimulatedNode, ReplicaId> host)
 {
+    // Nodes name the successors of lost replicas just above the group's highest id, and the operator's names must not meet those.
+    private const ulong IdStride = 100;
     private static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(40);
     private static readonly TimeSpan Rounds = TimeSpan.FromMilliseconds(50);
     private readonly SeededRandom _random = SeededRandom.For(run.Plan.Seed, 5);
@@ -32,18 +30,13 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
 
     public void Begin(ChangeMembers wish)
     {
-        StartRounds();
-        Ask(wish, Events.Now + wish.For);
-    }
-
-    /// <summary>From now on new members are hosted, and replicas that found their disk rolled back are replaced.</summary>
-    public void StartRounds()
-    {
         if (!_makesRounds)
         {
             _makesRounds = true;
             MakeRound();
         }
+
+        Ask(wish, Events.Now + wish.For);
     }
 
     /// <summary>No more changes from now on; what was begun is seen to its end.</summary>
@@ -73,8 +66,7 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
 
             StartEarly(target, current);
             ConfigEpoch expected = wish.Outdated && current.Epoch > ConfigEpoch.Founding ? new ConfigEpoch(current.Epoch.Value - 1) : current.Epoch;
-            var mail = new MembershipMail(run.NextOperatorRequest(), expected, target);
-            process.Act(replica => replica.Offer(mail));
+            process.ChangeMembers(current.Group, expected, target);
         }
 
         Again(wish, until);
@@ -109,7 +101,7 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
     {
         ImmutableArray<Member> end = current.Target?.Members ?? current.Members;
         var members = new List<Member>();
-        foreach (SimulatedProcess process in processes)
+        foreach (SimulatedNode process in processes)
         {
             int node = 1 << process.Index;
             MemberRole? role = (wish.Voters & node) != 0 ? MemberRole.Voter
@@ -131,14 +123,14 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
     }
 
     /// <summary>The id of the replica that is prepared there, or one that nobody ever had.</summary>
-    private ReplicaId NameFor(SimulatedProcess process, GroupConfiguration current, bool sameNames)
+    private ReplicaId NameFor(SimulatedNode process, GroupConfiguration current, bool sameNames)
     {
         if (process.Subject is { } there && (sameNames || there.Id.CompareTo(current.HighestReplica) > 0))
         {
             return there.Id;
         }
 
-        _highest = new ReplicaId(Math.Max(_highest.Value, current.HighestReplica.Value) + 1);
+        _highest = new ReplicaId(Math.Max(_highest.Value, current.HighestReplica.Value) + IdStride);
         return _highest;
     }
 
@@ -146,7 +138,7 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
     {
         foreach (Member member in target.Members)
         {
-            SimulatedProcess process = ProcessOn(member);
+            SimulatedNode process = ProcessOn(member);
             if (current.Find(member.Replica) is null && process.Subject is null && _random.OneIn(2))
             {
                 host(process, member.Replica);
@@ -159,22 +151,16 @@ internal sealed class Operator(SimulationRun run, SimulatedProcess[] processes, 
     {
         foreach (Member member in OnTrunk.Members)
         {
-            SimulatedProcess process = ProcessOn(member);
-            bool isFree = process.Subject is null || process.IsUp;
-            if (isFree && process.Subject?.Id != member.Replica && member == OnTrunk.Members.Last(other => other.Node == member.Node))
+            SimulatedNode process = ProcessOn(member);
+            bool isFree = process.Subject is null || process.IsRunning;
+            if (isFree && process.Known.All(known => known.Subject.Id.CompareTo(member.Replica) < 0) && member == OnTrunk.Members.Last(other => other.Node == member.Node))
             {
                 host(process, member.Replica);
-            }
-            else if (process is { Actor.IsLost: true, Subject.IsRolledBack: true })
-            {
-                run.Observatory.Marks.Mark(CoverageMark.RollbackDetected);
-                var mail = new ReplacementMail(member.Replica, ReplicaReplacer.ProposeId(OnTrunk, member));
-                leader()?.Act(replica => replica.Actor!.TryTell(mail, MailClass.Request));
             }
         }
 
         Events.Plan(Events.Now + Rounds, MakeRound);
     }
 
-    private SimulatedProcess ProcessOn(Member member) => processes[(int)member.Node.Value - 1];
+    private SimulatedNode ProcessOn(Member member) => processes[(int)member.Node.Value - 1];
 }

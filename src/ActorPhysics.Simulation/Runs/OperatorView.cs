@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Wire.Requests;
@@ -23,12 +24,12 @@ internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surv
         Receipts.Add((delivery.IdempotencyKey.ToString(), delivery.Token, Convert.ToHexString(delivery.Effect.Payload.Span), wasExecuted));
 
     /// <param name="healed">Null during the faults. Afterwards only these replicas answer: the others stay faulty.</param>
-    public void Poll(SimulationRun run, SimulatedProcess[] processes, Func<IReadOnlyList<Subject>?> healed) => run.Events.Plan(run.Events.Now + Pause, () =>
+    public void Poll(SimulatedCluster cluster, Func<IEnumerable<Subject>?> healed) => cluster.Events.Plan(cluster.Events.Now + Pause, () =>
     {
-        IReadOnlyList<Subject>? core = healed();
-        IEnumerable<SimulatedProcess> answering = processes.Where(process => process.IsUp && core?.Contains(process.Subject!) != false);
-        IsDone = surveyed(run.Events.Now.SinceBeginning, [.. answering.Select(process => StatusOf(process, run, processes))], core is not null);
-        Poll(run, processes, healed);
+        IEnumerable<Subject>? core = healed();
+        IEnumerable<SimulatedNode> answering = cluster.Nodes.Where(node => node.IsUp && core?.Contains(node.Subject) != false);
+        IsDone = surveyed(cluster.Events.Now.SinceBeginning, [.. answering.Select(StatusOf)], core is not null);
+        Poll(cluster, healed);
     });
 
     /// <summary>What a node takes when the group is idle at this index.</summary>
@@ -45,15 +46,10 @@ internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surv
         return [new ReplicaDigest(output.Digest, actor.Progress.Applied.Index)];
     }
 
-    private static NodeStatus StatusOf(SimulatedProcess process, SimulationRun run, SimulatedProcess[] all)
+    private static NodeStatus StatusOf(SimulatedNode node)
     {
-        ReplicaActor actor = process.Actor!;
-        GroupStatus group = ReplicaReport.StatusOf(actor, process.Node, "main", actor.IsStopped ? process.Subject!.LastFault : "");
-        return new NodeStatus(process.Node, default, default, "simulated", [group with { Evidence = ReplicaReport.EvidenceOf(actor) with { Digests = DigestsOf(actor) } }])
-        {
-            Evidence = new NodeEvidence(
-                run.Plan.Options.ElectionTimeoutMaximum,
-                [.. all.Select(peer => peer.Node).Where(peer => peer != process.Node && !((IProcessWorld)run).IsConnected(process.Index, peer))]),
-        };
+        NodeCore core = node.Process!.Core;
+        NodeStatus status = core.Evidence.AddTo(core.Status.Read(), only: default);
+        return status with { Groups = [.. status.Groups.Select(group => group with { Evidence = group.Evidence! with { Digests = DigestsOf(node.Actor!) } })] };
     }
 }

@@ -1,23 +1,20 @@
 using System.ComponentModel;
-using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Line.Inputs;
-using ActorPhysics.Protocol.Line.Messages;
-using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Levels;
 using ActorPhysics.Simulation.Monitors;
-using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Traces;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
@@ -30,27 +27,23 @@ namespace ActorPhysics.Simulation.Runs;
 /// simulators).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SimulationRun : IProcessWorld, IClientWorld
+public sealed class SimulationRun : IClusterRun, IClientWorld
 {
     // A run has some ten thousand.
     private const long MostEvents = 3_000_000;
 
     /// <summary>By so much the time in which all must be well may grow while there is progress.</summary>
     private const int MostPatience = 10;
-    private readonly SimulatedProcess[] _processes;
+    private readonly SimulatedCluster _cluster;
+    private readonly SimulatedGroup _group;
+    private readonly StateMachineRegistry _machines;
     private readonly SimulatedClient[] _clients;
-    private readonly SimulatedNetwork _network;
     private readonly ClientNetwork _clientNetwork;
-    private readonly WireTrip? _wire;
     private readonly SeededRandom _random;
     private readonly FaultDriver _faults;
     private readonly IWorkload _workload;
     private readonly LevelWorld? _levels;
-
-    /// <summary>Who carries the effects of commands out; null where they have none.</summary>
-    private readonly OutsideWorld? _outside;
     private ulong _operations;
-    private ulong _operatorRequests;
     private bool _draining;
     private WorldTime _healedAt = WorldTime.Never;
 
@@ -67,28 +60,17 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         }
 
         History = new ClientHistory(Observatory.Trunk.Entries);
-        var settings = new ReplicaSettings(
-            default, EmittingMachine.Around(workload.Machine, plan.EffectsPercent), SessionLimits.Default, plan.Options, IntakeBounds.Default with { MaximumBatchBytes = plan.MaximumIntakeBatchBytes }, KeptSnapshots: 2);
-        _wire = plan.Network.Encodes ? new WireTrip() : null;
-        _network = new SimulatedNetwork(Events, plan.Network, _random.Fork(), plan.Group.AllNodes, _wire is null ? null : Carry, (from, to, message) => _processes![to].Deliver(message, _processes[from].Node)) { Carried = trace is null ? null : trace.Carried };
-        var group = new SimulatedGroup(Configuration, settings, Observatory)
+        _machines = new StateMachineRegistry().Add(EmittingMachine.Around(workload.Machine, plan.EffectsPercent));
+        _group = new SimulatedGroup(Configuration, Observatory)
         {
-            LogCacheBytes = plan.LogCacheBytes,
-            Admits = workload is IAdmittedWorkload,
             DifferingBuild = plan.DifferencesPercent == 0 ? null : new DifferingBuild(plan, isMended: () => _healedAt != WorldTime.Never),
         };
-        _outside = plan.EffectsPercent == 0 ? null : new OutsideWorld(Events, SeededRandom.For(plan.Seed, 10), _ => Observatory);
-        SeededRandom effects = SeededRandom.For(plan.Seed, 11);
-        _processes =
-        [
-            .. Enumerable.Range(0, plan.Group.AllNodes).Select(index =>
-                new SimulatedProcess(this, group, index, plan.Clocks[index], _random.Fork()) { Outside = _outside, Effects = effects.Fork() }),
-        ];
-        _clientNetwork = new ClientNetwork(Events, _network, plan.Network, _processes, _random) { Trace = trace };
+        _cluster = new SimulatedCluster(this, Events, plan, _random, trace, _ => _group);
+        _clientNetwork = new ClientNetwork(_cluster, _random);
         _clients = [.. Enumerable.Range(0, plan.Clients.Count).Select(index => new SimulatedClient(index, plan.Clients, workload, this, _random.Fork()))];
         _levels = plan.Clients.Sessions == 0 ? null
-            : new LevelWorld(this, plan, _network, workload as KeyValueWorkload ?? throw new ArgumentException("Causal sessions need the key-value workload.", nameof(workload)));
-        _faults = new FaultDriver(this, _processes, _network);
+            : new LevelWorld(this, plan, workload as KeyValueWorkload ?? throw new ArgumentException("Causal sessions need the key-value workload.", nameof(workload)));
+        _faults = new FaultDriver(this, _cluster);
         Observatory.RoleTaken = (subject, role) =>
         {
             if (role == LineRole.Candidate)
@@ -110,9 +92,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
 
     /// <summary>Until then clients only read.</summary>
     internal WorldTime LullUntil { get; set; }
-    EventQueue IProcessWorld.Events => Events;
-    DiskWeather IProcessWorld.Disk => Plan.Disk;
-    ClientNetwork IProcessWorld.Clients => _clientNetwork;
+    StateMachineRegistry IClusterRun.Machines => _machines;
     ClientNetwork IClientWorld.Clients => _clientNetwork;
     ClientHistory IClientWorld.History => History;
     IEnumerable<KeyValuePair<GroupId, Observatory>> IClientWorld.Observatories => [new(Configuration.Group, Observatory)];
@@ -140,8 +120,8 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
     {
         var run = new SimulationRun(plan, workload, trace: null);
         run.Observatory.OutsideVerdict = () => view.IsDone || run.Events.Happened >= MostEvents;
-        run._outside?.Accepted = view.Record;
-        view.Poll(run, run._processes, () => run._healedAt == WorldTime.Never ? null : run._faults.Core);
+        run._cluster.Outside.Accepted = view.Record;
+        view.Poll(run._cluster, () => run._healedAt == WorldTime.Never ? null : run._faults.Core);
         return run.Execute();
     }
 
@@ -157,12 +137,13 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
             Observatory.Thrown(fault);
         }
 
+        _cluster.Dispose();
         return Conclude();
     }
 
     private void Play()
     {
-        foreach (SimulatedProcess process in _processes.Take(Plan.Group.Nodes))
+        foreach (SimulatedNode process in _cluster.Nodes.Take(Plan.Group.Nodes))
         {
             process.Start(ProcessVersion.Same);
         }
@@ -180,9 +161,6 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         }
     }
 
-    private LineMessage Carry(int to, LineMessage message) =>
-        _wire!.Carry(message, _processes[to].Actor?.Configurations ?? ConfigurationTrail.Of(Configuration));
-
     /// <summary>Lets the world go on until a moment, or until something went wrong.</summary>
     private void Advance(WorldTime until)
     {
@@ -199,7 +177,6 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
     private void RequireLife()
     {
         _faults.Heal();
-        _outside?.IsHealed = true;
         LullUntil = default;
         _healedAt = Events.Now;
         LogIndex before = Observatory.Trunk.End.Index;
@@ -224,7 +201,7 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         }
 
         // Life may come back in the very last step: then there is nobody to accuse.
-        if (Events.Now >= deadline && !(life.IsServed && life.IsSettled) && !Observatory.HasEvidence && (_workload as IAdmittedWorkload)?.WaitsForRaise(History) != true)
+        if (Events.Now >= deadline && !(life.IsServed && life.IsSettled) && !Observatory.HasEvidence && (_workload as IVersionedWorkload)?.WaitsForRaise(History) != true)
         {
             life.Accuse();
             return;
@@ -240,15 +217,16 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         if (!Observatory.HasEvidence)
         {
             life.RequireEqualStates();
-            _outside?.Judge();
+            _cluster.Outside.Judge();
         }
     }
 
     /// <summary>Whoever leads owes nothing to the outside world.</summary>
-    private bool AreEffectsDone => _outside is null || _faults.Core.Any(subject => subject.Actor is { Role: LineRole.Leader, Outbox.Pending.IsEmpty: true });
+    private bool AreEffectsDone => _faults.Core.Any(subject => subject.Actor is { Role: LineRole.Leader, Outbox.Pending.IsEmpty: true });
 
     private SimulationResult Conclude()
     {
+        _levels?.RecordForwardedWrites();
         Judgement judged = Judge();
         Evidence[] evidence = [.. Observatory.Evidence, .. judged.Evidence, .. _levels is null ? [] : new LevelJudge(_levels).Judge(isSharded: false)];
         int elections = Observatory.Elections;
@@ -263,9 +241,9 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
             History = History,
             Counts = new SimulationCounts(
                 Events.Happened,
-                _network.Sent,
-                _network.Dropped,
-                _network.Duplicated,
+                _cluster.Network.Sent,
+                _cluster.Network.Dropped,
+                _cluster.Network.Duplicated,
                 History.Trunk.Count,
                 elections,
                 History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
@@ -289,20 +267,24 @@ public sealed class SimulationRun : IProcessWorld, IClientWorld
         }
     }
 
-    bool IProcessWorld.IsConnected(int from, NodeId to) => !_network.IsCut(from, (int)to.Value - 1);
-
-    void IProcessWorld.Send(SimulatedNode from, NodeId to, LineMessage message)
+    NodeOptions IClusterRun.SettingsOf(SimulatedNode node) => SimulatedSettings.Of(Plan, node.Node, _cluster.Nodes.Select(each => each.Node)) with
     {
-        _wire?.AddsLaterField = from.Version == ProcessVersion.Later;
-        _network.Send(from.Index, (int)to.Value - 1, message, from.Stall);
+        Groups = [SimulatedSettings.Group(Configuration.Group, "main", _workload.Machine.Name, Configuration.Members.Select(member => member.Node))],
+    };
+
+    // Settings cannot found a group with witnesses, learners or a joint configuration.
+    void IClusterRun.Prepare(NodeCore node) => node.Origins.All.Single().Founding = Configuration;
+
+    SimulatedGroup IClusterRun.GroupOf(GroupOrigin origin) => _group;
+
+    void IClusterRun.Applied(SimulatedReplica replica)
+    {
+        // The monitors look at the end of the turn.
     }
 
-    void IProcessWorld.ProcessEnded(SimulatedNode node) => _faults.Ended(node);
+    void IClusterRun.Faulted(Exception fault) => Observatory.Thrown(fault);
 
-    void IProcessWorld.ProcessGaveUp(SimulatedNode node) => _faults.GaveUp(_processes[node.Index]);
-
-    /// <summary>A name for something that an operator asks for.</summary>
-    internal RequestToken NextOperatorRequest() => new(ProcessPorts.OperatorSource, ++_operatorRequests);
+    void IClusterRun.GaveUp(SimulatedNode node) => _faults.GaveUp(node);
 
     ulong IClientWorld.NextOperationNumber() => ++_operations;
 

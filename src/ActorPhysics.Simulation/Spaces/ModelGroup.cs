@@ -16,7 +16,7 @@ internal sealed class ModelGroup
 {
     public ModelGroup(SimulatedGroup group)
     {
-        KeysAtBirth keys = group.Settings.Keys!;
+        KeysAtBirth keys = group.Keys!;
         (Id, Space, Kind, Owned, Since) = (group.Founding.Group, keys.Space, keys.Kind, keys.Range, keys.Range is null ? default : keys.Version);
         (Trunk, CommittedAt, Taken) = (group.Observatory.Trunk.Entries, group.Observatory.Trunk.CommittedAt, group.Observatory.Ownership.Taken);
         Transactions = new ModelTransactions(this);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -29,7 +28,7 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
     public void Begin(GroupId group)
     {
         GroupConfiguration current = run.Find(group)!.Observatory.Book.NewestOnTrunk.Configuration;
-        int[] free = [.. Enumerable.Range(0, run.Plan.Nodes).Where(node => run.Nodes[node].Find(group) is null)];
+        int[] free = [.. Enumerable.Range(0, run.Plan.Nodes).Where(node => !run.Nodes[node].Known.Any(known => known.Stream.Group == group) && current.Members.All(member => member.Node != run.Nodes[node].Node))];
         if (_moves.Exists(move => !move.IsOver && move.Group == group) || free.Length == 0 || current.Stage != MembershipStage.Settled)
         {
             return;
@@ -41,7 +40,7 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
         ImmutableArray<Member> members = [.. current.Members.Where(member => member.Replica != leaving.Replica), coming];
         var target = new MembershipTarget(members, new MajorityRule([.. members.Select(member => member.Replica)]));
         run.Trace?.Note($"-- {group}: {leaving.Replica} gives its place to {coming.Replica} on {seat.Node}");
-        seat.Found(run.Find(group)!, coming.Replica);
+        run.Directory.Host(group, coming);
         var move = new Move(group, target);
         _moves.Add(move);
         GoOn(move);
@@ -58,8 +57,7 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
 
         if (current.Stage == MembershipStage.Settled && run.LeaderOf(move.Group) is { } leader)
         {
-            var mail = new MembershipMail(run.NextOperatorRequest(), current.Epoch, move.Target);
-            leader.Node.Act(() => leader.OfferIfUp(mail));
+            leader.Node.ChangeMembers(move.Group, current.Epoch, move.Target);
         }
 
         run.Events.Plan(run.Events.Now + Pause + random.Exponential(Pause), () => GoOn(move));

@@ -1,9 +1,9 @@
 using System.Buffers;
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Ownership;
-using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
@@ -26,7 +26,6 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
     private readonly List<Handoff> _handoffs = [];
     private readonly ReplicaMover _mover = new(run, random);
     private ulong _lastHandoff;
-    private ulong _lastGroup = (ulong)run.Plan.Shards;
     private ulong _attempt;
     private bool _rests;
 
@@ -72,14 +71,14 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
     }
 
     private void Send(ulong attempt, int node, GroupId group, byte[] command) =>
-        run.Clients.Ask(node, group, command, ConsistencyLevel.StrongWrite, moment: null, scope: null, reply => OnReply(attempt, reply));
+        run.Nodes[node].Order(group, RequestKind.Command, command, reply => OnReply(attempt, reply));
 
-    private void OnReply(ulong attempt, ClientReply reply)
+    private void OnReply(ulong attempt, PeerAnswer reply)
     {
         if (_handoffs.Find(handoff => handoff.Attempt == attempt) is { } handoff)
         {
             handoff.Attempt = 0;
-            if (reply is ClientReply.Applied applied && HandoffAnswer.TryDecode(applied.Result, out HandoffAnswer? answer))
+            if (reply.Outcome is ResponseOutcome.Ok or ResponseOutcome.Refused && HandoffAnswer.TryDecode(reply.Result.Span, out HandoffAnswer? answer))
             {
                 Learn(handoff, answer);
             }
@@ -104,14 +103,14 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
         switch (change.Wish)
         {
             case ShardWish.Split when PointWithin(shard.Range, map.Kind) is { } point:
-                GroupId upper = NextGroup();
+                GroupId upper = run.Directory.NextId();
                 HandOver(change.Wish, map.TrySplit(shard.Id, point, map.LastShard.Next, upper, out _), shard.Group, upper, KeyRange.TryCreate(point, shard.Range.To)!.Value);
                 break;
             case ShardWish.Merge when place + 1 < map.Shards.Length && map.Shards[place + 1] is var next && !IsBusy(next.Group):
                 HandOver(change.Wish, map.TryMerge(shard.Id, next.Id, out _), next.Group, shard.Group, next.Range);
                 break;
             case ShardWish.Rehome:
-                GroupId heir = NextGroup();
+                GroupId heir = run.Directory.NextId();
                 HandOver(change.Wish, map.TryMove(shard.Id, heir, out _), shard.Group, heir, shard.Range);
                 break;
             case ShardWish.MoveReplica:
@@ -125,8 +124,6 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
     /// <summary>A group has a part in one handoff at a time. Its members may change meanwhile.</summary>
     private bool IsBusy(GroupId group) =>
         _handoffs.Exists(handoff => handoff.Stage != Stage.Done && (handoff.Giver == group || handoff.Order.Taker.Group == group));
-
-    private GroupId NextGroup() => new(++_lastGroup);
 
     private KeyPoint? PointWithin(KeyRange range, ShardingKind kind)
     {
@@ -147,7 +144,7 @@ internal sealed class ShardMover(SpaceRun run, SeededRandom random) : ISpaceDriv
             return;
         }
 
-        SimulatedGroup receiver = run.Find(taker) ?? run.FoundGroup(taker, run.DrawSeats(), new KeysAtBirth(SpaceRun.Space, next.Kind, next.Version, Range: null));
+        SimulatedGroup receiver = run.Find(taker) ?? run.Directory.Found(taker, new KeysAtBirth(SpaceRun.Space, next.Kind, next.Version, Range: null));
         SimulatedGroup sender = run.Find(giver)!;
         var order = new HandOut(new HandoffId(++_lastHandoff), SpaceRun.Space, default, range, PartyOf(receiver), next.Version);
         run.Trace?.Note($"-- {order.Id}: {giver} gives {range} to {taker} under {next.Version}");

@@ -1,5 +1,3 @@
-using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
@@ -8,17 +6,21 @@ using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
-using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Spaces;
 
 /// <summary>All groups that there ever were in a run, each with its monitors.</summary>
 internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
 {
+    private static readonly TimeSpan OrderPause = TimeSpan.FromMilliseconds(100);
+
     private readonly SortedDictionary<GroupId, SimulatedGroup> _groups = [];
+    private readonly Dictionary<GroupId, GroupCharter> _charters = [];
+    private ulong _founded;
 
     /// <summary>In the order of their names.</summary>
     public IEnumerable<SimulatedGroup> All => _groups.Values;
@@ -37,52 +39,55 @@ internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
         return [.. seats];
     }
 
-    /// <summary>The group of a charter, which is new where nobody was told of it before.</summary>
-    public SimulatedGroup Of(GroupCharter charter)
+    /// <summary>The group of this founding, which is new if nobody was told of it before.</summary>
+    public SimulatedGroup Of(GroupConfiguration founding, KeysAtBirth? keys)
     {
-        SimulatedGroup group = Find(charter.Group) ?? Add(charter.Founding, run.Machine, charter.Keys);
-        Invariant.Require(group.Founding.Incarnation == charter.Incarnation, "GroupIdOnce", charter, static x => $"{x} has the id of another group");
-        return group;
-    }
-
-    /// <summary>A group that begins to live on nodes at once.</summary>
-    public SimulatedGroup Found(GroupId id, int[] seats, StateMachineDefinition machine, KeysAtBirth? keys)
-    {
-        Member[] members = [.. seats.Select((seat, at) => new Member(new ReplicaId((ulong)at + 1), run.Nodes[seat].Node, MemberRole.Voter))];
-        ReplicaId[] voters = [.. members.Select(member => member.Replica)];
-        GroupConfiguration founding = GroupConfiguration.Create(
-            id, new GroupIncarnation(0x5BACE + id.Value), ConfigEpoch.Founding, [.. members], QuorumSystem.Majority(voters), CrashRecovery.Instance);
-        SimulatedGroup group = Add(founding, machine, keys);
-        foreach (Member member in members)
+        if (Find(founding.Group) is not { } group)
         {
-            run.Nodes[(int)member.Node.Value - 1].Found(group, member.Replica);
+            _groups.Add(founding.Group, group = new SimulatedGroup(founding, new Observatory(run.Events, founding) { Trace = run.Trace }) { Keys = keys });
         }
 
+        Invariant.Require(group.Founding.Incarnation == founding.Incarnation, "GroupIdOnce", founding, static x => $"{x} has the id of another group");
         return group;
     }
 
-    private SimulatedGroup Add(GroupConfiguration founding, StateMachineDefinition machine, KeysAtBirth? keys)
+    /// <summary>The id that the stand-in gives its next group.</summary>
+    public GroupId NextId() => new(GroupCharter.FirstMadeGroup.Value + _founded++);
+
+    /// <summary>Orders the founders of a new group to their nodes, as the config group would.</summary>
+    public SimulatedGroup Found(GroupId id, KeysAtBirth keys)
     {
-        var settings = new ReplicaSettings(
-            default, machine, SessionLimits.Default, run.Plan.World.Options,
-            IntakeBounds.Default with { MaximumBatchBytes = run.Plan.World.MaximumIntakeBatchBytes }, KeptSnapshots: 2, keys);
-        var group = new SimulatedGroup(founding, settings, new Observatory(run.Events, founding) { Trace = run.Trace }) { LogCacheBytes = run.Plan.World.LogCacheBytes };
-        _groups.Add(founding.Group, group);
-        return group;
+        Member[] members = [.. DrawSeats(run.Plan.Replicas).Select((seat, at) => new Member(new ReplicaId((ulong)at + 1), run.Nodes[seat].Node, MemberRole.Voter))];
+        GroupConfiguration founding = GroupConfiguration.Create(
+            id, new GroupIncarnation(0x5BACE + id.Value), ConfigEpoch.Founding, [.. members], QuorumSystem.Majority([.. members.Select(member => member.Replica)]), CrashRecovery.Instance);
+        _charters.Add(id, new GroupCharter(SpaceRun.SpaceName, run.Machine.Name, founding, keys));
+        Array.ForEach(members, member => run.After(TimeSpan.Zero, () => Host(id, member)));
+        return Of(founding, keys);
+    }
+
+    /// <summary>Repeats the order until the node has a replica of the group.</summary>
+    public void Host(GroupId group, Member member)
+    {
+        SimulatedNode node = run.Cluster[member.Node];
+        if (node.Find(group) is null)
+        {
+            node.Host(group, new HostReplicaOperation(member.Replica, _charters.GetValueOrDefault(group)));
+            run.After(OrderPause, () => Host(group, member));
+        }
     }
 
     /// <summary>Where the shards of an ordered space begin, but for the first.</summary>
     public static IEnumerable<SpaceKey> SplitsOf(SpacePlan plan) => Enumerable.Range(1, plan.Shards - 1).Select(shard => SpaceKey.OfText($"k{shard * 10 / plan.Shards}"));
 
-    /// <summary>The space as it is without a config group: founded before anything runs.</summary>
+    /// <summary>The space as it is without a config group.</summary>
     public ShardMap FoundSpace()
     {
-        GroupId[] groups = [.. Enumerable.Range(1, run.Plan.Shards).Select(id => new GroupId((ulong)id))];
+        GroupId[] groups = [.. Enumerable.Range(1, run.Plan.Shards).Select(_ => NextId())];
         KeyPoint[] starts = [.. SplitsOf(run.Plan).Select(KeyPoint.At)];
         ShardMap map = run.Plan.Kind == ShardingKind.Hash ? ShardMap.Uniform(SpaceRun.Space, groups) : ShardMap.Founding(SpaceRun.Space, ShardingKind.Ordered, [.. starts], groups);
         foreach (Shard shard in map.Shards)
         {
-            Found(shard.Group, DrawSeats(run.Plan.Replicas), run.Machine, new KeysAtBirth(SpaceRun.Space, map.Kind, map.Version, shard.Range));
+            Found(shard.Group, new KeysAtBirth(SpaceRun.Space, map.Kind, map.Version, shard.Range));
         }
 
         return map;

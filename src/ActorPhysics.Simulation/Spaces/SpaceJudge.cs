@@ -33,15 +33,16 @@ internal sealed class SpaceJudge
     // Where commands stood that found no owner there; the last place of each.
     private readonly Dictionary<ulong, CommandPlace> _unowned = [];
     private readonly SpaceRun _run;
+    private readonly Dictionary<ulong, SessionId> _sessions;
 
     // What the end of the run found: earlier symptoms are nearer to the cause.
     private readonly TimeSpan _end;
 
     public SpaceJudge(SpaceRun run)
     {
-        _run = run;
+        (_run, _sessions) = (run, LoggedCommands.SessionsOf(run));
         _end = run.Events.Now.SinceBeginning;
-        foreach (SimulatedGroup group in run.Groups.Where(group => group.Settings.Keys is { } keys && (run.Transactions is not null || IsOfSpace(keys.Space))))
+        foreach (SimulatedGroup group in run.Groups.Where(group => group.Keys is { } keys && (run.Transactions is not null || IsOfSpace(keys.Space))))
         {
             _groups.Add(group.Founding.Group, new ModelGroup(group));
         }
@@ -162,7 +163,7 @@ internal sealed class SpaceJudge
         {
             switch (command.Kind)
             {
-                case CommandKind.OpenSession when _run.Clients.Sessions.TryGetValue(command.Nonce.Value, out SessionId opened):
+                case CommandKind.OpenSession when _sessions.TryGetValue(command.Nonce.Value, out SessionId opened):
                     group.Completed.TryAdd(opened, CommandSequence.None);
                     break;
                 case CommandKind.User when !command.Session.IsNone:

@@ -6,20 +6,17 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Linearizability;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Specifications;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Protocol.Line.Inputs;
-using ActorPhysics.Protocol.Line.Messages;
-using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Levels;
 using ActorPhysics.Simulation.Monitors;
-using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -27,7 +24,6 @@ using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Spaces.Transactions;
-using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Traces;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
@@ -39,19 +35,17 @@ namespace ActorPhysics.Simulation.Spaces;
 /// under faults. Every group has the monitors of a run of one group; what goes beyond one group is judged by <see cref="SpaceJudge"/> over all their logs.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SpaceRun : IProcessWorld, IClientWorld
+public sealed class SpaceRun : IClusterRun, IClientWorld
 {
     private const long MostEvents = 5_000_000;
-    private readonly SimulatedNode[] _nodes;
     private readonly SimulatedClient[] _clients;
-    private readonly SimulatedNetwork _network;
-    private readonly WireTrip? _wire;
+    private readonly NodeId[] _configSeats = [];
+    private readonly StateMachineRegistry _machines;
     private readonly SeededRandom _random;
     private readonly SpaceFaults _faults;
     private readonly SpaceGroups _groups;
     private readonly LevelWorld? _levels;
     private ulong _operations;
-    private ulong _operatorRequests;
     private bool _draining;
 
     private SpaceRun(SpacePlan plan, ITraceWriter? trace)
@@ -65,39 +59,30 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
 
         SimulationPlan world = plan.World;
         _random = SeededRandom.For(world.Seed, 7);
-        _wire = world.Network.Encodes ? new WireTrip() : null;
-        _network = new SimulatedNetwork(Events, world.Network, _random.Fork(), plan.Nodes, _wire is null ? null : Carry, (from, to, message) => _nodes![to].Deliver(message, _nodes[from].Node)) { Carried = trace is null ? null : trace.Carried };
         _groups = new SpaceGroups(this, _random);
-        Outside = plan.Control is null || world.EffectsPercent == 0 ? null : new OutsideWorld(Events, SeededRandom.For(world.Seed, 10), group => _groups.Find(group)?.Observatory);
-        SeededRandom effects = SeededRandom.For(world.Seed, 12);
-        _nodes = new SimulatedNode[plan.Nodes];
-        for (int node = 0; node < plan.Nodes; node++)
-        {
-            _nodes[node] = plan.Control is { } control
-                ? new ControlledNode(this, control, node, world.Clocks[node], _random.Fork()) { Effects = effects.Fork() }
-                : new SimulatedNode(this, node, world.Clocks[node], _random.Fork());
-        }
-
+        _machines = new StateMachineRegistry().Add(ConfigMachine.Definition).Add(Machine);
+        Cluster = new SimulatedCluster(this, Events, world, _random, trace, _groups.Find);
         if (plan.Control is null)
         {
             Map = _groups.FoundSpace();
         }
         else
         {
-            _groups.Found(ConfigGroup, _groups.DrawSeats(plan.Control.Voters), ConfigMachine.Definition, keys: null);
+            _configSeats = [.. _groups.DrawSeats(plan.Control.Voters).Select(seat => Nodes[seat].Node)];
+            NodeOptions options = SettingsOf(Nodes[0]);
+            _groups.Of(GroupPlan.FoundingOf(options, options.Groups[0]), keys: null);
         }
 
-        Clients = new ClientNetwork(Events, _network, world.Network, _nodes, _random)
+        Clients = new ClientNetwork(Cluster, _random)
         {
-            Trace = trace,
             ConfigGroup = Map is null ? ConfigGroup : new GroupId(uint.MaxValue),
             StandInConfig = Map is null ? null : () => new SpaceAnswer(new SpaceSummary(Space, SpaceSettings, SpaceStage.Serving, Map.Version, Map.Shards.Length), Map),
         };
         _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SimulatedClient(index, world.Clients, KeyValueWorkload.Sharded, this, _random.Fork()))];
         Transactions = plan.Transactions is { } transactions ? new SpaceTransactions(this, transactions, SeededRandom.For(world.Seed, 13)) : null;
         Streams = plan.StreamEntities > 0 ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null;
-        _levels = world.Clients.Sessions == 0 ? null : new LevelWorld(this, world, _network, KeyValueWorkload.Sharded) { Space = () => Driver!.Map?.Space };
-        _faults = new SpaceFaults(this, _nodes, _network);
+        _levels = world.Clients.Sessions == 0 ? null : new LevelWorld(this, world, KeyValueWorkload.Sharded) { Space = () => Driver!.Map?.Space };
+        _faults = new SpaceFaults(this);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
     }
 
@@ -113,15 +98,14 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
     internal SpacePlan Plan { get; }
     internal ITraceWriter? Trace { get; }
     internal ClientHistory History { get; } = new([]);
-    internal IReadOnlyList<SimulatedNode> Nodes => _nodes;
+    internal SimulatedCluster Cluster { get; }
+    internal IReadOnlyList<SimulatedNode> Nodes => Cluster.Nodes;
+    internal SpaceGroups Directory => _groups;
 
     /// <summary>All groups, in the order of their names.</summary>
     internal IEnumerable<SimulatedGroup> Groups => _groups.All;
 
     internal ISpaceDriver Driver { get; }
-
-    /// <summary>Who carries the effects of commands out; null where they have none.</summary>
-    internal OutsideWorld? Outside { get; }
 
     /// <summary>The transactions of the run; null where there are none.</summary>
     internal SpaceTransactions? Transactions { get; }
@@ -131,7 +115,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
 
     /// <summary>The state machine of the space.</summary>
     internal StateMachineDefinition Machine =>
-        Plan.StreamEntities > 0 ? StreamMachine.Definition : EmittingMachine.Around(KeyValueWorkload.Sharded.Machine, Outside is null ? 0 : Plan.World.EffectsPercent);
+        Plan.StreamEntities > 0 ? StreamMachine.Definition : EmittingMachine.Around(KeyValueWorkload.Sharded.Machine, Plan.Control is null ? 0 : Plan.World.EffectsPercent);
 
     /// <summary>The newest shard map that was published where anybody can look it up; null where the config group must be asked.</summary>
     internal ShardMap? Map { get; private set; }
@@ -161,7 +145,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
                 yield return SpaceSettings;
             }
 
-            if (Transactions is not null)
+            if (Plan.Transactions is not null)
             {
                 yield return LedgerSpace;
             }
@@ -175,7 +159,6 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
     internal bool MayBegin => !_draining;
 
     internal ClientNetwork Clients { get; }
-    ClientNetwork IProcessWorld.Clients => Clients;
     ClientNetwork IClientWorld.Clients => Clients;
     ClientHistory IClientWorld.History => History;
     bool IClientWorld.MayBegin => MayBegin;
@@ -183,8 +166,7 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
     private int Redirected => _clients.Sum(client => client.Redirected);
     private int SessionsShared => _clients.Sum(client => client.SessionsShared);
     internal CoverageMarks Marks { get; } = new();
-    EventQueue IProcessWorld.Events => Events;
-    DiskWeather IProcessWorld.Disk => Plan.World.Disk;
+    StateMachineRegistry IClusterRun.Machines => _machines;
 
     private bool HasEvidence => _groups.All.Any(group => group.Observatory.HasEvidence);
 
@@ -207,52 +189,21 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
             run.First.Observatory.Thrown(fault);
         }
 
+        run.Cluster.Dispose();
         return run.Conclude();
     }
 
     internal SimulatedGroup? Find(GroupId group) => _groups.Find(group);
 
-    internal IEnumerable<SimulatedReplica> ReplicasOf(GroupId group) => _nodes.Select(node => node.Find(group)).OfType<SimulatedReplica>();
+    internal IEnumerable<SimulatedReplica> ReplicasOf(GroupId group) => Nodes.Select(node => node.Find(group)).OfType<SimulatedReplica>();
 
     /// <summary>Of those that lead, the one of the highest epoch.</summary>
     internal SimulatedReplica? LeaderOf(GroupId group) =>
         ReplicasOf(group).Where(replica => replica is { Actor.IsStopped: false, Subject.Role: LineRole.Leader }).MaxBy(replica => replica.Actor!.Epoch);
 
-    /// <summary>As many nodes as a group has replicas.</summary>
-    internal int[] DrawSeats() => _groups.DrawSeats(Plan.Replicas);
-
-    internal SimulatedGroup FoundGroup(GroupId id, int[] seats, KeysAtBirth keys) => _groups.Found(id, seats, Machine, keys);
-
-    /// <summary>The group of a charter, which is new where nobody was told of it before.</summary>
-    internal SimulatedGroup GroupOf(GroupCharter charter) => _groups.Of(charter);
-
-    /// <summary>Something of a process threw that must not.</summary>
-    internal void Faulted(Exception fault) => First.Observatory.Thrown(fault);
-
-    /// <summary>Carries what a node says to another one to whatever process runs there when it comes, unless that is another one than now.</summary>
-    internal void Post(ControlledNode from, NodeId to, Action<ProcessDesk> arrive)
-    {
-        var receiver = (ControlledNode)_nodes[(int)to.Value - 1];
-        int run = receiver.Run;
-        if (!receiver.IsRunning)
-        {
-            return;
-        }
-
-        _network.Post(from.Index, receiver.Index, from.Stall, () =>
-        {
-            if (receiver.Run == run)
-            {
-                receiver.Act(() => arrive(receiver.Process!));
-            }
-        });
-    }
-
     internal void Publish(ShardMap map) => Map = map;
 
     internal ulong NextOperationNumber() => ++_operations;
-
-    internal RequestToken NextOperatorRequest() => new(ProcessPorts.OperatorSource, ++_operatorRequests);
 
     internal void After(TimeSpan delay, Action happen) => Events.Plan(Events.Now + delay, happen);
 
@@ -260,29 +211,34 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
 
     PartAnchor IClientWorld.TargetOf(DrawnOperation operation) => new(SpaceName, default, SpaceKey.OfText(((KeyValueSpecification.KeyOperation)operation.Operation).Key));
 
-    bool IProcessWorld.IsConnected(int from, NodeId to) => _faults.IsConnected(from, (int)to.Value - 1);
+    NodeOptions IClusterRun.SettingsOf(SimulatedNode node) => SettingsOf(node);
 
-    void IProcessWorld.Send(SimulatedNode from, NodeId to, LineMessage message)
-    {
-        _wire?.AddsLaterField = from.Version == ProcessVersion.Later;
-        _network.Send(from.Index, (int)to.Value - 1, message, from.Stall);
-    }
+    SimulatedGroup IClusterRun.GroupOf(GroupOrigin origin) => _groups.Of(origin.Founding, origin.Charter?.Keys);
 
-    void IProcessWorld.ProcessEnded(SimulatedNode node) => _faults.Ended(node);
+    void IClusterRun.Applied(SimulatedReplica replica) => Transactions?.Look(replica);
 
-    void IProcessWorld.ProcessGaveUp(SimulatedNode node) => _faults.GaveUp(node);
+    void IClusterRun.Faulted(Exception fault) => First.Observatory.Thrown(fault);
+
+    void IClusterRun.GaveUp(SimulatedNode node) => _faults.GaveUp(node);
 
     private SimulatedGroup First => _groups.All.First();
 
-    private LineMessage Carry(int to, LineMessage message)
+    private NodeOptions SettingsOf(SimulatedNode node)
     {
-        SimulatedReplica? receiver = _nodes[to].Find(message.Envelope.Group);
-        return _wire!.Carry(message, receiver?.Actor?.Configurations ?? ConfigurationTrail.Of(_groups.Find(message.Envelope.Group)!.Founding));
+        NodeOptions options = SimulatedSettings.Of(Plan.World, node.Node, Nodes.Select(each => each.Node));
+        return Plan.Control is not { } control ? options : options with
+        {
+            Groups = [SimulatedSettings.Group(ConfigGroup, ConfigMachine.Name, ConfigMachine.Name, _configSeats)],
+            Config = options.Config with { Group = ConfigGroup, ReportInterval = control.ReportInterval },
+            ConfigPolicy = control.Policy with { Spaces = [.. SpacesOfPolicy] },
+            Handoffs = new HandoffSettings { PieceBytes = Plan.PieceBytes, MaxBytesPerSecond = control.CourierBytesPerSecond, MaxParcels = 2 },
+            Transactions = Plan.Transactions is { } transactions ? new TransactionSettings { InDoubtAfter = transactions.InDoubtAfter } : options.Transactions,
+        };
     }
 
     private void Play()
     {
-        foreach (SimulatedNode node in _nodes)
+        foreach (SimulatedNode node in Nodes)
         {
             node.Start(ProcessVersion.Same);
         }
@@ -321,7 +277,6 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
     {
         Driver.Rest();
         _faults.Heal();
-        Outside?.IsHealed = true;
         WorldTime deadline = Events.Now + Plan.World.LivenessLimit;
         var life = new SpaceLife(this, _clients, Driver, Events.Now);
         while (!life.IsServed && !HasEvidence && Events.Now < deadline)
@@ -345,13 +300,14 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
         if (!HasEvidence)
         {
             life.RequireEqualStates();
-            Outside?.Judge();
+            Cluster.Outside.Judge();
         }
     }
 
     private SpaceResult Conclude()
     {
         (Driver as ConfigDriver)?.Judge();
+        _levels?.RecordForwardedWrites();
         List<Evidence> evidence = [.. _groups.All.SelectMany(group => group.Observatory.Evidence)];
         string? undecided = null;
         try
@@ -394,9 +350,9 @@ public sealed class SpaceRun : IProcessWorld, IClientWorld
                 History = History,
                 Counts = new SimulationCounts(
                     Events.Happened,
-                    _network.Sent,
-                    _network.Dropped,
-                    _network.Duplicated,
+                    Cluster.Network.Sent,
+                    Cluster.Network.Dropped,
+                    Cluster.Network.Duplicated,
                     _groups.All.Sum(group => group.Observatory.Trunk.Entries.Count),
                     _groups.All.Sum(group => group.Observatory.Elections),
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),

@@ -17,6 +17,8 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
     private bool _tornTail;
     private JournalSequence? _lostFrom;
 
+    public IDiskWatcher? Watcher { get; set; } = watcher;
+
     public JournalSequence DeletedThrough { get; private set; }
 
     /// <summary>The last record that was written.</summary>
@@ -43,7 +45,7 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         JournalSequence sequence = first;
         foreach (JournalRecord record in records)
         {
-            watcher?.Offered(sequence, record);
+            Watcher?.Offered(sequence, record);
             sequence = sequence.Next;
         }
     }
@@ -71,7 +73,7 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         }
 
         Durable = through;
-        watcher?.Durable(through);
+        Watcher?.Durable(through);
     }
 
     public void DeleteThrough(JournalSequence through)
@@ -102,7 +104,7 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         }
 
         Durable = kept;
-        watcher?.Crashed(kept);
+        Watcher?.Crashed(kept);
         Snapshots.Crash(random);
     }
 
@@ -121,7 +123,7 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         _records[hit] = misdirected && other != hit ? _records[other] : _records[hit].WithFlippedBit(random.Below(1 << 20));
         IsDamaged = true;
         _guardedDamaged |= alsoGuarded;
-        watcher?.Damaged(new JournalSequence(DeletedThrough.Value + (ulong)hit + 1), alsoGuarded);
+        Watcher?.Damaged(new JournalSequence(DeletedThrough.Value + (ulong)hit + 1), alsoGuarded);
         return true;
     }
 

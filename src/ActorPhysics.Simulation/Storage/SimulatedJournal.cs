@@ -22,9 +22,15 @@ internal sealed class SimulatedJournal(DiskCondition condition, EventQueue event
     public int MaxAppendBytes => 1 << 20;
 
     /// <summary>From now on the stream's records lie there.</summary>
-    public void Mount(JournalStreamId stream, SimulatedDisk disk) => _streams.Add(new Mounted(stream, disk));
+    public void Mount(JournalStreamId stream, SimulatedDisk disk)
+    {
+        if (!_streams.Exists(mounted => mounted.Id == stream))
+        {
+            _streams.Add(new Mounted(stream, disk));
+        }
+    }
 
-    /// <summary>The stream ends for good: nobody hears of what was appended to it.</summary>
+    /// <summary>The stream is closed: nobody hears of what was appended to it.</summary>
     public void Unmount(JournalStreamId stream)
     {
         _streams.RemoveAll(mounted => mounted.Id == stream);

@@ -8,7 +8,7 @@ using ActorPhysics.Simulation.Workloads;
 namespace ActorPhysics.Simulation.TestKit;
 
 /// <summary>What simulated clients do with a user's machine, and who judges the answers.</summary>
-internal sealed class MachineWorkload<TCommand, TResult, TQuery, TAnswer>(TestSetup<TCommand, TResult, TQuery, TAnswer> setup, int version) : IAdmittedWorkload
+internal sealed class MachineWorkload<TCommand, TResult, TQuery, TAnswer>(TestSetup<TCommand, TResult, TQuery, TAnswer> setup, int version) : IVersionedWorkload
 {
     private ReplicatedState Leader => field ??= new LoneReplica(Machine).State;
 

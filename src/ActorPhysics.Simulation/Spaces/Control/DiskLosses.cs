@@ -2,6 +2,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Storage;
 
 namespace ActorPhysics.Simulation.Spaces.Control;
 
@@ -24,7 +25,8 @@ internal sealed class DiskLosses(SpaceRun run, ConfigBook book)
         run.Trace?.Note($"{node.Node} loses the disk of its primary-backup replicas");
         foreach (SimulatedReplica replica in replicas)
         {
-            replica.LoseDisk();
+            replica.Disk.CopyFrom(new SimulatedDisk(node.Condition, watcher: null));
+            replica.Subject.RollBack();
         }
 
         return true;

@@ -13,6 +13,7 @@ using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Spaces.Transactions;
 
@@ -248,10 +249,10 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         MayDie();
     }
 
-    private void OnReceiving(ClientReply reply)
+    private void OnReceiving(RequestKind kind, ResponseOutcome outcome)
     {
-        run.Transactions!.Count("ReadWaited", isNew: reply is ClientReply.Served { Outcome: QueryOutcome.KeyLocked });
-        run.Transactions.Count("WriteWaited", isNew: reply is ClientReply.Applied { Status: CommandStatus.KeyLocked });
+        run.Transactions!.Count("ReadWaited", isNew: (kind, outcome) is (RequestKind.Read, ResponseOutcome.KeyLocked));
+        run.Transactions.Count("WriteWaited", isNew: (kind, outcome) is (RequestKind.Command, ResponseOutcome.KeyLocked));
         MayDie();
     }
 

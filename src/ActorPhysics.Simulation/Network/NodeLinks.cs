@@ -1,9 +1,8 @@
-using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.World;
 
-namespace ActorPhysics.Simulation.Runs;
+namespace ActorPhysics.Simulation.Network;
 
 /// <summary>The connections between nodes: who is cut off from whom, and who hears that a connection broke or was made.</summary>
 internal sealed class NodeLinks(EventQueue events, IReadOnlyList<SimulatedNode> nodes, SimulatedNetwork network)
@@ -16,27 +15,36 @@ internal sealed class NodeLinks(EventQueue events, IReadOnlyList<SimulatedNode> 
     // Nodes that heard that their connection broke and not yet that it is made again; sorted, so that they hear it in the same order in every run.
     private readonly SortedSet<(int A, int B)> _toldDown = [];
 
-    /// <summary>Whether nobody has heard that the connection between two nodes broke, or it is made again.</summary>
-    public bool Stands(int a, int b) => !_toldDown.Contains(PairOf(a, b));
+    /// <summary>Whether two nodes take their connection for one that stands; a link that is cut need not have been noticed.</summary>
+    public bool AreConnected(SimulatedNode a, SimulatedNode b) => AreAcquainted(a, b) && !_toldDown.Contains(PairOf(a.Index, b.Index));
 
-    /// <summary>Both ends of a node's connections hear that they broke or that they are made.</summary>
-    public void Connect(SimulatedNode node, bool up)
+    /// <summary>A process has learned of a peer. They connect if the peer knows it too, as soon as the link allows.</summary>
+    public void Dial(SimulatedNode from, SimulatedNode to)
     {
-        foreach (SimulatedNode other in nodes)
+        if (network.IsCut(from.Index, to.Index) || network.IsCut(to.Index, from.Index))
         {
-            if (other != node)
-            {
-                Connect(node, other, up);
-            }
+            _toldDown.Add(PairOf(from.Index, to.Index));
+        }
+        else
+        {
+            Connect(from, to);
+        }
+    }
+
+    /// <summary>A process has died, and its peers hear that their connections broke.</summary>
+    public void Ended(SimulatedNode node)
+    {
+        foreach (SimulatedNode other in nodes.Where(other => other != node))
+        {
+            Tell(other, node, up: false);
         }
     }
 
     /// <summary>The connection between two nodes breaks and is made again soon.</summary>
     public void Break(int a, int b)
     {
-        network.Reset(a, b);
-        Connect(nodes[a], nodes[b], up: false);
-        events.Plan(events.Now + (NoticeDelay * 3), () => Connect(nodes[a], nodes[b], up: true));
+        Die(a, b);
+        events.Plan(events.Now + (NoticeDelay * 3), () => Reconnect(a, b));
     }
 
     /// <summary>Half of a connection is dead, and so is all of it once somebody has heard nothing for too long.</summary>
@@ -75,26 +83,20 @@ internal sealed class NodeLinks(EventQueue events, IReadOnlyList<SimulatedNode> 
         foreach ((int from, int to) in cut)
         {
             network.Mend(from, to);
-            if (!network.IsCut(from, to) && !network.IsCut(to, from) && _toldDown.Remove(PairOf(from, to)))
-            {
-                Connect(nodes[from], nodes[to], up: true);
-            }
+            Reconnect(from, to);
         }
     }
 
-    /// <summary>The network is healed: those among these nodes whose connection broke hear that it is made. A connection that stood is not made again.</summary>
-    public void Healed(int among)
+    /// <summary>The network is healed: every connection that broke is made again, unless its link was cut anew.</summary>
+    public void Healed()
     {
-        foreach ((int a, int b) in _toldDown)
+        foreach ((int a, int b) in _toldDown.ToArray())
         {
-            if ((among & (1 << a)) != 0 && (among & (1 << b)) != 0)
-            {
-                Connect(nodes[a], nodes[b], up: true);
-            }
+            Reconnect(a, b);
         }
-
-        _toldDown.Clear();
     }
+
+    private static bool AreAcquainted(SimulatedNode a, SimulatedNode b) => a.Process?.Network.Knows(b.Node) == true && b.Process?.Network.Knows(a.Node) == true;
 
     private static (int A, int B) PairOf(int one, int other) => (Math.Min(one, other), Math.Max(one, other));
 
@@ -118,19 +120,28 @@ internal sealed class NodeLinks(EventQueue events, IReadOnlyList<SimulatedNode> 
         Tell(nodes[to], nodes[from], up: false);
     }
 
-    private void Connect(SimulatedNode a, SimulatedNode b, bool up)
+    private void Reconnect(int a, int b)
     {
-        TellIfSo(a, b, up);
-        TellIfSo(b, a, up);
-    }
-
-    private void TellIfSo(SimulatedNode self, SimulatedNode peer, bool up)
-    {
-        if (self.IsRunning && peer.IsRunning == up)
+        if (!network.IsCut(a, b) && !network.IsCut(b, a) && _toldDown.Remove(PairOf(a, b)))
         {
-            Tell(self, peer, up);
+            Connect(nodes[a], nodes[b]);
         }
     }
 
-    private void Tell(SimulatedNode self, SimulatedNode peer, bool up) => events.Plan(events.Now + NoticeDelay, () => self.Act(() => self.LinkChanged(peer.Node, up)));
+    private void Connect(SimulatedNode a, SimulatedNode b)
+    {
+        if (AreConnected(a, b))
+        {
+            Tell(a, b, up: true);
+            Tell(b, a, up: true);
+        }
+    }
+
+    private void Tell(SimulatedNode self, SimulatedNode peer, bool up)
+    {
+        if (self.Process is { } process)
+        {
+            events.Plan(events.Now + NoticeDelay, () => process.Act(() => process.Network.OnLinkChanged(peer.Node, up)));
+        }
+    }
 }

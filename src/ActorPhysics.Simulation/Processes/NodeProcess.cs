@@ -1,0 +1,153 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Capacity;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Storage;
+using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Handshake;
+
+namespace ActorPhysics.Simulation.Processes;
+
+/// <summary>One run of the shipped node on a simulated machine: the third host. It supplies the ports and has no logic of its own.</summary>
+internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarrier, IRandomSource, IDisposable
+{
+    private const long Plenty = 1L << 40;
+
+    private readonly SeededRandom _random;
+    private readonly SimulatedJournal _journal;
+
+    public NodeProcess(SimulatedNode node, SeededRandom random)
+    {
+        SimulatedCluster cluster = node.Cluster;
+        (Node, _random) = (node, random);
+        Loop = new SimulatedLoop(node.Clock, node);
+        Loop.BeginTurn();
+        _journal = new SimulatedJournal(node.Condition, cluster.Events, cluster.Plan.Disk, random.Fork(), node.RequestTurn);
+        Time = new SimulatedTime(cluster.Events, node.Clock, (delay, work) => cluster.Events.Plan(cluster.Events.Now + delay, () => Act(work)));
+        Network = new ProcessNetwork(this);
+
+        NodeOptions options = cluster.Run.SettingsOf(node);
+        var pool = new SimulatedWorker(this, isSerial: false);
+        var ports = new NodePorts(Loop, Loop, new SimulatedWorker(this, isSerial: true), Network, this, node.Disk.OpenRegistry(), Time, new ProcessLog(node))
+        {
+            Random = this,
+            Clock = node.Clock,
+            Pool = pool,
+            DigestWorker = pool,
+            Resources = this,
+            Effects = this,
+        };
+        var local = new LocalNode(GroupPlan.ClusterOf(options.Cluster), node.Node, new ProcessRun(NextBits() | 1), "simulated", VersionRange.Supported);
+        Core = new NodeCore(options, local, cluster.Run.Machines, new EffectDeliverers(), new EffectDeliverers(), ports);
+    }
+
+    public SimulatedNode Node { get; }
+    public NodeCore Core { get; }
+    public SimulatedLoop Loop { get; }
+    public ProcessNetwork Network { get; }
+    public BirthRecorder Births { get; } = new();
+    public TimeProvider Time { get; }
+    public bool IsAlive => Node.Process == this;
+
+    long IResourceMeter.MaxHeapBytes => Plenty;
+    long IResourceMeter.HeapBytes => 0;
+
+    /// <summary>Recovers the node's replicas and starts it.</summary>
+    public void Start()
+    {
+        Node.Cluster.Run.Prepare(Core);
+        foreach ((GroupOrigin origin, ReplicaId replica) in Core.Replicas.Residents.ToArray())
+        {
+            HostedGroup group = Core.Replicas.Create(origin, replica);
+            try
+            {
+                group.Load();
+                Core.Replicas.Add(group);
+            }
+            catch (Exception fault) when (fault is not OutOfMemoryException)
+            {
+                SimulatedReplica failed = Node.ReplicaOf(origin, replica);
+                failed.Group.Observatory.ProductFault(failed.Subject, fault);
+                Core.Replicas.LeaveOut(origin.Id, replica, fault.Message);
+            }
+        }
+
+        Core.Start(since: null);
+    }
+
+    /// <summary>Does something in a turn of this process: later if it is paused, never if it dies before.</summary>
+    public void Act(Action act)
+    {
+        if (IsAlive)
+        {
+            Node.Act(act);
+        }
+    }
+
+    /// <summary>What the replica has not made durable is lost, as in a crash.</summary>
+    public void Close(JournalStreamId stream)
+    {
+        _journal.Unmount(stream);
+        Node.Disk.Of(stream).Crash(_random);
+    }
+
+    /// <summary>The process dies.</summary>
+    public void Crash()
+    {
+        _journal.Close();
+        foreach (JournalStreamId stream in _journal.Streams)
+        {
+            Close(stream);
+        }
+
+        Network.Reset();
+        Dispose();
+    }
+
+    public void Dispose() => Core.Dispose();
+
+    public ulong NextBits() => _random.NextBits();
+
+    public HostedGroup Create(NodeCore node, GroupOrigin origin, Actors.Replicas.ReplicaSettings settings) =>
+        new WatchedGroup(this, origin, Node.Cluster.Run.GroupOf(origin).Adjust(settings, Node));
+
+    public ReplicaStorage Open(JournalStreamId replica)
+    {
+        SimulatedDisk disk = Node.Disk.Of(replica);
+        _journal.Mount(replica, disk);
+        return new ReplicaStorage(Node.Version == ProcessVersion.Later ? new LaterJournal(_journal) : _journal, disk.Snapshots, BirthRecorder.HasRun(Core, replica));
+    }
+
+    public void Open(NodeCore node, IAttachedReplica replica)
+    {
+        ReplicaStorage storage = Open(replica.Stream);
+        replica.OnEnded = fault =>
+        {
+            if (fault is JournalFaultException)
+            {
+                Node.JournalFailed();
+            }
+        };
+        replica.Attach(Loop, storage.Journal, storage.Snapshots);
+    }
+
+    void IEffectCarrier.Carry(EffectDelivery delivery, Action<DeliveryResult> ended) =>
+        Node.Cluster.Outside.Carry(Node.Find(delivery.Token.Group)!, delivery, result => Act(() => ended(result)));
+
+    long IResourceMeter.MeasureLiveBytes(long quotaBytes) => 0;
+
+    long IResourceMeter.FreeDiskBytes(string? folder) => Node.Condition.IsFull ? 0 : Plenty;
+
+    void IResourceMeter.Released(long bytes)
+    {
+        // Memory is not simulated.
+    }
+}
