@@ -46,6 +46,8 @@ internal static class SimulateCommand
         command.Options.Add(diagnose);
         var assigned = new Option<bool>("--assigned") { Description = "Simulate a primary-backup space and the config group that assigns its primaries." };
         command.Options.Add(assigned);
+        var world = new Option<bool>("--world") { Description = "Simulate a whole cluster: several kinds of space, an operator who reshards and replaces, and one fault that lasts." };
+        command.Options.Add(world);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
         command.Options.Add(causal);
         var byzantine = new Option<bool>("--byzantine") { Description = "Simulate a Byzantine group whose faulty members equivocate, withhold, replay, forge and offer false snapshots." };
@@ -86,9 +88,10 @@ internal static class SimulateCommand
                 throw new ArgumentException($"--differences cannot be combined with {other.Name}");
             }
 
-            if (parsed.GetValue(assigned) && command.Options.Except([assigned, seed, seeds, minutes, threads, json, trace]).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } extra)
+            Option<bool> whole = parsed.GetValue(world) ? world : assigned;
+            if (parsed.GetValue(whole) && command.Options.Except([whole, seed, seeds, minutes, threads, json, trace]).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } extra)
             {
-                throw new ArgumentException($"--assigned cannot be combined with {extra.Name}");
+                throw new ArgumentException($"{whole.Name} cannot be combined with {extra.Name}");
             }
 
             bool diagnoses = parsed.GetValue(diagnose);
@@ -134,6 +137,7 @@ internal static class SimulateCommand
 
             Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(takeover) ? seed => SpaceSwarm.DrawTakeover(seed, entityCount)
                 : parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
+                : parsed.GetValue(world) ? WorldSwarm.Draw
                 : parsed.GetValue(assigned) ? SpaceSwarm.DrawAssigned
                 : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels, withLogCache)
                 : null;
@@ -176,7 +180,7 @@ internal static class SimulateCommand
                 : seed => SimulationRun.Execute(draw(seed), KeyValueWorkload.Instance));
             string kind = parsed.GetValue(streams) ? $" --streams --entities {entityCount}" : parsed.GetValue(spaces) ? " --spaces" : parsed.GetValue(measured) ? " --measured" : "";
             kind += parsed.GetValue(takeover) ? " --takeover" : "";
-            kind += withLevels ? " --levels" : parsed.GetValue(assigned) ? " --assigned" : "";
+            kind += withLevels ? " --levels" : parsed.GetValue(whole) ? $" {whole.Name}" : "";
             kind += withLogCache ? " --log-cache" : "";
             kind += withDifferences ? " --differences" : "";
             return Search(search, range, limit, parsed.GetValue(json), diagnoses ? $"{kind} --diagnose" : kind, cancellation);
@@ -271,7 +275,7 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind == " --assigned" ? $" --trace seed-{failure.Plan.Seed}.txt"
+        string outputs = kind is " --assigned" or " --world" ? $" --trace seed-{failure.Plan.Seed}.txt"
             : kind is " --causal" or " --escrow" || kind.StartsWith(" --byzantine", StringComparison.Ordinal) || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? ""
             : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");

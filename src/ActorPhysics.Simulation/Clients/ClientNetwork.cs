@@ -18,6 +18,14 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     public ITraceWriter? Trace => cluster.Trace;
     public GroupId ConfigGroup { get; init; }
 
+    /// <summary>Whether connections lose nothing, as over TCP.</summary>
+    public bool IsReliable { get; init; }
+
+    /// <summary>Whether a share of the requests goes to a random node.</summary>
+    public bool Misdirects { get; set; } = true;
+
+    private bool IsLossy => !IsReliable && !cluster.Network.IsHealed;
+
     /// <summary>In a space without a config group, every node answers for <see cref="ConfigGroup"/> with this.</summary>
     public Func<SpaceAnswer>? StandInConfig { get; init; }
 
@@ -31,7 +39,7 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
             {
                 process.Act(isStandIn ? () => Answer(AnswerOfStandIn(node.Node, kind)) : () => process.Network.AcceptFromClient(bytes, Answer));
             }
-            else if (cluster.Network.IsHealed || random.OneIn(2))
+            else if (!IsLossy || random.OneIn(2))
             {
                 // A dead node's machine refuses the connection, or says nothing.
                 Carry(TimeSpan.Zero, () => reply(ClientReply.Of(ResponseOutcome.Unavailable)));
@@ -55,7 +63,7 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
 
     private void Carry(TimeSpan departsAfter, Action arrive)
     {
-        if (cluster.Network.IsHealed || !random.Chance(cluster.Plan.Network.DropsPerMillion))
+        if (!IsLossy || !random.Chance(cluster.Plan.Network.DropsPerMillion))
         {
             Events.Plan(Events.Now + departsAfter + cluster.Network.DrawLatency(), arrive);
         }

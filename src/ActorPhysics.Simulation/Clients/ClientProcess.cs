@@ -22,7 +22,7 @@ internal sealed class ClientProcess : ClientRuntime
         Client = new ActorPhysicsClient(new ClientCore(new ClientOptions
         {
             Name = name,
-            Nodes = [.. network.Cluster.Nodes.Select(node => NodeAddress.Parse(SimulatedSettings.AddressOf(node.Node).ToString()))],
+            Nodes = [.. network.Cluster.Nodes.Take(network.Cluster.Plan.Group.Nodes).Select(node => NodeAddress.Parse(SimulatedSettings.AddressOf(node.Node).ToString()))],
             ConfigGroup = network.ConfigGroup,
             RequestTimeout = plan.OperationDeadline,
             AttemptTimeout = plan.AttemptTimeout,

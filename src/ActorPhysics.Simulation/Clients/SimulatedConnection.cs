@@ -10,6 +10,8 @@ namespace ActorPhysics.Simulation.Clients;
 /// <summary>The shipped client's connection to a simulated node. It sends a share of the requests to a random node, so that deposed leaders are asked too.</summary>
 internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, int misdirectedPercent, SeededRandom random) : MessageConnection(process.Client.GetCore(), link)
 {
+    public override bool IsLossy => !process.Network.IsReliable;
+
     protected override void Write(PendingRequest request, in ClientRequest envelope)
     {
         (RequestId id, RequestKind kind, bool isCallers) = (envelope.RequestId, request.Kind, !request.IsInternal);
@@ -24,7 +26,7 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
         }
 
         ClientNetwork network = process.Network;
-        SimulatedNode node = random.Below(100) < MisdirectedPercentOf(request)
+        SimulatedNode node = network.Misdirects && random.Below(100) < MisdirectedPercentOf(request)
             ? random.Pick([.. network.Cluster.Nodes])
             : network.Cluster[SimulatedSettings.NodeAt(Link.Address.Host)];
         if (kind != RequestKind.Status)

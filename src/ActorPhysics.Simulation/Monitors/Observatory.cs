@@ -84,6 +84,9 @@ internal sealed class Observatory
     /// <summary>Hears of every change of a role; null when nobody listens.</summary>
     public Action<Subject, LineRole>? RoleTaken { get; set; }
 
+    /// <summary>Hears of each piece of evidence; null when nobody listens.</summary>
+    public Action? Reported { get; init; }
+
     public WorldTime Now => _events.Now;
     public TraceHash Hash => _hash;
 
@@ -110,6 +113,7 @@ internal sealed class Observatory
         {
             var evidence = new Evidence(symptom, invariant, detail, _events.Now.SinceBeginning);
             _evidence.Add(evidence);
+            Reported?.Invoke();
             Trace?.Note($"!! {evidence}");
         }
     }

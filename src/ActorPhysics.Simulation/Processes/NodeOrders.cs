@@ -9,6 +9,9 @@ namespace ActorPhysics.Simulation.Processes;
 /// <summary>An operator's requests to one node. There is no answer if its process is down, or dies first.</summary>
 internal static class NodeOrders
 {
+    /// <summary>Nodes name the successors of lost replicas just above a group's highest id. An operator stays this far above it.</summary>
+    public const ulong IdStride = 100;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Hands the process a request with a node's rights.</summary>

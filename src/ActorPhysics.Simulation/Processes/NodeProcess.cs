@@ -40,6 +40,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
         {
             Random = this,
             Clock = node.Clock,
+            NewIdentity = () => NextBits() | 1,
             Pool = pool,
             DigestWorker = pool,
             Resources = this,
@@ -126,7 +127,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
         return new ReplicaStorage(Node.Version == ProcessVersion.Later ? new LaterJournal(_journal) : _journal, disk.Snapshots, BirthRecorder.HasRun(Core, replica));
     }
 
-    public void Open(NodeCore node, IAttachedReplica replica)
+    public void Open(NodeCore node, AttachedReplica replica)
     {
         ReplicaStorage storage = Open(replica.Stream);
         replica.OnEnded = fault =>

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Runs;
@@ -9,8 +10,11 @@ namespace ActorPhysics.Simulation.Processes;
 /// <summary>One group of the simulated world, and the monitors that watch it.</summary>
 internal sealed record SimulatedGroup(GroupConfiguration Founding, Observatory Observatory)
 {
+    /// <summary>Null for a group of the settings.</summary>
+    public GroupCharter? Charter { get; init; }
+
     /// <summary>What it owned at its birth; null outside a space.</summary>
-    public KeysAtBirth? Keys { get; init; }
+    public KeysAtBirth? Keys => Charter?.Keys;
 
     /// <summary>Null if no result digests are logged.</summary>
     public DifferingBuild? DifferingBuild { get; init; }

@@ -15,8 +15,6 @@ namespace ActorPhysics.Simulation.Runs;
 /// </summary>
 internal sealed class Operator(SimulationRun run, IReadOnlyList<SimulatedNode> processes, Func<SimulatedNode?> leader, Action<SimulatedNode, ReplicaId> host)
 {
-    // Nodes name the successors of lost replicas just above the group's highest id, and the operator's names must not meet those.
-    private const ulong IdStride = 100;
     private static readonly TimeSpan LeastPatience = TimeSpan.FromMilliseconds(40);
     private static readonly TimeSpan Rounds = TimeSpan.FromMilliseconds(50);
     private readonly SeededRandom _random = SeededRandom.For(run.Plan.Seed, 5);
@@ -130,7 +128,7 @@ internal sealed class Operator(SimulationRun run, IReadOnlyList<SimulatedNode> p
             return there.Id;
         }
 
-        _highest = new ReplicaId(Math.Max(_highest.Value, current.HighestReplica.Value) + IdStride);
+        _highest = new ReplicaId(Math.Max(_highest.Value, current.HighestReplica.Value) + NodeOrders.IdStride);
         return _highest;
     }
 

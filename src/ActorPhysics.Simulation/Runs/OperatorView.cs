@@ -3,7 +3,6 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Wire.Requests;
@@ -48,8 +47,7 @@ internal sealed class OperatorView(Func<TimeSpan, NodeStatus[], bool, bool> surv
 
     private static NodeStatus StatusOf(SimulatedNode node)
     {
-        NodeCore core = node.Process!.Core;
-        NodeStatus status = core.Evidence.AddTo(core.Status.Read(), only: default);
+        NodeStatus status = node.Process!.Core.Status.Read(asked: new StatusOperation { WithEvidence = true });
         return status with { Groups = [.. status.Groups.Select(group => group with { Evidence = group.Evidence! with { Digests = DigestsOf(node.Actor!) } })] };
     }
 }

@@ -22,26 +22,23 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
     public int Moved => _moves.Count(move => move.IsOver);
 
     /// <summary>What is under way, for people; null when nothing is.</summary>
-    public string? Describe() => _moves.Find(move => !move.IsOver) is { } open ? $"{open.Group} on its way to {string.Join(", ", open.Target.Members)}" : null;
+    public string? Describe() => _moves.Find(move => !move.IsOver) is { } open ? $"{open.Group} on its way from {open.Leaving} to {open.Coming}" : null;
 
     /// <summary>Begins a change, unless one of the group is under way or there is no node for it.</summary>
-    public void Begin(GroupId group)
+    /// <param name="leaving">The node that gives up its place; <c>default</c> for any.</param>
+    public void Begin(GroupId group, NodeId leaving = default)
     {
         GroupConfiguration current = run.Find(group)!.Observatory.Book.NewestOnTrunk.Configuration;
-        int[] free = [.. Enumerable.Range(0, run.Plan.Nodes).Where(node => !run.Nodes[node].Known.Any(known => known.Stream.Group == group) && current.Members.All(member => member.Node != run.Nodes[node].Node))];
+        SimulatedNode[] free = [.. run.InService.Where(node => node.Known.All(known => known.Stream.Group != group) && current.Members.All(member => member.Node != node.Node))];
         if (_moves.Exists(move => !move.IsOver && move.Group == group) || free.Length == 0 || current.Stage != MembershipStage.Settled)
         {
             return;
         }
 
-        Member leaving = current.Members[random.Below(current.Members.Length)];
-        SimulatedNode seat = run.Nodes[free[random.Below(free.Length)]];
-        var coming = new Member(new ReplicaId(current.HighestReplica.Value + 1), seat.Node, MemberRole.Voter);
-        ImmutableArray<Member> members = [.. current.Members.Where(member => member.Replica != leaving.Replica), coming];
-        var target = new MembershipTarget(members, new MajorityRule([.. members.Select(member => member.Replica)]));
-        run.Trace?.Note($"-- {group}: {leaving.Replica} gives its place to {coming.Replica} on {seat.Node}");
+        var coming = new Member(new ReplicaId(current.HighestReplica.Value + NodeOrders.IdStride), random.Pick(free).Node, MemberRole.Voter);
+        var move = new Move(group, leaving == default ? current.Members[random.Below(current.Members.Length)].Node : leaving, coming);
+        run.Trace?.Note($"-- {group}: {move.Leaving} gives its place to {coming}");
         run.Directory.Host(group, coming);
-        var move = new Move(group, target);
         _moves.Add(move);
         GoOn(move);
     }
@@ -49,24 +46,23 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
     private void GoOn(Move move)
     {
         GroupConfiguration current = run.Find(move.Group)!.Observatory.Book.NewestOnTrunk.Configuration;
-        if (current.Stage == MembershipStage.Settled && current.Members.SequenceEqual(move.Target.Members))
+        if (current.Stage == MembershipStage.Settled && current.Members.All(member => member.Node != move.Leaving))
         {
             move.IsOver = true;
             return;
         }
 
-        if (current.Stage == MembershipStage.Settled && run.LeaderOf(move.Group) is { } leader)
+        if (current.Stage == MembershipStage.Settled && run.LeaderOf(move.Group) is { } leader && run.Cluster[move.Coming.Node].Find(move.Group) is not null)
         {
-            leader.Node.ChangeMembers(move.Group, current.Epoch, move.Target);
+            ImmutableArray<Member> members = [.. current.Members.Where(member => member.Node != move.Leaving), move.Coming];
+            leader.Node.ChangeMembers(move.Group, current.Epoch, new MembershipTarget(members, new MajorityRule([.. members.Select(member => member.Replica)])));
         }
 
         run.Events.Plan(run.Events.Now + Pause + random.Exponential(Pause), () => GoOn(move));
     }
 
-    private sealed class Move(GroupId group, MembershipTarget target)
+    private sealed record Move(GroupId Group, NodeId Leaving, Member Coming)
     {
-        public GroupId Group { get; } = group;
-        public MembershipTarget Target { get; } = target;
         public bool IsOver { get; set; }
     }
 }

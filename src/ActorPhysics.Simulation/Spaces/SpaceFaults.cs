@@ -29,7 +29,7 @@ internal sealed class SpaceFaults(SpaceRun run)
     public void Heal()
     {
         _machines.Heal();
-        foreach (SimulatedNode node in run.Nodes.Where(node => !node.IsRunning))
+        foreach (SimulatedNode node in run.InService.Where(node => !node.IsRunning))
         {
             node.Start(ProcessVersion.Same);
         }
@@ -44,6 +44,11 @@ internal sealed class SpaceFaults(SpaceRun run)
 
     private bool TryApply(Fault fault)
     {
+        if (fault is Crash or FailedSync && run.Replacements?.LostMember is not null)
+        {
+            return false;
+        }
+
         if (fault is Crash crash && run.Nodes[crash.Node] is { IsRunning: true } node)
         {
             Restart(node, crash.Down, crash.Version);
@@ -53,13 +58,13 @@ internal sealed class SpaceFaults(SpaceRun run)
         return _machines.TryApply(fault);
     }
 
-    private void Restart(SimulatedNode node, TimeSpan down, ProcessVersion version)
+    public void Restart(SimulatedNode node, TimeSpan down, ProcessVersion version)
     {
         node.Crash();
         run.After(down, () =>
         {
             // A failure from before the healing may come to light after it.
-            if (!node.IsRunning)
+            if (!node.IsRunning && run.InService.Contains(node))
             {
                 if (!_machines.IsHealed && (run.Driver as ConfigDriver)?.Losses.TryLose(node) == true)
                 {

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
@@ -19,11 +20,13 @@ internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
     private static readonly TimeSpan OrderPause = TimeSpan.FromMilliseconds(100);
 
     private readonly SortedDictionary<GroupId, SimulatedGroup> _groups = [];
-    private readonly Dictionary<GroupId, GroupCharter> _charters = [];
     private ulong _founded;
 
     /// <summary>In the order of their names.</summary>
     public IEnumerable<SimulatedGroup> All => _groups.Values;
+
+    /// <summary>Whether a monitor of any group has found something.</summary>
+    public bool HasEvidence { get; private set; }
 
     public SimulatedGroup? Find(GroupId group) => _groups.GetValueOrDefault(group);
 
@@ -40,11 +43,12 @@ internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
     }
 
     /// <summary>The group of this founding, which is new if nobody was told of it before.</summary>
-    public SimulatedGroup Of(GroupConfiguration founding, KeysAtBirth? keys)
+    public SimulatedGroup Of(GroupConfiguration founding, GroupCharter? charter)
     {
         if (Find(founding.Group) is not { } group)
         {
-            _groups.Add(founding.Group, group = new SimulatedGroup(founding, new Observatory(run.Events, founding) { Trace = run.Trace }) { Keys = keys });
+            var observatory = new Observatory(run.Events, founding) { Trace = run.Trace, Reported = () => HasEvidence = true };
+            _groups.Add(founding.Group, group = new SimulatedGroup(founding, observatory) { Charter = charter });
         }
 
         Invariant.Require(group.Founding.Incarnation == founding.Incarnation, "GroupIdOnce", founding, static x => $"{x} has the id of another group");
@@ -60,18 +64,17 @@ internal sealed class SpaceGroups(SpaceRun run, SeededRandom random)
         Member[] members = [.. DrawSeats(run.Plan.Replicas).Select((seat, at) => new Member(new ReplicaId((ulong)at + 1), run.Nodes[seat].Node, MemberRole.Voter))];
         GroupConfiguration founding = GroupConfiguration.Create(
             id, new GroupIncarnation(0x5BACE + id.Value), ConfigEpoch.Founding, [.. members], QuorumSystem.Majority([.. members.Select(member => member.Replica)]), CrashRecovery.Instance);
-        _charters.Add(id, new GroupCharter(SpaceRun.SpaceName, run.Machine.Name, founding, keys));
         Array.ForEach(members, member => run.After(TimeSpan.Zero, () => Host(id, member)));
-        return Of(founding, keys);
+        return Of(founding, new GroupCharter(SpaceRun.SpaceName, run.Machine.Name, founding, keys));
     }
 
-    /// <summary>Repeats the order until the node has a replica of the group.</summary>
+    /// <summary>Repeats the order until the node has had the replica.</summary>
     public void Host(GroupId group, Member member)
     {
         SimulatedNode node = run.Cluster[member.Node];
-        if (node.Find(group) is null)
+        if (!node.Known.Any(known => known.Stream == new JournalStreamId(group, member.Replica)))
         {
-            node.Host(group, new HostReplicaOperation(member.Replica, _charters.GetValueOrDefault(group)));
+            node.Host(group, new HostReplicaOperation(member.Replica, _groups[group].Charter));
             run.After(OrderPause, () => Host(group, member));
         }
     }

@@ -42,7 +42,7 @@ internal sealed class SpaceJudge
     {
         (_run, _sessions) = (run, LoggedCommands.SessionsOf(run));
         _end = run.Events.Now.SinceBeginning;
-        foreach (SimulatedGroup group in run.Groups.Where(group => group.Keys is { } keys && (run.Transactions is not null || IsOfSpace(keys.Space))))
+        foreach (SimulatedGroup group in run.Groups.Where(group => group.Charter is { Machine: "kv", Keys: { } keys } && (run.Transactions is not null || IsOfSpace(keys.Space))))
         {
             _groups.Add(group.Founding.Group, new ModelGroup(group));
         }

@@ -1,6 +1,7 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
@@ -13,50 +14,55 @@ namespace ActorPhysics.Simulation.Spaces;
 internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> clients, ISpaceDriver driver, WorldTime healedAt)
 {
     /// <summary>Every client has had an answer to something that it asked for since.</summary>
-    public bool IsServed
-    {
-        get
-        {
-            bool[] served = new bool[clients.Count];
-            for (int at = run.History.Operations.Count - 1; at >= 0 && run.History.Operations[at].Invoked >= healedAt; at--)
-            {
-                OperationRecord operation = run.History.Operations[at];
-                if (operation.Client < served.Length)
-                {
-                    served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
-                }
-            }
+    public bool IsServed => AreServed(run, clients, healedAt) && run.Parts.All(part => part.IsServedSince(healedAt));
 
-            return served.All(each => each) && run.Transactions?.IsServedSince(healedAt) != false && (run.Streams is null || run.Streams.ServedAt >= healedAt);
-        }
-    }
-
-    /// <summary>Nothing is under way any more, and every member of every group has applied the whole of its trunk.</summary>
+    /// <summary>Nothing is under way any more, every member of every group has applied the whole of its trunk, and the nodes say so too.</summary>
     public bool IsSettled =>
-        clients.All(client => client.Current is null) && driver.IsIdle && Living.All(IsSettledIn) && UnfinishedTransaction is null && run.Streams?.IsFinished != false;
+        clients.All(client => client.Current is null) && driver.IsIdle && run.Living.All(IsSettledIn) && UnfinishedPart is null && HealthProblem is null;
+
+    private (Symptom Symptom, string What)? UnfinishedPart => run.Parts.Select(part => part.Unfinished).FirstOrDefault(unfinished => unfinished is not null);
+
+    /// <summary>What the shipped health check holds against a node.</summary>
+    private string? HealthProblem => run.InService.Select(node => Health.OfNode(node.Process!.Core.Status.Read()))
+        .FirstOrDefault(health => health.Level != HealthLevel.Healthy)?.ToString();
+
+    public static bool AreServed(SpaceRun run, IReadOnlyList<SimulatedClient> clients, WorldTime since)
+    {
+        bool[] served = new bool[clients.Count];
+        for (int at = run.History.Operations.Count - 1; at >= 0 && run.History.Operations[at].Invoked >= since; at--)
+        {
+            OperationRecord operation = run.History.Operations[at];
+            if (operation.Client < served.Length)
+            {
+                served[operation.Client] |= operation.Outcome == OperationOutcome.Ok;
+            }
+        }
+
+        return served.All(each => each);
+    }
 
     public void Accuse()
     {
         string waited = $"{(run.Events.Now - healedAt).TotalSeconds:0.0} s after the healing";
-        if (Living.FirstOrDefault(group => run.LeaderOf(group.Founding.Group) is null) is { } headless)
+        if (run.Living.FirstOrDefault(group => run.LeaderOf(group.Founding.Group) is null) is { } headless)
         {
             Report(headless, Symptom.NoLeader, $"{waited} nobody leads {headless.Founding.Group}: {Describe(headless)}");
         }
-        else if (UnfinishedTransaction is { } unfinished)
+        else if (UnfinishedPart is var (symptom, unfinished))
         {
-            Report(run.Groups.First(), Symptom.TransactionUnfinished, $"{waited} {unfinished}");
+            Report(run.Groups.First(), symptom, $"{waited} {unfinished}{(driver.IsIdle ? "" : $"; under way: {driver.Describe()}")}");
         }
         else if (!driver.IsIdle)
         {
             Report(run.Groups.First(), Symptom.ChangeUnfinished, $"{waited} there is still under way: {driver.Describe()}");
         }
-        else if (Living.FirstOrDefault(group => !IsSettledIn(group)) is { } behind)
+        else if (run.Living.FirstOrDefault(group => !IsSettledIn(group)) is { } behind)
         {
             Report(behind, Symptom.LeftBehind, $"{waited} {behind.Founding.Group} is not settled; its trunk ends at {behind.Observatory.Trunk.End}: {Describe(behind)}");
         }
-        else if (run.Streams is not null)
+        else if (clients.All(client => client.Current is null) && HealthProblem is { } problem)
         {
-            Report(run.Groups.First(), Symptom.Unanswered, $"{waited} a writer or reader of streams has not finished, or a live feed lacks events");
+            Report(run.Groups.First(), Symptom.LeftBehind, $"{waited} all is settled, and a node says that it is {problem}");
         }
         else
         {
@@ -66,15 +72,11 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
 
     public void RequireEqualStates()
     {
-        foreach (SimulatedGroup group in Living)
+        foreach (SimulatedGroup group in run.Living)
         {
             EqualStates.Require(group.Observatory, MembersOf(group).Select(replica => replica.Subject));
         }
     }
-
-    private string? UnfinishedTransaction => run.Transactions?.Unfinished(Living.Select(group => group.Founding.Group));
-
-    private IEnumerable<SimulatedGroup> Living => run.Groups.Where(group => driver.IsLiving(group.Founding.Group));
 
     private bool IsSettledIn(SimulatedGroup group)
     {

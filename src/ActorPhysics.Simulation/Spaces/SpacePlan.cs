@@ -37,6 +37,18 @@ public sealed record SpacePlan(
     /// <summary>How many of a hundred crashes cost the node the disk of its primary-backup replicas.</summary>
     internal int LostDisksPercent { get; init; }
 
+    /// <summary>Whether a space of streams runs beside the key-value space.</summary>
+    internal bool HasSecondStreamSpace { get; init; }
+
+    /// <summary>Whether the clients' connections lose nothing, as over TCP. Otherwise they are like Akka.Remote's.</summary>
+    internal bool HasReliableClients { get; init; }
+
+    /// <summary>What an operator replaces, in this order. Each new node is one of the world's spares.</summary>
+    internal ImmutableArray<Replacement> Replacements { get; init; } = [];
+
+    /// <summary>The fault that follows the healing; null for none.</summary>
+    internal Outage? Outage { get; init; }
+
     public int Nodes => World.Group.Nodes;
 }
 

@@ -42,7 +42,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     private readonly NodeId[] _configSeats = [];
     private readonly StateMachineRegistry _machines;
     private readonly SeededRandom _random;
-    private readonly SpaceFaults _faults;
+    private readonly List<SimulatedNode> _inService;
     private readonly SpaceGroups _groups;
     private readonly LevelWorld? _levels;
     private ulong _operations;
@@ -61,7 +61,13 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         _random = SeededRandom.For(world.Seed, 7);
         _groups = new SpaceGroups(this, _random);
         _machines = new StateMachineRegistry().Add(ConfigMachine.Definition).Add(Machine);
+        if (plan.HasSecondStreamSpace)
+        {
+            _machines.Add(StreamMachine.Definition);
+        }
+
         Cluster = new SimulatedCluster(this, Events, world, _random, trace, _groups.Find);
+        _inService = [.. Nodes.Take(plan.Nodes)];
         if (plan.Control is null)
         {
             Map = _groups.FoundSpace();
@@ -70,20 +76,28 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         {
             _configSeats = [.. _groups.DrawSeats(plan.Control.Voters).Select(seat => Nodes[seat].Node)];
             NodeOptions options = SettingsOf(Nodes[0]);
-            _groups.Of(GroupPlan.FoundingOf(options, options.Groups[0]), keys: null);
+            _groups.Of(GroupPlan.FoundingOf(options, options.Groups[0]), charter: null);
         }
 
         Clients = new ClientNetwork(Cluster, _random)
         {
+            IsReliable = plan.HasReliableClients,
             ConfigGroup = Map is null ? ConfigGroup : new GroupId(uint.MaxValue),
             StandInConfig = Map is null ? null : () => new SpaceAnswer(new SpaceSummary(Space, SpaceSettings, SpaceStage.Serving, Map.Version, Map.Shards.Length), Map),
         };
         _clients = [.. Enumerable.Range(0, world.Clients.Count).Select(index => new SimulatedClient(index, world.Clients, KeyValueWorkload.Sharded, this, _random.Fork()))];
         Transactions = plan.Transactions is { } transactions ? new SpaceTransactions(this, transactions, SeededRandom.For(world.Seed, 13)) : null;
-        Streams = plan.StreamEntities > 0 ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null;
         _levels = world.Clients.Sessions == 0 ? null : new LevelWorld(this, world, KeyValueWorkload.Sharded) { Space = () => Driver!.Map?.Space };
-        _faults = new SpaceFaults(this);
+        Faults = new SpaceFaults(this);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
+        Replacements = plan.Replacements.IsEmpty ? null : new Replacements(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 71));
+        IWorldPart?[] parts =
+        [
+            Transactions,
+            plan.StreamEntities > 0 || plan.HasSecondStreamSpace ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null,
+            Replacements,
+        ];
+        Parts = [.. parts.OfType<IWorldPart>()];
     }
 
     /// <summary>The space that all clients use.</summary>
@@ -110,8 +124,17 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     /// <summary>The transactions of the run; null where there are none.</summary>
     internal SpaceTransactions? Transactions { get; }
 
-    /// <summary>The clients of a space of streams; null in a key-value space.</summary>
-    internal StreamWorkload? Streams { get; }
+    /// <summary>Null if the operator replaces nothing.</summary>
+    internal Replacements? Replacements { get; }
+
+    internal IReadOnlyList<IWorldPart> Parts { get; } = [];
+    internal SpaceFaults Faults { get; }
+
+    /// <summary>The nodes that have joined and are not turned off for good.</summary>
+    internal IReadOnlyList<SimulatedNode> InService => _inService;
+
+    /// <summary>The groups that are not over.</summary>
+    internal IEnumerable<SimulatedGroup> Living => Groups.Where(group => Driver.IsLiving(group.Founding.Group));
 
     /// <summary>The state machine of the space.</summary>
     internal StateMachineDefinition Machine =>
@@ -132,25 +155,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Quorums = Plan.MinInSync > 0 ? new Core.Quorums.AssignedShape(Plan.MinInSync) : Core.Quorums.MajorityShape.Instance,
     };
 
-    /// <summary>The second space of transactions, which nobody but them uses.</summary>
-    internal SpaceSettings LedgerSpace => new() { Name = SpaceTransactions.Ledger, Specification = "kv", InitialShards = 2, Replicas = Plan.Replicas };
-
     /// <summary>What the settings of nodes ask for, so that no operator has to.</summary>
-    internal IEnumerable<SpaceSettings> SpacesOfPolicy
-    {
-        get
-        {
-            if (Plan.Control!.IsOfPolicy)
-            {
-                yield return SpaceSettings;
-            }
-
-            if (Plan.Transactions is not null)
-            {
-                yield return LedgerSpace;
-            }
-        }
-    }
+    internal IEnumerable<SpaceSettings> SpacesOfPolicy => Parts.SelectMany(part => part.Spaces).Prepend(SpaceSettings).Skip(Plan.Control!.IsOfPolicy ? 0 : 1);
 
     /// <summary>Another space, which comes and goes.</summary>
     internal SpaceSettings OtherSpace => new() { Name = "other", Specification = "kv", InitialShards = 2, Replicas = Plan.Replicas };
@@ -168,7 +174,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     internal CoverageMarks Marks { get; } = new();
     StateMachineRegistry IClusterRun.Machines => _machines;
 
-    private bool HasEvidence => _groups.All.Any(group => group.Observatory.HasEvidence);
+    private bool HasEvidence => _groups.HasEvidence;
 
     /// <summary>Runs the plan to its end, or to the first thing that goes wrong.</summary>
     public static SpaceResult Execute(SpacePlan plan) => Execute(plan, trace: null);
@@ -201,6 +207,23 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     internal SimulatedReplica? LeaderOf(GroupId group) =>
         ReplicasOf(group).Where(replica => replica is { Actor.IsStopped: false, Subject.Role: LineRole.Leader }).MaxBy(replica => replica.Actor!.Epoch);
 
+    /// <summary>Starts a spare. Only its own settings name it.</summary>
+    internal void Join(SimulatedNode spare)
+    {
+        _inService.Add(spare);
+        spare.Start(ProcessVersion.Same);
+    }
+
+    /// <summary>Turns a node off for good.</summary>
+    internal void Remove(SimulatedNode node)
+    {
+        _inService.Remove(node);
+        node.Crash();
+    }
+
+    /// <summary>Reports what concerns no single group.</summary>
+    internal void Report(Symptom symptom, string invariant, string detail) => First.Observatory.Report(symptom, invariant, detail);
+
     internal void Publish(ShardMap map) => Map = map;
 
     internal ulong NextOperationNumber() => ++_operations;
@@ -211,21 +234,21 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
 
     PartAnchor IClientWorld.TargetOf(DrawnOperation operation) => new(SpaceName, default, SpaceKey.OfText(((KeyValueSpecification.KeyOperation)operation.Operation).Key));
 
-    NodeOptions IClusterRun.SettingsOf(SimulatedNode node) => SettingsOf(node);
+    NodeOptions IClusterRun.SettingsOf(SimulatedNode node) => Parts.Aggregate(SettingsOf(node), (options, part) => part.Configure(options));
 
-    SimulatedGroup IClusterRun.GroupOf(GroupOrigin origin) => _groups.Of(origin.Founding, origin.Charter?.Keys);
+    SimulatedGroup IClusterRun.GroupOf(GroupOrigin origin) => _groups.Of(origin.Founding, origin.Charter);
 
     void IClusterRun.Applied(SimulatedReplica replica) => Transactions?.Look(replica);
 
     void IClusterRun.Faulted(Exception fault) => First.Observatory.Thrown(fault);
 
-    void IClusterRun.GaveUp(SimulatedNode node) => _faults.GaveUp(node);
+    void IClusterRun.GaveUp(SimulatedNode node) => Faults.GaveUp(node);
 
     private SimulatedGroup First => _groups.All.First();
 
     private NodeOptions SettingsOf(SimulatedNode node)
     {
-        NodeOptions options = SimulatedSettings.Of(Plan.World, node.Node, Nodes.Select(each => each.Node));
+        NodeOptions options = SimulatedSettings.Of(Plan.World, node.Node, Nodes.Take(Plan.Nodes).Append(node).Distinct().Select(each => each.Node));
         return Plan.Control is not { } control ? options : options with
         {
             Groups = [SimulatedSettings.Group(ConfigGroup, ConfigMachine.Name, ConfigMachine.Name, _configSeats)],
@@ -238,7 +261,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
 
     private void Play()
     {
-        foreach (SimulatedNode node in Nodes)
+        foreach (SimulatedNode node in InService)
         {
             node.Start(ProcessVersion.Same);
         }
@@ -248,10 +271,13 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             Events.Plan(Events.Now + _random.Exponential(Plan.World.Clients.ThinkTime), client.Begin);
         }
 
-        _faults.PlanAll();
+        Faults.PlanAll();
         Driver.PlanAll();
-        Transactions?.PlanAll();
-        Streams?.Start();
+        foreach (IWorldPart part in Parts)
+        {
+            part.Start();
+        }
+
         Advance(new WorldTime((long)Plan.World.FaultPhase.TotalMicroseconds));
         if (!HasEvidence)
         {
@@ -273,26 +299,54 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         }
     }
 
+    /// <summary>Lets the world go on until a condition holds. If it has not by the deadline, the judge names what is missing.</summary>
+    private bool Await(Func<bool> condition, SpaceLife life, WorldTime deadline)
+    {
+        while (!HasEvidence && !condition())
+        {
+            if (Events.Now >= deadline)
+            {
+                life.Accuse();
+                break;
+            }
+
+            Advance(Events.Now + TimeSpan.FromMilliseconds(50));
+        }
+
+        return !HasEvidence;
+    }
+
+    private bool Endure(Outage outage, ConfigDriver driver)
+    {
+        Replacements?.IsHeld = true;
+        var life = new SpaceLife(this, _clients, driver, Events.Now);
+        if (Await(() => life.IsServed && driver.IsSound && Replacements?.UnderWay is null, life, Events.Now + Plan.World.LivenessLimit))
+        {
+            outage.Endure(this, driver, _clients, span =>
+            {
+                Advance(Events.Now + span);
+                return !HasEvidence;
+            });
+        }
+
+        Replacements?.IsHeld = false;
+        return !HasEvidence;
+    }
+
     private void RequireLife()
     {
         Driver.Rest();
-        _faults.Heal();
+        Faults.Heal();
+        if (Plan.Outage is { } outage && !Endure(outage, (ConfigDriver)Driver))
+        {
+            return;
+        }
+
         WorldTime deadline = Events.Now + Plan.World.LivenessLimit;
         var life = new SpaceLife(this, _clients, Driver, Events.Now);
-        while (!life.IsServed && !HasEvidence && Events.Now < deadline)
+        _draining = Await(() => life.IsServed, life, deadline);
+        if (!Await(() => life.IsSettled && _levels is not { IsIdle: false }, life, deadline))
         {
-            Advance(Events.Now + TimeSpan.FromMilliseconds(50));
-        }
-
-        _draining = true;
-        while (!(life.IsSettled && _levels is not { IsIdle: false }) && !HasEvidence && Events.Now < deadline)
-        {
-            Advance(Events.Now + TimeSpan.FromMilliseconds(50));
-        }
-
-        if (Events.Now >= deadline && !(life.IsServed && life.IsSettled) && !HasEvidence)
-        {
-            life.Accuse();
             return;
         }
 
@@ -312,15 +366,15 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         string? undecided = null;
         try
         {
-            evidence.AddRange(Streams is null ? new SpaceJudge(this).Judge() : []);
+            evidence.AddRange(Plan.StreamEntities == 0 ? new SpaceJudge(this).Judge() : []);
             evidence.AddRange(_levels is null ? [] : new LevelJudge(_levels).Judge(isSharded: true));
             Judgement order = OrderJudge.Judge(KeyValueWorkload.Sharded, History, SearchOptions.Default);
             evidence.AddRange(order.Evidence);
             undecided = order.Undecided;
-            if (Transactions?.Judge() is { } isolation)
+            foreach (Judgement judged in Parts.Select(part => part.Judge()))
             {
-                evidence.AddRange(isolation.Evidence);
-                undecided ??= isolation.Undecided;
+                evidence.AddRange(judged.Evidence);
+                undecided ??= judged.Undecided;
             }
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
@@ -358,7 +412,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
-                    _faults.Counts.AddRange(Driver.Counts).AddRange(Transactions?.Counts ?? Streams?.Counts ?? []).Add("Redirection", Redirected).Add("SharedSession", SessionsShared)),
+                    Faults.Counts.AddRange(Driver.Counts).AddRange(Parts.SelectMany(part => part.Counts)).Add("Redirection", Redirected).Add("SharedSession", SessionsShared)),
             },
             Groups = _groups.All.Count(),
             Handoffs = Driver.HandoffsDone,

@@ -7,7 +7,7 @@ using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Placement;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Spaces.Transactions;
+using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
 
@@ -22,7 +22,6 @@ internal sealed class ConfigDriver : ISpaceDriver
     private readonly ConfigBook _book;
     private readonly AssignmentJudge _assignments;
     private readonly SpaceOperator _operator;
-    private readonly ReplicaMover _mover;
     private readonly SeededRandom _random;
     private bool _rests;
 
@@ -33,12 +32,27 @@ internal sealed class ConfigDriver : ISpaceDriver
         _assignments = new AssignmentJudge(run, _book);
         Losses = new DiskLosses(run, _book);
         _operator = new SpaceOperator(run, _book, random.Fork());
-        _mover = new ReplicaMover(run, random.Fork());
+        Mover = new ReplicaMover(run, random.Fork());
     }
 
     public ConfigState State => _book.State;
 
     public DiskLosses Losses { get; }
+
+    /// <summary>Moves the config group's own members.</summary>
+    public ReplicaMover Mover { get; }
+
+    /// <summary>The node that the operator is about to turn off, and never refills.</summary>
+    public NodeId Leaving { get; set; }
+
+    public bool AreAllInSync => _assignments.Unfinished() is null;
+
+    /// <summary>Every group can lose any one node: all its members run, and those of a primary-backup group are in sync.</summary>
+    public bool IsSound => AreAllInSync && InService.Count() == _run.InService.Count && _run.Living.All(group =>
+        group.Observatory.Book.NewestOnTrunk.Configuration.Members.All(member => _run.Cluster[member.Node].Find(group.Founding.Group)?.Subject is { IsUp: true } subject && subject.Id == member.Replica));
+
+    /// <summary>Whether a handoff is under way in which keys are frozen, or soon will be.</summary>
+    public bool HasFrozenKeys => State.Handoffs.Values.Any(handoff => handoff.Stage is HandoffStage.Freezing or HandoffStage.Carrying);
 
     public bool IsIdle => _operator.IsIdle && Unfinished() is null;
 
@@ -46,13 +60,15 @@ internal sealed class ConfigDriver : ISpaceDriver
 
     public IEnumerable<KeyValuePair<string, int>> Counts => _book.Ends
         .Append(KeyValuePair.Create("Granted", _operator.Granted))
-        .Append(KeyValuePair.Create(nameof(ControlWish.MoveConfigMember), _mover.Moved));
+        .Append(KeyValuePair.Create(nameof(ControlWish.MoveConfigMember), Mover.Moved));
 
     public int HandoffsDone => _book.Ends.GetValueOrDefault("Split") + _book.Ends.GetValueOrDefault("Merge");
 
     public int ReplicasMoved => _book.Ends.GetValueOrDefault(nameof(ReplaceReplica));
 
     public string Describe() => Unfinished() ?? $"the operator asks for {_operator.Current}";
+
+    private IEnumerable<NodeRecord> InService => _run.InService.Select(node => State.Nodes.GetValueOrDefault(node.Node)).OfType<NodeRecord>();
 
     public void PlanAll()
     {
@@ -61,15 +77,33 @@ internal sealed class ConfigDriver : ISpaceDriver
             _run.Events.Plan(default(WorldTime) + TimeSpan.FromMilliseconds(200), CreateSpace);
         }
 
-        foreach (ControlChange change in _plan.Changes)
+        Plan(_plan.Changes, from: default);
+    }
+
+    public void AskIfIdle(ConfigCommand command)
+    {
+        if (_operator.IsIdle)
         {
-            _run.Events.Plan(default(WorldTime) + change.At, () =>
+            _operator.Ask(command);
+        }
+    }
+
+    public void Plan(IEnumerable<ControlChange> changes, WorldTime from)
+    {
+        foreach (ControlChange change in changes)
+        {
+            _run.Events.Plan(from + change.At, () =>
             {
-                if (!_rests && change.Wish == ControlWish.MoveConfigMember)
+                if (_rests && from == default)
                 {
-                    _mover.Begin(SpaceRun.ConfigGroup);
+                    return;
                 }
-                else if (!_rests && CommandFor(change) is { } command)
+
+                if (change.Wish == ControlWish.MoveConfigMember)
+                {
+                    Mover.Begin(SpaceRun.ConfigGroup);
+                }
+                else if (CommandFor(change) is { } command)
                 {
                     _operator.Ask(command);
                 }
@@ -100,11 +134,7 @@ internal sealed class ConfigDriver : ISpaceDriver
     {
         if (Map is null)
         {
-            if (_operator.IsIdle)
-            {
-                _operator.Ask(new CreateSpace(_run.SpaceSettings));
-            }
-
+            AskIfIdle(new CreateSpace(_run.SpaceSettings));
             _run.After(TimeSpan.FromMilliseconds(300), CreateSpace);
         }
     }
@@ -112,8 +142,8 @@ internal sealed class ConfigDriver : ISpaceDriver
     /// <summary>Where too few nodes are left, nothing can be founded, or repaired: the operator sees that in the end.</summary>
     private void Refill()
     {
-        bool areFew = State.Nodes.Values.Count(node => !node.Draining) < _run.SpaceSettings.Replicas;
-        if (areFew && State.Nodes.Values.FirstOrDefault(node => node.Draining) is { } drained)
+        NodeRecord[] nodes = [.. InService.Where(node => node.Node != Leaving)];
+        if (nodes.Count(node => !node.Draining) < _run.SpaceSettings.Replicas && nodes.FirstOrDefault(node => node.Draining) is { } drained)
         {
             _operator.Ask(new DrainNode(drained.Node, Drain: false));
         }
@@ -123,7 +153,7 @@ internal sealed class ConfigDriver : ISpaceDriver
 
     private ConfigCommand? CommandFor(ControlChange change)
     {
-        var node = new NodeId((ulong)(change.Draw % _run.Plan.Nodes) + 1);
+        NodeId node = _run.InService[change.Draw % _run.InService.Count].Node;
         if (change.Wish is ControlWish.Drain or ControlWish.Refill)
         {
             return new DrainNode(node, change.Wish == ControlWish.Drain);
@@ -140,13 +170,13 @@ internal sealed class ConfigDriver : ISpaceDriver
             return new CancelHandoff(State.LastHandoff);
         }
 
-        if (Map is not { } map)
+        string space = _run.Plan.HasSecondStreamSpace && _random.OneIn(3) ? StreamWorkload.SecondSpace : _run.SpaceSettings.Name;
+        if (State.Spaces.GetValueOrDefault(space)?.Map is not { } map)
         {
             return null;
         }
 
         Shard shard = map.Shards[change.Draw % map.Shards.Length];
-        string space = _run.SpaceSettings.Name;
         return change.Wish switch
         {
             ControlWish.Split => new SplitShard(space, shard.Id, map.Kind == ShardingKind.Hash && _random.OneIn(2) ? null : PointWithin(shard.Range, map.Kind)),
@@ -184,15 +214,15 @@ internal sealed class ConfigDriver : ISpaceDriver
     {
         ConfigState state = State;
         return !state.Spaces.TryGetValue(_run.SpaceSettings.Name, out SpaceRecord? space) || space.Stage != SpaceStage.Serving ? $"the space is {space?.Stage.ToString() ?? "missing"}"
-            : _run.Transactions is not null && !state.Spaces.ContainsKey(SpaceTransactions.Ledger) ? "the second space of the transactions is missing"
+            : _run.SpacesOfPolicy.FirstOrDefault(each => !state.Spaces.ContainsKey(each.Name) && state.CausalSpaces.Values.All(causal => causal.Name != each.Name)) is { } missing ? $"'{missing.Name}' is missing"
             : state.Spaces.Values.FirstOrDefault(other => other.Stage != SpaceStage.Serving) is { } other ? $"'{other.Description.Name}' is {other.Stage}"
             : state.Handoffs.Values.FirstOrDefault() is { } handoff ? $"{handoff.Id} from {handoff.Giver} to {handoff.Taker} is {handoff.Stage}"
             : state.InMotion.Count > 0 ? string.Join(", ", state.InMotion.Select(group => $"{group} {state.Groups[group].Stage} {state.Groups[group].Move}"))
-            : state.Nodes.Count < _run.Plan.Nodes ? $"only {state.Nodes.Count} nodes are registered"
-            : state.Nodes.Values.FirstOrDefault(node => node.AbsentSince is not null) is { } absent ? $"{absent.Node} is taken for absent"
+            : InService.Count() < _run.InService.Count ? $"only {state.Nodes.Count} nodes are registered"
+            : InService.FirstOrDefault(node => node.AbsentSince is not null) is { } absent ? $"{absent.Node} is taken for absent"
             : Undrained(state) is { } drain ? drain
             : _assignments.Unfinished() is { } outOfSync ? outOfSync
-            : _mover.Describe() is { } move ? move
+            : Mover.Describe() is { } move ? move
             : Leftover() is { } leftover ? $"{leftover.Subject.Id} of {leftover.Group.Founding.Group}, which is over, lives on {leftover.Node.Node}"
             : null;
     }
@@ -200,7 +230,7 @@ internal sealed class ConfigDriver : ISpaceDriver
     /// <summary>A node that is to be emptied and holds something although there are others that could.</summary>
     private string? Undrained(ConfigState state)
     {
-        int takers = state.Nodes.Values.Count(node => node.TakesReplicas);
+        int takers = InService.Count(node => node.TakesReplicas);
         if (!_plan.Policy.Plans || takers < _run.SpaceSettings.Replicas)
         {
             return null;
@@ -217,6 +247,6 @@ internal sealed class ConfigDriver : ISpaceDriver
         return null;
     }
 
-    private SimulatedReplica? Leftover() => _run.Nodes.SelectMany(node => node.Replicas)
+    private SimulatedReplica? Leftover() => _run.InService.SelectMany(node => node.Replicas)
         .FirstOrDefault(replica => replica.Actor is { Role: not LineRole.Retired } && !IsLiving(replica.Group.Founding.Group));
 }

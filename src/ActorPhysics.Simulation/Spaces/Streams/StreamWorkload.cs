@@ -1,5 +1,8 @@
+using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.World;
@@ -10,8 +13,10 @@ namespace ActorPhysics.Simulation.Spaces.Streams;
 /// Two application processes that both believe they own everything, as after a split of their cluster. With the shipped client, each runs every
 /// persistent entity, a producer and a consumer of a stream with retention, and a feed reader. Once writing has stopped, everything is read once more.
 /// </summary>
-internal sealed class StreamWorkload
+internal sealed class StreamWorkload : IWorldPart
 {
+    public const string SecondSpace = "events";
+
     private const string Topic = "k5-topic";
     private const string Tag = "red";
 
@@ -22,6 +27,9 @@ internal sealed class StreamWorkload
     private readonly List<Task> _readers = [];
     private readonly List<StreamChecker.Reader> _followers = [];
     private readonly TimeSpan _pace;
+
+    // When the last acknowledged append began.
+    private WorldTime _servedAt;
     private int _fenced;
     private int _uncertain;
     private int _cliffs;
@@ -29,21 +37,31 @@ internal sealed class StreamWorkload
     public StreamWorkload(SpaceRun run, SeededRandom random)
     {
         (_run, _random) = (run, random);
-        _checker = new StreamChecker((symptom, invariant, detail) => run.Groups.First().Observatory.Report(symptom, invariant, detail));
+        _checker = new StreamChecker(run.Report);
         _pace = random.Between(TimeSpan.FromMilliseconds(150), TimeSpan.FromMilliseconds(600));
     }
 
-    /// <summary>When the last acknowledged append began.</summary>
-    public WorldTime ServedAt { get; private set; }
+    public IEnumerable<SpaceSettings> Spaces => _run.Plan.HasSecondStreamSpace
+        ? [new SpaceSettings { Name = SecondSpace, Specification = StreamMachine.Definition.Name, InitialShards = 1, Replicas = _run.Plan.Replicas }]
+        : [];
 
-    public bool IsFinished => HaveWritersEnded && _readers.TrueForAll(reader => reader.IsCompletedSuccessfully) && _followers.TrueForAll(follower => follower.HasAll);
+    public (Symptom Symptom, string What)? Unfinished =>
+        HaveWritersEnded && _readers.TrueForAll(reader => reader.IsCompletedSuccessfully) && _followers.TrueForAll(follower => follower.HasAll)
+            ? null
+            : (Symptom.Unanswered, "a writer or reader of streams has not finished, or a live feed lacks events");
 
     public IEnumerable<KeyValuePair<string, int>> Counts => [new("Append", _checker.Stored), new("FencedAppend", _fenced), new("UncertainAppend", _uncertain), new("Cliff", _cliffs)];
+
+    private string SpaceName => _run.Plan.HasSecondStreamSpace ? SecondSpace : SpaceRun.SpaceName;
+
+    private int EntityCount => Math.Max(1, _run.Plan.StreamEntities);
 
     private bool HaveWritersEnded => _writers.TrueForAll(writer => writer.IsCompleted);
 
     // Ordered spaces are split at the keys k0 to k9.
-    private IEnumerable<string> Entities => Enumerable.Range(0, _run.Plan.StreamEntities).Select(entity => $"k{entity * 3 % 10}-{entity}");
+    private IEnumerable<string> Entities => Enumerable.Range(0, EntityCount).Select(entity => $"k{entity * 3 % 10}-{entity}");
+
+    public bool IsServedSince(WorldTime since) => _servedAt >= since;
 
     public void Start()
     {
@@ -60,7 +78,7 @@ internal sealed class StreamWorkload
     private void Start(string name, string? tag)
     {
         var process = new ClientProcess(name, _run.Clients, _run.Plan.World.Clients, _random.Fork());
-        var streams = new StreamClient(process.Client, SpaceRun.SpaceName) { PageSize = _random.OneIn(2) ? 0 : 1 + _random.Below(_run.Plan.StreamEntities) };
+        var streams = new StreamClient(process.Client, SpaceName) { PageSize = _random.OneIn(2) ? 0 : 1 + _random.Below(EntityCount) };
         void Run(List<Task>? tasks, Func<bool> isLast, Func<Task> round)
         {
             Task task = RepeatAsync(isLast, round);
@@ -93,7 +111,7 @@ internal sealed class StreamWorkload
     {
         const int CohortSize = 100;
         ClientProcess first = new("a", _run.Clients, _run.Plan.World.Clients, _random.Fork()), second = new("b", _run.Clients, _run.Plan.World.Clients, _random.Fork());
-        StreamClient earlier = new(first.Client, SpaceRun.SpaceName), later = new(second.Client, SpaceRun.SpaceName);
+        StreamClient earlier = new(first.Client, SpaceName), later = new(second.Client, SpaceName);
         TimeSpan Near(TimeSpan moment) => moment - TimeSpan.FromMilliseconds(20) + _random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(30));
         foreach (string[] cohort in Entities.Chunk(CohortSize))
         {
@@ -217,7 +235,7 @@ internal sealed class StreamWorkload
         try
         {
             _checker.Acknowledged(attempt, await streams.AppendAsync(stream, events, options).ConfigureAwait(false));
-            ServedAt = WorldTime.Max(ServedAt, began);
+            _servedAt = WorldTime.Max(_servedAt, began);
             return attempt.Sequences[^1];
         }
         catch (RequestException failure)
@@ -286,7 +304,7 @@ internal sealed class StreamWorkload
         {
             feed.Reader.See(each.Event);
             feed.Offset = each.Offset;
-            if (_run.MayBegin && _random.OneIn(3 * _run.Plan.StreamEntities))
+            if (_run.MayBegin && _random.OneIn(3 * EntityCount))
             {
                 await PauseAsync(1).ConfigureAwait(false);
                 if (_random.OneIn(2))

@@ -5,6 +5,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
@@ -15,7 +16,7 @@ using ActorPhysics.Simulation.World;
 namespace ActorPhysics.Simulation.Spaces.Transactions;
 
 /// <summary>Everything about the transactions of a run: who carries them out, what became of them, and whether it may be so.</summary>
-internal sealed class SpaceTransactions
+internal sealed class SpaceTransactions : IWorldPart
 {
     private readonly SpaceRun _run;
     private readonly TransactionPlan _plan;
@@ -49,9 +50,13 @@ internal sealed class SpaceTransactions
         .Append(KeyValuePair.Create("TransactionCommitted", Records.Count(record => record.Outcome == OperationOutcome.Ok && record.Tries.Count > 0)))
         .Append(KeyValuePair.Create("TransactionOverGroups", Records.Count(record => record.Outcome == OperationOutcome.Ok && record.Tries.Count > 0 && record.Tries[^1].Parts > 1)));
 
+    public IEnumerable<SpaceSettings> Spaces => [new() { Name = Ledger, Specification = "kv", InitialShards = 2, Replicas = _run.Plan.Replicas }];
+
+    public (Symptom Symptom, string What)? Unfinished => Open(_run.Living.Select(group => group.Founding.Group)) is { } open ? (Symptom.TransactionUnfinished, open) : null;
+
     public void Count(string what, bool isNew = true) => _counts[what] = _counts.GetValueOrDefault(what) + (isNew ? 1 : 0);
 
-    public void PlanAll()
+    public void Start()
     {
         foreach (TransactingClient client in _clients)
         {
@@ -89,7 +94,7 @@ internal sealed class SpaceTransactions
     public bool IsServedSince(WorldTime since) => Array.TrueForAll(_clients, client => client.LastCommit >= since);
 
     /// <summary>What is still under way or locked, for people; null when nothing is.</summary>
-    public string? Unfinished(IEnumerable<GroupId> groups)
+    private string? Open(IEnumerable<GroupId> groups)
     {
         if (Array.Find(_clients, client => !client.IsIdle) is { } busy)
         {

@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Processes;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.World;
+
+namespace ActorPhysics.Simulation.Spaces.Control;
+
+internal enum OutageKind
+{
+    /// <summary>The link between two nodes is down, and both hear of it at once.</summary>
+    BrokenLink,
+
+    /// <summary>It drops everything, and the nodes find out by their idle timeout.</summary>
+    SilentLink,
+
+    /// <summary>It drops what goes one way.</summary>
+    OneWayLink,
+
+    /// <summary>A node stops without closing its connections, as in a power cut.</summary>
+    SilentNode,
+}
+
+/// <summary>
+/// One fault that lasts, in a cluster that is otherwise sound. It leaves every group a connected quorum, so no client may wait longer than a few election
+/// timeouts, whatever the operator asks for meanwhile.
+/// </summary>
+/// <param name="After">When it begins. Like the times of the changes, counted from the moment when the cluster is sound.</param>
+/// <param name="Choice">Picks the nodes. It favours those that lead.</param>
+internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, ImmutableArray<ControlChange> Changes)
+{
+    private const int ElectionTimeoutsAllowed = 6;
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The longest that a client may wait.</summary>
+    public static TimeSpan LimitOf(LineOptions options) => options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed;
+
+    public static Outage Draw(SeededRandom random, LineOptions options, bool withChanges)
+    {
+        TimeSpan after = random.Between(TimeSpan.Zero, options.ElectionTimeoutMaximum);
+        ControlWish[] wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Replace, ControlWish.Transfer, ControlWish.Drain];
+        IEnumerable<ControlChange> changes = Enumerable.Range(0, withChanges ? 1 + random.Below(3) : 0)
+            .Select(_ => new ControlChange(random.Between(after / 2, after + options.ElectionTimeoutMaximum), random.Pick(wishes), random.Below(1 << 20)));
+        return new Outage(random.Pick(Enum.GetValues<OutageKind>()), after, random.Below(1 << 20), [.. changes]);
+    }
+
+    /// <summary>Lets the fault last until every client has been served in it, and no change is young enough to stop one yet.</summary>
+    /// <param name="advance">Lets the world go on for a while; false once something has gone wrong.</param>
+    public void Endure(SpaceRun run, ConfigDriver driver, IReadOnlyList<SimulatedClient> clients, Func<TimeSpan, bool> advance)
+    {
+        run.Clients.Misdirects = false;
+        driver.Plan(Changes, run.Events.Now);
+        if (!advance(After))
+        {
+            return;
+        }
+
+        (WorldTime since, TimeSpan limit) = (run.Events.Now, LimitOf(run.Plan.World.Options));
+        WorldTime earliestEnd = since + (run.Plan.World.Options.ElectionTimeoutMaximum * 2), latestEnd = since + (limit * 2);
+        (string fault, Action mend) = Begin(run, latestEnd - since);
+        run.Trace?.Note($"== {fault}");
+        while (advance(Step) && run.Events.Now < latestEnd)
+        {
+            OperationRecord[] waiting = [.. clients.Select(client => client.Current).OfType<OperationRecord>()];
+            if (Array.Find(waiting, operation => run.Events.Now - WorldTime.Max(operation.Invoked, since) > limit) is { } late)
+            {
+                run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault}, and {late} has waited for {limit.TotalSeconds:0.0} s; under way: {driver.Describe()}");
+            }
+
+            if (run.Events.Now >= earliestEnd && !driver.HasFrozenKeys && SpaceLife.AreServed(run, clients, since) && waiting.All(operation => operation.Invoked >= earliestEnd))
+            {
+                break;
+            }
+        }
+
+        run.Trace?.Note("== the fault ends");
+        mend();
+    }
+
+    private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest)
+    {
+        SimulatedNode[] nodes = [.. run.InService, .. run.Groups.Select(group => run.LeaderOf(group.Founding.Group)?.Node).OfType<SimulatedNode>()];
+        SimulatedNode one = nodes[Choice % nodes.Length];
+        SimulatedNode[] others = Array.FindAll(nodes, node => node != one);
+        SimulatedNode other = others[Choice / nodes.Length % others.Length];
+        if (Kind == OutageKind.SilentNode)
+        {
+            one.Pause(longest);
+            return ($"{one.Node} is silent", () => run.Faults.Restart(one, TimeSpan.Zero, ProcessVersion.Same));
+        }
+
+        var partition = new Partition(default, 1 << one.Index, 1 << other.Index, BothWays: Kind != OutageKind.OneWayLink, longest, Noticed: Kind == OutageKind.BrokenLink);
+        IReadOnlyList<(int From, int To)> cut = run.Cluster.Links.Cut(partition);
+        return ($"the link from {one.Node} to {other.Node} is down ({Kind})", () => run.Cluster.Links.Mend(cut));
+    }
+}

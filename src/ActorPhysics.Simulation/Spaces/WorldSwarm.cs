@@ -1,0 +1,96 @@
+using System.Collections.Immutable;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Simulation.Effects;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.Spaces.Transactions;
+
+namespace ActorPhysics.Simulation.Spaces;
+
+/// <summary>
+/// Draws the one world: a cluster with several kinds of space at once, an operator who changes it all the time, random faults, and then one fault that
+/// lasts. Each seed leaves some of it out (see <see cref="Swarm"/>).
+/// </summary>
+internal static class WorldSwarm
+{
+    private const ulong Purpose = 70;
+
+    public static SpacePlan Draw(ulong seed)
+    {
+        SeededRandom random = SeededRandom.For(seed, Purpose);
+        ImmutableArray<Replacement> replacements = Replacements.Draw(random);
+        var shape = new GroupShape(3 + random.Below(3), Spares: replacements.Count(each => each != Replacement.Disk));
+        LineOptions options = DrawOptions(random);
+        bool idles = random.OneIn(4);
+        TimeSpan start = options.ElectionTimeoutMaximum, phase = random.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5));
+        ClientPlan clients = Swarm.DrawClients(random, options);
+        ControlPlan control = ControlPlan.Draw(random, phase);
+        var world = new SimulationPlan
+        {
+            Seed = seed,
+            Group = shape,
+            Options = options,
+            Network = Swarm.DrawNetwork(random),
+            Disk = Swarm.DrawDisk(random),
+            Clients = clients with
+            {
+                Count = Math.Min(clients.Count, 3),
+                Watchers = 0,
+                ThinkTime = idles ? options.QuiesceAfter!.Value * 4 : clients.ThinkTime + options.HeartbeatInterval,
+                AttemptTimeout = options.ElectionTimeoutMaximum,
+                OperationDeadline = Outage.LimitOf(options) + options.ElectionTimeoutMaximum,
+            },
+            Clocks = Swarm.DrawClocks(random, shape.AllNodes, options.ClockDrift),
+            Faults = [.. FaultMix.Draw(random, shape with { Spares = 0 }, options, phase).Where(SpaceFaults.IsKnown).Select(fault => fault with { At = fault.At + start })],
+            FaultPhase = start + phase,
+            LivenessLimit = TimeSpan.FromSeconds(60 + (15 * replacements.Length)),
+            CalmPhase = TimeSpan.Zero,
+        };
+        var plan = new SpacePlan(
+            OutsideEffects.MayAdd(world),
+            random.OneIn(2) ? ShardingKind.Hash : ShardingKind.Ordered,
+            Shards: 1 + random.Below(2),
+            Replicas: 3,
+            Changes: [],
+            PieceBytes: random.OneIn(2) ? 1024 : 256 * 1024,
+            control with
+            {
+                IsOfPolicy = true,
+                ReportInterval = TimeSpan.FromMilliseconds(500),
+                CourierBytesPerSecond = 64 * 1024 * 1024,
+                Policy = control.Policy with { PlanEvery = TimeSpan.FromMilliseconds(500), AbsentAfter = TimeSpan.FromSeconds(2 + random.Below(4)), Plans = true },
+                Changes = [.. control.Changes.Select(change => change with { At = change.At + start })],
+            })
+        {
+            MinInSync = random.OneIn(4) ? 1 + random.Below(2) : 0,
+            HasSecondStreamSpace = random.OneIn(3),
+            HasReliableClients = random.OneIn(2),
+            Replacements = replacements,
+            Outage = Outage.Draw(random, options, withChanges: !idles),
+        };
+        return idles ? plan
+            : random.OneIn(6) ? plan with { World = Swarm.WithLevels(plan.World) }
+            : TransactionPlan.MayAdd(plan) is { Transactions: { } transactions } added
+                ? added with { Transactions = transactions with { Clients = 2, ThinkTime = transactions.ThinkTime + (options.HeartbeatInterval * 2) } }
+                : plan;
+    }
+
+    /// <summary>Quiescence is on, as it is by default, and the limits are loose enough to promise a time.</summary>
+    private static LineOptions DrawOptions(SeededRandom random)
+    {
+        LineOptions options = Swarm.DrawOptions(random);
+        return options with
+        {
+            QuiesceAfter = options.HeartbeatInterval * 3,
+            AlignsHeartbeats = true,
+            MaximumBatchEntries = Math.Max(options.MaximumBatchEntries, 8),
+            MaximumBatchBytes = Math.Max(options.MaximumBatchBytes, 2_000),
+            MaximumInFlightBytes = Math.Max(options.MaximumInFlightBytes, 8_000),
+            MaximumUncommittedBytes = Math.Max(options.MaximumUncommittedBytes, 16_000),
+            SnapshotEveryBytes = options.SnapshotEveryBytes * 2,
+            SnapshotChunkBytes = Math.Max(options.SnapshotChunkBytes, 1_000),
+        };
+    }
+}
