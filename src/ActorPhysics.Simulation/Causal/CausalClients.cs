@@ -5,15 +5,19 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Simulation.Causal.Values;
 
 namespace ActorPhysics.Simulation.Causal;
 
-/// <summary>Sessions that move between replicas. Their reads and writes of registers go to the causal checker; their other updates must converge.</summary>
+/// <summary>Sessions that move between replicas. Every answer goes to the judge, and the reads and writes of three registers also to the causal checker.</summary>
 internal sealed class CausalClients(CausalRun run)
 {
     private const int Registers = 3;
 
     private readonly TransactionHistoryBuilder _history = new();
+    private readonly CrdtWorkload _workload = new(run.Random.Fork());
+    private readonly int _registersPercent = run.Random.Pick([10, 50, 80]);
+    private readonly int _pauseMs = run.Random.Pick([100, 100, 15]);
     private int _sessions;
     private int _time;
 
@@ -24,6 +28,9 @@ internal sealed class CausalClients(CausalRun run)
     public int Failed { get; private set; }
 
     public int Unknown { get; private set; }
+
+    /// <summary>Each operation that succeeded, with its type.</summary>
+    public SortedSet<string> Acknowledged { get; } = new(StringComparer.Ordinal);
 
     public void StartSession() => Continue(++_sessions, new VersionVector());
 
@@ -36,7 +43,7 @@ internal sealed class CausalClients(CausalRun run)
         }
     }
 
-    private void Continue(int session, VersionVector token) => run.After(run.Random.Exponential(TimeSpan.FromMilliseconds(run.Random.OneIn(2) ? 2 : 100)), () =>
+    private void Continue(int session, VersionVector token) => run.After(run.Random.Exponential(TimeSpan.FromMilliseconds(run.Random.OneIn(2) ? 2 : _pauseMs)), () =>
     {
         if (run.Network.IsHealed)
         {
@@ -56,11 +63,12 @@ internal sealed class CausalClients(CausalRun run)
     private void Call(CausalProcess process, int session, VersionVector token)
     {
         int begun = ++_time;
-        int? register = run.Random.OneIn(3) ? null : run.Random.Below(Registers);
-        CrdtUpdate? update = register is null ? DrawUpdate() : run.Random.OneIn(2) ? CrdtUpdate.Put($"r{register}", $"{begun}") : null;
+        int? register = run.Random.Below(100) < _registersPercent ? run.Random.Below(Registers) : null;
+        CrdtUpdate? update = run.Random.OneIn(register is null ? 3 : 2) ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
+        CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
         int replicas = update is null ? 0 : run.Random.OneIn(6) ? run.Random.Between(2, 3) : 1;
         Pending++;
-        process.Call(update?.Encode() ?? new CrdtQuery($"r{register}").Encode(), replicas, [.. token.Dots], response =>
+        process.Call(update?.Encode() ?? query!.Encode(), replicas, [.. token.Dots], response =>
         {
             Pending--;
             var reply = response as CausalEffect.Reply;
@@ -69,11 +77,7 @@ internal sealed class CausalClients(CausalRun run)
                 : TransactionOutcome.Unknown;
             _ = reply is not null ? Ok++ : outcome == TransactionOutcome.Aborted ? Failed++ : Unknown++;
             token.Add(reply?.Heads ?? []);
-            if (reply is not null && update is not null)
-            {
-                run.Judge.Acknowledged(reply.Heads[0], replicas);
-            }
-
+            Judge(update, query, replicas, response);
             if (register is { } key && (update is not null || reply is not null))
             {
                 Record(session, begun, key, update is null ? CrdtValue.Decode(reply!.Result) : null, outcome);
@@ -107,19 +111,22 @@ internal sealed class CausalClients(CausalRun run)
         _history.End(outcome, ++_time);
     }
 
-    private CrdtUpdate DrawUpdate()
+    private void Judge(CrdtUpdate? update, CrdtQuery? query, int replicas, CausalEffect? response)
     {
-        string element = $"e{run.Random.Below(3)}";
-        return run.Random.Below(12) switch
+        switch (response)
         {
-            < 3 => CrdtUpdate.Increment("counter", run.Random.Between(-5, 9)),
-            3 => CrdtUpdate.Increment("map").In(element),
-            4 or 5 => CrdtUpdate.Add("set", element),
-            6 => CrdtUpdate.Remove("set", element),
-            7 => run.Random.OneIn(2) ? CrdtUpdate.Enable("flag") : CrdtUpdate.Disable("flag"),
-            8 => CrdtUpdate.Assign("any", element),
-            9 => CrdtUpdate.Include("any", element),
-            _ => CrdtUpdate.Delete(run.Random.Pick(["counter", "map", "set", "any"])),
-        };
+            case CausalEffect.Reply reply when update is not null:
+                Acknowledged.Add($"{update.Operation} {update.Type}".TrimEnd());
+                run.Judge.Acknowledged(update, reply, replicas);
+                break;
+            case CausalEffect.Reply reply:
+                run.Judge.Answered(query!, reply);
+                break;
+            case CausalEffect.Refuse { Kind: CausalRefusal.Invalid } refusal when replicas <= 1 && !(update is null ? CrdtWorkload.MayBeRefused(query!) : CrdtWorkload.MayBeRefused(update)):
+                run.Judge.Report(Symptom.FalseRefusal, $"'{update?.ToString() ?? query!.Key}' was refused: {refusal.Reason}");
+                break;
+            default:
+                break;
+        }
     }
 }

@@ -2,15 +2,18 @@ using ActorPhysics.Actors.Causal;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Causal;
 
-/// <summary>Checks what the replicas say against what their disks hold, and their final values against a replay of the events.</summary>
+/// <summary>Checks what the replicas say against what their disks hold, and their values against the specification of each type.</summary>
 internal sealed class CausalJudge(CausalRun run)
 {
     // In the order in which they were written, which is a causal order.
     private readonly OrderedDictionary<Dot, (CausalEvent Event, VersionVector Past)> _events = [];
+    private readonly CrdtJudge _values = new();
+    private readonly VersionVector _stable = new();
     private TraceHash _hash;
 
     public List<Evidence> Evidence { get; } = [];
@@ -38,14 +41,21 @@ internal sealed class CausalJudge(CausalRun run)
         if (!_events.TryAdd(written.Id, (written, past)))
         {
             Report(Symptom.LogsDisagree, $"{site.Node} used the id {written.Id} again");
+            return;
         }
-        else if (!site.Space.IsServedBy(site.Node))
+
+        string? wrong = _values.Add(ModelUpdate.Of(written, past) with { StableSequence = _stable[written.Id.Origin] });
+        if (!site.Space.IsServedBy(site.Node))
         {
             Report(Symptom.RemovedReplicaActs, $"{site.Node} took an update while it was leaving");
         }
         else if (!past.Covers(site.Shown.Dots))
         {
             Report(Symptom.WrongRead, $"{written.Id} does not follow all that {site.Node} had shown");
+        }
+        else
+        {
+            ReportValue(wrong);
         }
     }
 
@@ -79,8 +89,12 @@ internal sealed class CausalJudge(CausalRun run)
         site.EverShown.Add(events);
     }
 
-    public void Acknowledged(Dot id, int replicas)
+    public void Answered(CrdtQuery query, CausalEffect.Reply reply) => ReportValue(_values.CheckRead(query, CrdtValue.Decode(reply.Result), reply.Heads));
+
+    public void Acknowledged(CrdtUpdate update, CausalEffect.Reply reply, int replicas)
     {
+        Dot id = reply.Heads[0];
+        ReportValue(_values.CheckReply(update, id, reply.Result));
         if (run.Sites.Count(site => site.EverShown.Covers(id)) < replicas)
         {
             Report(Symptom.CommittedNotDurable, $"{id} was acknowledged before {replicas} disks had it");
@@ -99,6 +113,7 @@ internal sealed class CausalJudge(CausalRun run)
 
     public void Certified(CausalSite site, StabilityCertificate certificate)
     {
+        _stable.Add(certificate.Stable.Dots);
         foreach (CausalSite member in site.Space.Members.Select(run.SiteOf).Where(member => member != site && !member.EverShown.Covers(certificate.Stable.Dots)))
         {
             Report(Symptom.OvertakenByTrim, $"{site.Node} counts events as stable that {member.Node} never had");
@@ -117,17 +132,24 @@ internal sealed class CausalJudge(CausalRun run)
     /// <summary>The members have the same events; they must have the values that those give.</summary>
     public void Converged(CausalSite[] members)
     {
-        var reference = new CrdtStore();
-        foreach ((CausalEvent each, _) in _events.Values.Where(each => members[0].Process!.Replica.Durable.Covers(each.Event.Id)))
+        CrdtValue[] values = [.. members.Select(member => member.Process!.Replica.History.Store.Read(CrdtQuery.Scan(), out _))];
+        Dot[] events = [.. members[0].Process!.Replica.Durable.Dots];
+        if (values.Select(value => _values.CheckRead(CrdtQuery.Scan(), value, events)).FirstOrDefault(wrong => wrong is not null) is { } wrong)
         {
-            reference.Apply(each.Id, each.Delta.Span);
+            ReportValue(wrong);
         }
-
-        foreach (CausalSite member in members.Where(member => ValuesOf(member.Process!.Replica.History.Store) != ValuesOf(reference)))
+        else if (Array.FindIndex(values, value => value.ToJson() != values[0].ToJson()) is var other and >= 0)
         {
-            Report(Symptom.StatesDiverged, $"{member.Node} has {ValuesOf(member.Process!.Replica.History.Store)}, and its events give {ValuesOf(reference)}");
+            // The specification allows several values where a delete met combined updates.
+            Report(Symptom.StatesDiverged, $"{members[0].Node} has {values[0].ToJson()}, and {members[other].Node} has {values[other].ToJson()}");
         }
     }
 
-    private static string ValuesOf(CrdtStore store) => store.Read(CrdtQuery.Scan(), out _).ToJson();
+    private void ReportValue(string? wrong)
+    {
+        if (wrong is not null)
+        {
+            Report(Symptom.WrongRead, wrong);
+        }
+    }
 }

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
+using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
 
@@ -51,7 +52,7 @@ internal sealed class CausalMedium
     {
         Registered = Registered.Member == 0 ? new CausalCopy(random.NextBits() | 1) : Registered;
         var storage = new CausalStorage(stream, journal, Disk.Snapshots, Registered, Register);
-        var history = new CausalHistory(new CrdtStore());
+        var history = new CausalHistory(new CrdtStore(CrdtWorkload.Types));
         storage.Recover(history);
         if (storage.Loss is { } loss && !_isHarmed)
         {

@@ -86,6 +86,7 @@ public sealed class CausalRun
         var run = new CausalRun(seed);
         run.Disturb();
         run.Heal();
+        Array.ForEach([.. run._clients.Acknowledged], run.Count);
         return new SimulationResult
         {
             Plan = Swarm.Draw(seed),

@@ -14,6 +14,12 @@ public sealed class CausalRunTests
         Assert.Superset(
             new HashSet<string> { "partition", "restore", "wipe", "lost-journal", "lost-snapshots", "lost-registry", "damage", "leave", "remove", "state-transfer", "write-refused" },
             results.SelectMany(result => result.Counts.FaultKinds.Keys).ToHashSet());
+        Assert.Superset(
+            new HashSet<string>
+            {
+                "Increment gcounter", "Increment pncounter", "Enable ewflag", "Disable ewflag", "Add gset", "Add orset", "Remove orset", "Assign", "Assign mvregister", "Custom marks", "Delete",
+            },
+            results.SelectMany(result => result.Counts.FaultKinds.Keys).ToHashSet());
         Assert.True(results.Sum(result => result.Counts.Ok) > 2000);
     }
 
