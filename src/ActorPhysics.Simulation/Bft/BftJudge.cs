@@ -74,7 +74,8 @@ internal sealed class BftJudge(BftRun run, int faulty)
             return;
         }
 
-        foreach (StoredRecord stored in site.Disk.Records.Where(record => record.Sequence > site.Scanned && record.Sequence <= site.Disk.Durable))
+        // A record with a flipped bit may decode as a vote that was never cast.
+        foreach (StoredRecord stored in site.Disk.Records.Where(record => record.Sequence > site.Scanned && record.Sequence <= site.Disk.Durable && record.IsSoundAt(record.Sequence)))
         {
             switch (BftCodec.DecodeRecord(stored.Payload.Span))
             {
@@ -86,6 +87,9 @@ internal sealed class BftJudge(BftRun run, int faulty)
                     break;
                 case BftRecord.ViewEntered entered:
                     site.DurableView = Math.Max(site.DurableView, entered.View);
+                    break;
+                case BftRecord.ViewStarted started:
+                    CheckStart(site, started.Start);
                     break;
                 case BftRecord.Equivocated { Proof.First.Author: var accused } when run.Sites[accused.Value - 1] is { IsFaulty: false, HasForgotten: false, FormerKey: null }:
                     Report(Symptom.TwoVotesInOneEpoch, $"{site.Node} accuses the honest {accused}");
@@ -173,6 +177,16 @@ internal sealed class BftJudge(BftRun run, int faulty)
 
     private bool HasQuorum(Statement statement) =>
         _quorums.IsCommitQuorum(run.Sites.Where(site => site.IsFaulty).Aggregate(_durable.GetValueOrDefault(statement), (set, site) => set.With((int)site.Node.Value - 1)));
+
+    /// <summary>A view inherits the reported lock with the highest index, and of those the one from the latest view.</summary>
+    private void CheckStart(BftSite site, BftMessage.NewView start)
+    {
+        Statement floor = start.Floor;
+        if (Array.Find(start.Reports, report => report.Lock.Index > floor.Index || (report.Lock.Index == floor.Index && report.Lock.View > floor.View)) is { } higher)
+        {
+            Report(Symptom.LeaderWithoutTrunk, $"{site.Node} started view {start.View} from {floor}, although {higher.Vote.Author} reported {higher.Lock}");
+        }
+    }
 
     private void Voted(BftSite site, Statement vote)
     {

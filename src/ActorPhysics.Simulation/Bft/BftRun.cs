@@ -30,6 +30,7 @@ internal sealed class BftRun
 
     // While set, commit votes reach this member alone, and no certified block travels. That leaves locks for a view change to carry.
     private NodeId? _soleCommitter;
+    private RivalLocks? _rivalLocks;
 
     private BftRun(ulong seed, int? faulty)
     {
@@ -102,7 +103,8 @@ internal sealed class BftRun
     public void Count(string fault) => _faults[fault] = _faults.GetValueOrDefault(fault) + 1;
 
     public bool Suppresses(BftMessage message, NodeId to) =>
-        _soleCommitter is { } sole && to != sole && message is BftMessage.Blocks or BftMessage.Votes { Items: [{ Statement.Kind: StatementKind.Commit }] };
+        (!Network.IsHealed && _rivalLocks?.Drops(message, to) == true)
+        || (_soleCommitter is { } sole && to != sole && message is BftMessage.Blocks or BftMessage.Votes { Items: [{ Statement.Kind: StatementKind.Commit }] });
 
     public void Carry(BftSite from, NodeId peer, byte[] message)
     {
@@ -165,8 +167,15 @@ internal sealed class BftRun
             Array.ForEach(LinksOf(Random.Pick(Sites)), link => Network.Cut(link.From, link.To));
         }
 
-        // A loss may follow its fault by a while, and needs time to do harm.
-        TimeSpan end = _operator is null ? FaultTime : 2.5 * FaultTime;
+        bool hasRivalLocks = Random.OneIn(4);
+        if (hasRivalLocks)
+        {
+            Count("rival-locks");
+            After(Random.Between(TimeSpan.Zero, FaultTime), () => _rivalLocks = new RivalLocks(Group, Random));
+        }
+
+        // A loss may follow its fault by a while, and needs time to do harm. So do two view changes.
+        TimeSpan end = _operator is null && !hasRivalLocks ? FaultTime : 2.5 * FaultTime;
         RunUntil(() => Events.Now.SinceBeginning > end);
     }
 

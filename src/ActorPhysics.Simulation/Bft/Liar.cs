@@ -36,6 +36,7 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
     private readonly ISigner _key = SimulatedKeys.SignerOf(site.Node.Value);
     private readonly NodeId[] _shunned = [.. run.Group.Members.Where(_ => run.Random.OneIn(2))];
     private readonly List<byte[]> _heard = [];
+    private readonly List<BftMessage.ViewChange> _changes = [];
     private readonly List<SignedRequest> _requests = [];
     private readonly Dictionary<Statement, BftMessage.Proposal> _proposals = [];
     private readonly Dictionary<ulong, byte[]> _snapshots = [];
@@ -65,7 +66,9 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
     public bool Ignores(byte[] message)
     {
         _heard.Add(message);
-        return lies.HasFlag(Lies.Censorship) && BftCodec.DecodeMessage(message) is BftMessage.Request request && Ignores(request.Signed);
+        BftMessage? decoded = BftCodec.DecodeMessage(message);
+        _changes.AddRange(decoded is BftMessage.ViewChange change ? [change] : []);
+        return lies.HasFlag(Lies.Censorship) && decoded is BftMessage.Request request && Ignores(request.Signed);
     }
 
     public byte[][] Replies(SignedRequest request, byte[] encoded)
@@ -132,6 +135,7 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
         BftMessage.Votes { Items: [var vote, ..] } when Does(Lies.Equivocation, 6) => [new BftMessage.Votes([Sign(vote.Statement with { Digest = default })]), message],
         BftMessage.ViewChange change when lies.HasFlag(Lies.Withholding) => [change with { Block = null }],
         BftMessage.ViewChange change when Does(Lies.Forgery, 2) => [FalseViewChange(change.Report.Vote.Statement.View)],
+        BftMessage.NewView start when start.Vote.Author == site.Node && StaleLock(start) is { } stale => [.. Revive(start, stale), start],
         BftMessage.NewView start when start.Vote.Author == site.Node && Does(Lies.Forgery, 2) => [.. HideLock(start), start],
         BftMessage.Status { Stable: { } stable } status when Does(Lies.FalseSnapshot, 1) =>
             [status with { Trimmed = status.Committed, Stable = Random.OneIn(3) ? FalseCheckpoint(stable.State) : stable }],
@@ -211,6 +215,24 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
                 .Select(votes => start with { Lock = null, Reports = [.. votes.Select(vote => new LockReport(vote, default))] }),
         ];
         return [.. forged.Select(each => each with { Vote = Sign(each.Floor.QuotedIn(StatementKind.NewView, start.View)) }), own];
+    }
+
+    /// <summary>A view change with a lock from an earlier view, at the index that the new view inherits.</summary>
+    private BftMessage.ViewChange? StaleLock(BftMessage.NewView start) =>
+        Array.Find(start.Reports, report => report.Lock.Index == start.Floor.Index && report.Lock.View < start.Floor.View) is { } stale
+            ? _changes.FindLast(change => change.Lock?.Statement == stale.Lock && change.Block is not null)
+            : null;
+
+    /// <summary>Starts a view from a true lock that a later one has replaced, and proposes its block.</summary>
+    private BftMessage[] Revive(BftMessage.NewView start, BftMessage.ViewChange stale)
+    {
+        run.Count("stale-lock-revived");
+        Statement locked = stale.Lock!.Statement;
+        return
+        [
+            start with { Lock = stale.Lock, Vote = Sign(locked.QuotedIn(StatementKind.NewView, start.View)) },
+            new BftMessage.Proposal(Sign(locked with { View = start.View }), stale.Block!),
+        ];
     }
 
     private StableCheckpoint FalseCheckpoint(StateSummary honest)

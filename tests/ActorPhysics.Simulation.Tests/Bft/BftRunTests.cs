@@ -13,7 +13,7 @@ public sealed class BftRunTests
 
         Assert.All(results, result => Assert.True(result.IsClean, $"seed {result.Plan.Seed}: {result.Diagnosis}"));
         Assert.Superset(
-            new HashSet<string> { "twins", "withholding", "replay", "forgery", "false-snapshot", "censorship", "crash-all", "partition", "wipe", "key-replaced" },
+            new HashSet<string> { "twins", "withholding", "replay", "forgery", "false-snapshot", "censorship", "crash-all", "partition", "wipe", "key-replaced", "rival-locks" },
             results.SelectMany(result => result.Counts.FaultKinds.Keys).ToHashSet());
         Assert.True(results.Sum(result => result.Counts.Elections) > 20);
     }
