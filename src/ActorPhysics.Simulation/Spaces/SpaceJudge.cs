@@ -178,12 +178,14 @@ internal sealed class SpaceJudge
                 case CommandKind.Release when HandoffCodec.TryDecode(command.Payload, out Release? order) && group.Outgoing == order.Id:
                     group.Outgoing = default;
                     break;
-                case CommandKind.User or CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish or CommandKind.Probe or CommandKind.Close or CommandKind.Conclude:
+                case CommandKind.User or CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish or CommandKind.Probe or CommandKind.Close or CommandKind.Conclude or CommandKind.TrackWrites:
                     group.Transactions.Obey(command, at.Index, reader.Ordinal);
                     break;
                 default:
                     break;
             }
+
+            group.Transactions.NoteHandoffs();
         }
     }
 

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
@@ -21,6 +22,8 @@ internal sealed class ModelTransactions(ModelGroup group)
 {
     private readonly SortedDictionary<TransactionPartId, Part> _parts = [];
     private readonly SortedDictionary<SpaceKey, Value> _values = [];
+    private readonly SortedSet<(SessionId, CommandSequence)> _executed = [];
+    private readonly ModelWrites _writes = new(group);
     private (KeyRange Range, LogTime Until)? _bar;
 
     /// <summary>Whether the part was refused because something that its transaction had read was not so any more, or never was.</summary>
@@ -35,12 +38,18 @@ internal sealed class ModelTransactions(ModelGroup group)
     /// <summary>An entry begins; the group's time is its time.</summary>
     public void EntryBegins() => _bar = _bar is { } bar && bar.Until > group.Time ? bar : null;
 
+    /// <summary>Call after every command.</summary>
+    public void NoteHandoffs() => _writes.NoteHandoffs();
+
     public void Obey(in CommandView command, LogIndex index, EntryOrdinal ordinal)
     {
         switch (command.Kind)
         {
             case CommandKind.User:
-                Write(command.Payload.ToArray(), new ValueVersion(index, ordinal));
+                Write(command.Payload.ToArray(), (command.Session, command.Sequence), new ValueVersion(index, ordinal));
+                break;
+            case CommandKind.TrackWrites when command.Payload.IsEmpty || group.Owns(new SpaceKey([.. command.Payload])):
+                _writes.Track();
                 break;
             case CommandKind.Execute or CommandKind.Prepare when TransactionCodec.TryDecode(command.Payload, out PartOrder? order):
                 Begin(order, command.Kind == CommandKind.Prepare, command.SharesKeys, new ValueVersion(index, ordinal));
@@ -83,7 +92,7 @@ internal sealed class ModelTransactions(ModelGroup group)
             _values.Remove(key);
         }
 
-        return new Parcel(values, [.. _parts.Where(part => part.Value.State != PartState.Prepared)]);
+        return new Parcel(values, [.. _parts.Where(part => part.Value.State != PartState.Prepared)], [.. _executed]);
     }
 
     public void TakeIn(Parcel parcel)
@@ -97,16 +106,24 @@ internal sealed class ModelTransactions(ModelGroup group)
         {
             _parts.TryAdd(id, part);
         }
+
+        _executed.UnionWith(parcel.Executed);
     }
 
     private IEnumerable<Part> Prepared => _parts.Values.Where(part => part.State == PartState.Prepared);
 
-    /// <summary>A plain command waits for those who hold its key: nothing happens.</summary>
-    private void Write(ReadOnlyMemory<byte> command, ValueVersion place)
+    /// <summary>A plain command waits for those who hold its key: nothing happens. Otherwise it counts as a write, once, even if it changes nothing.</summary>
+    private void Write(ReadOnlyMemory<byte> command, (SessionId, CommandSequence) id, ValueVersion place)
     {
         SpaceKey key = KeyOf(command);
         bool isHeld = Prepared.Any(part => part.Written.Contains(key) || part.Read.Contains(key));
-        if (!isHeld && group.Owns(key) && Try([command], place) is { } after)
+        if (isHeld || !group.Owns(key) || !_executed.Add(id))
+        {
+            return;
+        }
+
+        _writes.Record([key], group.Time);
+        if (Try([command], place) is { } after)
         {
             _values[key] = after[key];
         }
@@ -130,7 +147,7 @@ internal sealed class ModelTransactions(ModelGroup group)
             return;
         }
 
-        bool isSo = order.Checks.All(Holds);
+        bool isSo = order.Checks.All(Holds) && _writes.AreUnchangedSince(order.Snapshot, written);
         SortedDictionary<SpaceKey, Value>? after = isSo ? Try(order.Commands, place) : null;
         if (after is null)
         {
@@ -142,7 +159,7 @@ internal sealed class ModelTransactions(ModelGroup group)
         _parts.Add(order.Id, part);
         if (!prepares)
         {
-            TakeEffect(part, place);
+            TakeEffect(part, place, group.Time);
         }
     }
 
@@ -180,7 +197,7 @@ internal sealed class ModelTransactions(ModelGroup group)
         else if (order.Time >= part.Time && order.Time.MillisecondsSince(group.Time) <= TransactionLimits.MaxAheadMs)
         {
             _parts[order.Id] = part with { State = PartState.Committed };
-            TakeEffect(part, place);
+            TakeEffect(part, place, order.Time);
             group.Time = LogTime.Max(group.Time, order.Time);
         }
     }
@@ -188,8 +205,9 @@ internal sealed class ModelTransactions(ModelGroup group)
     private bool IsNew(TransactionPartId id, SpaceKey key) =>
         !_parts.ContainsKey(id) && group.Owns(key) && group.Time.MillisecondsSince(id.Transaction.Start) < TransactionLimits.HorizonMs;
 
-    private void TakeEffect(Part part, ValueVersion place)
+    private void TakeEffect(Part part, ValueVersion place, LogTime committed)
     {
+        _writes.Record(part.Written, committed);
         SortedDictionary<SpaceKey, Value> sums = Try(part.Adds, place)!;
         foreach ((SpaceKey key, Value value) in part.After)
         {
@@ -255,10 +273,12 @@ internal sealed class ModelTransactions(ModelGroup group)
     /// <summary>What goes along with a range.</summary>
     public sealed class Parcel
     {
-        internal Parcel(ImmutableArray<KeyValuePair<SpaceKey, Value>> values, ImmutableArray<KeyValuePair<TransactionPartId, Part>> ended) => (Values, Ended) = (values, ended);
+        internal Parcel(ImmutableArray<KeyValuePair<SpaceKey, Value>> values, ImmutableArray<KeyValuePair<TransactionPartId, Part>> ended, ImmutableArray<(SessionId, CommandSequence)> executed) =>
+            (Values, Ended, Executed) = (values, ended, executed);
 
         internal ImmutableArray<KeyValuePair<SpaceKey, Value>> Values { get; }
         internal ImmutableArray<KeyValuePair<TransactionPartId, Part>> Ended { get; }
+        internal ImmutableArray<(SessionId, CommandSequence)> Executed { get; }
     }
 
     internal sealed record Value(string Text, ValueVersion Version);

@@ -1,6 +1,4 @@
-using ActorPhysics.Checking;
 using ActorPhysics.Checking.Diagnosis;
-using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -112,79 +110,12 @@ internal sealed class SpaceTransactions : IWorldPart
         return null;
     }
 
-    /// <summary>The history of all lists is strictly serializable, and no transaction has ever seen money come from nowhere.</summary>
+    /// <summary>The history of all lists keeps its isolation levels, and no transaction has ever seen money come from nowhere.</summary>
     public Judgement Judge()
     {
-        var evidence = new List<Evidence>();
-        foreach (TransactionRecord audit in Records.Where(record => record is { Outcome: OperationOutcome.Ok, Sum: not (null or 0) }))
-        {
-            evidence.Add(new Evidence(Symptom.NoLegalOrder, InvariantNames.TransactionAtomicity, $"{audit} counted {audit.Sum} in all accounts, which hold nothing together", audit.Ended.SinceBeginning));
-        }
-
-        evidence.AddRange(Records.Where(record => record.Moment is not null).Select(SeenInPart).OfType<Evidence>());
-        IsolationReport report = IsolationChecker.Check(BuildHistory(out TransactionRecord[] rows));
-        if (report.Judge(IsolationLevel.StrictSerializable) == Verdict.Violated)
-        {
-            // It is there as soon as the last of its transactions is.
-            (FoundAnomaly first, WorldTime at) = report.AnomaliesAt(IsolationLevel.StrictSerializable)
-                .Select(anomaly => (anomaly, anomaly.Transactions.Select(row => rows[row]).Where(row => row.Outcome == OperationOutcome.Ok).Select(row => row.Ended).DefaultIfEmpty(_run.Events.Now).Max()))
-                .MinBy(found => found.Item2);
-            evidence.Add(new Evidence(Symptom.NoLegalOrder, InvariantNames.TransactionAtomicity, $"{first.Type}: {first.Draw(report.History)}", at.SinceBeginning));
-        }
-
-        return new Judgement(evidence, report.Judge(IsolationLevel.StrictSerializable) == Verdict.Undecided ? $"whether transactions are strictly serializable: {report.Undecided}" : null);
-    }
-
-    /// <summary>Each transaction is in a snapshot as a whole or not at all; null where that is so.</summary>
-    private Evidence? SeenInPart(TransactionRecord snapshot)
-    {
-        SortedSet<string> seen = new(snapshot.Reads.SelectMany(read => read.List.Split(',')), StringComparer.Ordinal);
-        foreach (TransactionRecord record in Records.Where(record => record.Outcome == OperationOutcome.Ok && record.Appends.Count > 1))
-        {
-            int parts = record.Appends.Count(append => seen.Contains($"{append.Element}"));
-            if (parts > 0 && parts < record.Appends.Count)
-            {
-                return new Evidence(Symptom.NoLegalOrder, InvariantNames.TransactionAtomicity, $"{snapshot} shows {parts} of the {record.Appends.Count} lists changed by {record}", snapshot.Ended.SinceBeginning);
-            }
-        }
-
-        return null;
-    }
-
-    private TransactionHistory BuildHistory(out TransactionRecord[] rows)
-    {
-        // Nobody will ever see anything of what was never tried, and what was aborted may have read things of several moments: it was aborted for that.
-        // Snapshots are of earlier moments.
-        rows = [.. Records.Where(record => record.Moment is null && record.Reads.Count > 0 && (record.IsAsked || record.Outcome == OperationOutcome.Ok))];
-        Dictionary<(TransactionRecord, bool IsEnd), int> places = Place(rows);
-        var history = new TransactionHistoryBuilder();
-        for (int row = 0; row < rows.Length; row++)
-        {
-            TransactionRecord record = rows[row];
-            history.Begin(record.Process, places[(record, false)], row);
-            foreach ((string key, string list) in record.Outcome == OperationOutcome.Ok ? record.Reads : [])
-            {
-                history.ReadList(history.Token(key), [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(history.Token)]);
-            }
-
-            foreach ((string key, ulong element) in record.Appends)
-            {
-                history.Append(history.Token(key), history.Token($"{element}"));
-            }
-
-            history.End(
-                record.Outcome switch { OperationOutcome.Ok => TransactionOutcome.Committed, OperationOutcome.Fail => TransactionOutcome.Aborted, _ => TransactionOutcome.Unknown },
-                places.GetValueOrDefault((record, true), int.MaxValue));
-        }
-
-        return history.Build();
-    }
-
-    /// <summary>What happens at one moment counts as concurrent: beginnings come before ends.</summary>
-    private static Dictionary<(TransactionRecord, bool IsEnd), int> Place(TransactionRecord[] rows)
-    {
-        IEnumerable<(WorldTime At, bool IsEnd, int Row)> events = rows.Select((row, number) => (row.Begun, false, number))
-            .Concat(rows.Select((row, number) => (At: row.Ended, true, number)).Where(end => end.At != WorldTime.Never));
-        return events.Order().Select((one, place) => (one, place)).ToDictionary(pair => (rows[pair.one.Row], pair.one.IsEnd), pair => pair.place);
+        var judge = new IsolationJudge(Records, _run.Events.Now);
+        Judgement judgement = judge.Judge();
+        Count("WriteSkew", judge.HasWriteSkew);
+        return judgement;
     }
 }

@@ -19,7 +19,8 @@ namespace ActorPhysics.Simulation.Spaces.Transactions;
 
 /// <summary>
 /// Runs transactions through the shipped client, one at a time: reads lists and appends to some of them, moves money between accounts in one round, counts all the money, or reads a single
-/// list, and perhaps appends to it, without a transaction. It may die at any step; then another one takes its place, which knows nothing of what it left.
+/// list, and perhaps appends to it, without a transaction. Some plans also use snapshot isolation.
+/// It may die at any step; then another one takes its place, which knows nothing of what it left.
 /// </summary>
 internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int index, SeededRandom random)
 {
@@ -93,6 +94,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
             {
                 0 or 1 => AppendPlainlyAsync(record),
                 2 => random.OneIn(2) ? ReadSnapshotAsync(record) : CountMoneyAsync(record),
+                _ when plan.UsesSnapshotIsolation && random.OneIn(2) => RunIsolatedAsync(record),
                 3 or 4 or 5 => MoveMoneyAsync(record),
                 6 or 7 when plan.SharesKeys => MoveMoneyAsync(record),
                 _ => AppendAsync(record),
@@ -162,6 +164,51 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         return await CommitAsync(record, steps).ConfigureAwait(false);
     }
 
+    /// <summary>Writes whole values that follow from its reads, so a conflict that goes unnoticed loses an element or money.</summary>
+    private async Task<OperationOutcome> RunIsolatedAsync(TransactionRecord record)
+    {
+        record.IsSnapshotIsolated = true;
+        Transaction transaction = _transactions.Begin(TransactionIsolation.Snapshot);
+        if (random.OneIn(3))
+        {
+            await MoveMoneyAsync(transaction, record).ConfigureAwait(false);
+        }
+        else
+        {
+            foreach ((string Space, string Key) list in SpaceTransactions.Lists.Where(_ => random.OneIn(2)).DefaultIfEmpty(SpaceTransactions.Lists[0]))
+            {
+                if (MayAppend(record, list.Key, await ReadAsync(transaction, list).ConfigureAwait(false)) is { } longer)
+                {
+                    transaction.Add(Do(list, KvCommands.Put(list.Key, longer)));
+                }
+            }
+        }
+
+        TransactionOutcome outcome = await transaction.CommitAsync(_deadline.Remaining).ConfigureAwait(false);
+        run.Transactions!.Count("IsolatedCommit", isNew: outcome.IsCommitted && record.IsAsked);
+        run.Transactions.Count("IsolatedConflict", isNew: outcome.Reason == AbortReason.Conflict && record.IsAsked);
+        return Conclude(record, outcome);
+    }
+
+    private async Task MoveMoneyAsync(Transaction transaction, TransactionRecord record)
+    {
+        List<((string Space, string Key) Account, long Money)> balances = [];
+        foreach ((string Space, string Key) account in SpaceTransactions.Accounts)
+        {
+            balances.Add((account, MoneyIn(await ReadAsync(transaction, account).ConfigureAwait(false))));
+        }
+
+        record.Sum = balances.Sum(balance => balance.Money);
+        var from = balances.MaxBy(balance => balance.Money);
+        var to = random.Pick(balances.FindAll(balance => balance != from));
+        int amount = 1 + random.Below(10);
+        transaction.Add(Do(from.Account, KvCommands.Put(from.Account.Key, Bytes($"{from.Money - amount}"))));
+        transaction.Add(Do(to.Account, KvCommands.Put(to.Account.Key, Bytes($"{to.Money + amount}"))));
+    }
+
+    private static async Task<string> ReadAsync(Transaction transaction, (string Space, string Key) key) =>
+        TextIn(await transaction.ReadAsync(key.Space, Bytes(key.Key), KvQueries.Get(key.Key)).ConfigureAwait(false));
+
     /// <summary>Reads a list and perhaps appends to it by compare-and-set, without a transaction.</summary>
     private async Task<OperationOutcome> AppendPlainlyAsync(TransactionRecord record)
     {
@@ -199,7 +246,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         ReadLevel level = snapshot ?? (random.OneIn(3) ? ReadLevel.Lease : ReadLevel.Strong);
         Reply<ReadOnlyMemory<byte>> reply = await new SpaceClient(_process.Client, key.Space).ReadAsync(Bytes(key.Key), query, level, _deadline.Remaining).ConfigureAwait(false);
         steps.Add(TransactionStep.Expect(key.Space, Bytes(key.Key), query, reply.Result.Span));
-        string value = Encoding.UTF8.GetString(KvResult.Read(reply.Result.ToArray())!.Value.GetValueOrDefault().Span);
+        string value = TextIn(reply.Result);
         if (level.IsSnapshot)
         {
             run.Transactions!.CompareAt(level.Moment, key.Key, value);
@@ -208,9 +255,11 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         return value;
     }
 
-    private async Task<OperationOutcome> CommitAsync(TransactionRecord record, List<TransactionStep> steps)
+    private async Task<OperationOutcome> CommitAsync(TransactionRecord record, List<TransactionStep> steps) =>
+        Conclude(record, await _transactions.ExecuteAsync(steps, _deadline.Remaining).ConfigureAwait(false));
+
+    private OperationOutcome Conclude(TransactionRecord record, TransactionOutcome outcome)
     {
-        TransactionOutcome outcome = await _transactions.ExecuteAsync(steps, _deadline.Remaining).ConfigureAwait(false);
         if (outcome.Fate == TransactionFate.Unknown && !record.IsOrphan)
         {
             _process.Watch(AskLaterAsync(record, outcome.Handle));
@@ -236,6 +285,8 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     private static TransactionStep Do((string Space, string Key) key, byte[] command) => TransactionStep.Do(key.Space, Bytes(key.Key), command);
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+
+    private static string TextIn(ReadOnlyMemory<byte> answer) => Encoding.UTF8.GetString(KvResult.Read(answer.ToArray())!.Value.GetValueOrDefault().Span);
 
     private static long MoneyIn(string value) => value.Length == 0 ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
 

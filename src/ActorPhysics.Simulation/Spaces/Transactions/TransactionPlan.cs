@@ -30,6 +30,9 @@ public sealed record TransactionPlan(int Clients, TimeSpan ThinkTime, TimeSpan D
     /// <summary>Whether most adds of transfers want no result.</summary>
     public bool SharesKeys { get; init; }
 
+    /// <summary>Whether about half of the transactions that write use snapshot isolation.</summary>
+    internal bool UsesSnapshotIsolation { get; init; }
+
     /// <summary>Gives transactions to a share of the spaces. They are drawn from a generator of their own, so the other seeds are what they were.</summary>
     internal static SpacePlan MayAdd(SpacePlan plan)
     {
@@ -47,7 +50,7 @@ public sealed record TransactionPlan(int Clients, TimeSpan ThinkTime, TimeSpan D
             random.Between(TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2)));
         return plan with
         {
-            Transactions = transactions with { SharesKeys = plan.World.Seed % 2 == 0 },
+            Transactions = transactions with { SharesKeys = plan.World.Seed % 2 == 0, UsesSnapshotIsolation = plan.World.Seed % 4 < 2 },
             Control = random.OneIn(2) ? plan.Control : AddHandoffs(plan.Control!, random, plan.World.FaultPhase),
             World = KeepTogether(plan.World) with { LivenessLimit = plan.World.LivenessLimit + TimeSpan.FromSeconds(10), Options = MakeRoom(plan.World.Options) },
         };

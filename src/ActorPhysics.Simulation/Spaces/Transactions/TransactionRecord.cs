@@ -19,6 +19,9 @@ internal sealed class TransactionRecord(int process, WorldTime begun)
     /// <summary>The moment at which a snapshot was read; null for everything else.</summary>
     public LogTime? Moment { get; set; }
 
+    /// <summary>It ran under snapshot isolation, so what it read may have changed before it committed.</summary>
+    public bool IsSnapshotIsolated { get; set; }
+
     /// <summary>What all accounts held together; null for a transaction that did not look at all of them.</summary>
     public long? Sum { get; set; }
 
