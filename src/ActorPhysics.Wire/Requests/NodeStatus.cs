@@ -229,7 +229,7 @@ internal static class StatusMapping
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
         ClusterSplit = message.ClusterSplit,
-        Leaderless = [.. message.Leaderless.Select(FromMessage)],
+        Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
