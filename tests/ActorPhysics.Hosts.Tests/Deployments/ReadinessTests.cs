@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
@@ -34,6 +35,9 @@ public sealed class ReadinessTests
     public async Task A_node_that_has_lost_its_storage_is_not_ready_until_it_has_rejoined()
     {
         await using Deployment deployment = await new Deployment(Host.Standalone, nodes: 3, new Build()).StartAsync();
+
+        // Only a leader hears from every member, and so knows what the third one had.
+        await HostCluster.UntilLeadsAsync(await deployment.Cluster.ConnectAsync(), new GroupId(1), new NodeId(1));
         await deployment.AddAsync(1);
         await Task.WhenAll(deployment.Cluster.KillAsync(2), deployment.Cluster.WipeAsync(3));
 
