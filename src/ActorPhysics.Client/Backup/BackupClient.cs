@@ -59,7 +59,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
             }
 
             pauseMs = cut.HasPaused ? Math.Min(2 * pauseMs, BackupRequest.MaxPauseMs) : pauseMs;
-            await Task.Delay(RetryDelay, clock, cancellation).ConfigureAwait(false);
+            await client.Options.Runtime.DelayAsync(RetryDelay, clock, cancellation).ConfigureAwait(false);
         }
     }
 

@@ -19,10 +19,10 @@ internal sealed class CausalExport(ActorPhysicsClient client, CancellationToken 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan SurveyPause = TimeSpan.FromMilliseconds(250);
 
-    private Dictionary<GroupId, Sources> _spaces = [];
+    private readonly SortedDictionary<GroupId, Sources> _spaces = [];
     private byte[] _joined = [];
 
-    public IEnumerable<BackupGap> Gaps => _spaces.OrderBy(space => space.Key).SelectMany(space => space.Value.Gaps);
+    public IEnumerable<BackupGap> Gaps => _spaces.Values.SelectMany(space => space.Gaps);
 
     /// <summary>Names a space of which nothing can be read; null if there is none.</summary>
     public string? Obstacle => _spaces.Values.FirstOrDefault(space => space.Nodes is []) is { } lost
@@ -39,13 +39,13 @@ internal sealed class CausalExport(ActorPhysicsClient client, CancellationToken 
             var survey = new CausalSurvey(client, "") { Timeout = StepTimeout };
             Array.ForEach(nodes, survey.Include);
             CausalAnswer[] answers = await survey.CollectAsync(cancellation).ConfigureAwait(false);
-            _spaces = spaces.ToDictionary(group => group, group => Sources.Of(group, answers));
+            Array.ForEach(spaces, group => _spaces[group] = Sources.Of(group, answers));
             if (limit.IsPast || !_spaces.Values.Any(space => space.IsStarting))
             {
                 return;
             }
 
-            await Task.Delay(SurveyPause, client.Options.Clock, cancellation).ConfigureAwait(false);
+            await client.Options.Runtime.DelayAsync(SurveyPause, client.Options.Clock, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class CausalExport(ActorPhysicsClient client, CancellationToken 
             }
             catch (RequestRefusedException notDurable) when (notDurable.Outcome == ResponseOutcome.Overloaded && !limit.IsPast)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(10), client.Options.Clock, cancellation).ConfigureAwait(false);
+                await client.Options.Runtime.DelayAsync(TimeSpan.FromMilliseconds(10), client.Options.Clock, cancellation).ConfigureAwait(false);
             }
             catch (Exception fault) when (fault is DialException or RequestRefusedException { Outcome: not ResponseOutcome.NotAuthorized })
             {
@@ -109,7 +109,7 @@ internal sealed class CausalExport(ActorPhysicsClient client, CancellationToken 
         {
             Dictionary<ulong, ReplicaReport?> reports = answers.ToDictionary(
                 answer => answer.Reply!.Node, answer => answer.Reply!.Spaces.FirstOrDefault(report => CausalCodec.FromMessage(report.Space).Group == group));
-            if (reports.Values.OfType<ReplicaReport>().Select(report => report.Space).MaxBy(space => space.Version) is not { } space)
+            if (answers.Select(answer => reports[answer.Reply!.Node]).OfType<ReplicaReport>().Select(report => report.Space).MaxBy(space => space.Version) is not { } space)
             {
                 return new Sources($"{group.Value}", [], [], IsStarting: false);
             }

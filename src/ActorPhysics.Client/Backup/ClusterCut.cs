@@ -17,7 +17,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly ulong _id = (ulong)Random.Shared.NextInt64();
+    private readonly ulong _id = client.Options.Runtime.NextId();
     private readonly SortedDictionary<GroupId, (NodeAddress Node, BackupGroup Group)> _sources = [];
     private readonly ConcurrentQueue<string> _troubles = new();
     private readonly CausalExport _causal = new(client, cancellation);
@@ -93,7 +93,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
             }
             catch (RequestRefusedException notReady) when (notReady.Outcome == ResponseOutcome.Overloaded)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(10), client.Options.Clock, cancellation).ConfigureAwait(false);
+                await client.Options.Runtime.DelayAsync(TimeSpan.FromMilliseconds(10), client.Options.Clock, cancellation).ConfigureAwait(false);
             }
             catch (Exception fault) when (IsTransient(fault))
             {

@@ -69,7 +69,13 @@ public static class BackupFile
             throw new ArgumentException($"'{path}' is a pipe. Save the backup to a file first.");
         }
 
-        using var reader = new BackupReader(file, path);
+        return Read(file, path, readState);
+    }
+
+    /// <param name="name">What errors call the backup.</param>
+    internal static BackupManifest Read(Stream backup, string name, Action<BackupGroup, BackupReader> readState)
+    {
+        using var reader = new BackupReader(backup, name);
         BackupManifest manifest = reader.ReadManifest();
         foreach (BackupGroup group in manifest.Groups)
         {

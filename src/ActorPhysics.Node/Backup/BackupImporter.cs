@@ -11,7 +11,7 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Gives the founding replicas of a restored cluster their state from <see cref="ClusterSettings.RestoreFrom"/>.</summary>
-internal sealed class BackupImporter(NodeOptions options)
+internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFolder> folderAt)
 {
     private Dictionary<GroupId, BackupGroup>? _groups;
 
@@ -42,7 +42,7 @@ internal sealed class BackupImporter(NodeOptions options)
         try
         {
             // At every start, because a crash may come between the import and its marker.
-            new RestoreFolder(path).MarkImported(Generation.GetValueOrDefault(), group.Node.Id, group.Id);
+            folderAt(path).MarkImported(Generation.GetValueOrDefault(), group.Node.Id, group.Id);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -58,13 +58,10 @@ internal sealed class BackupImporter(NodeOptions options)
             return null;
         }
 
-        RestoreFolder folder = Directory.Exists(path) ? new RestoreFolder(path)
+        RestoreFolder folder = folderAt(path) is { IsPresent: true } present ? present
             : throw new InvalidDataException($"'{path}' is missing. If the restored cluster serves already, remove the setting cluster.restore-from.");
         _ = Checked(folder.ReadManifest());
-        using Stream state = folder.OpenState(space.Group);
-        byte[] bytes = new byte[state.Length];
-        state.ReadExactly(bytes);
-        return bytes;
+        return folder.ReadState(space.Group);
     }
 
     private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
@@ -78,7 +75,7 @@ internal sealed class BackupImporter(NodeOptions options)
         IEnumerable<NodeId> nodes = options.Cluster.Discovery is null ? options.Cluster.Nodes.Select(node => node.Id) : founding.Members.Select(member => member.Node);
         try
         {
-            var folder = new RestoreFolder(path);
+            RestoreFolder folder = folderAt(path);
             _groups ??= Checked(folder.ReadManifest()).Groups.ToDictionary(each => each.Id);
             if (folder.WasImported(Generation!.Value, group.Node.Id, group.Id))
             {

@@ -30,7 +30,7 @@ internal sealed class LedGroup(ReplicaActor replica)
         BackupGroup[] causal = [.. config.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => new BackupGroup(space.Group, "", "", default, default))];
         return new BackupManifest(options.Cluster.Id, options.Config.Group, [.. groups.Select(group => group.Describe(named.GetValueOrDefault(group.Replica.Group))), .. causal])
         {
-            Required = [.. named.Keys, .. RestoredConfig.GroupsToKeep(config).Select(group => group.Group), .. causal.Select(space => space.Id)],
+            Required = [.. options.Groups.Select(group => group.Id), .. RestoredConfig.GroupsToKeep(config).Select(group => group.Group), .. causal.Select(space => space.Id)],
             Obstacle = deleted is null ? "" : $"the space '{deleted.Description.Name}' is still being deleted",
             Gaps = led is null ? [] : [.. node.Registry.Causal.Values.Select(item => item.Space).Where(space => IsForgotten(space, led))
                 .Select(space => new BackupGap(space.Name, default, "the config group has lost it, as after a forced recovery"))],

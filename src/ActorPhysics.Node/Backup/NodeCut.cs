@@ -31,8 +31,8 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
     private static readonly byte[] StrongRead =
         ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Level = ConsistencyLevel.StrongRead });
 
-    private readonly HashSet<ReplicaActor> _paused = [];
-    private readonly Dictionary<GroupId, Captured> _captured = [];
+    private readonly SortedDictionary<GroupId, ReplicaActor> _paused = [];
+    private readonly SortedDictionary<GroupId, Captured> _captured = [];
     private Queue<Captured> _unconfirmed = [];
     private IOrderAsker? _waiting;
     private int _readsInFlight;
@@ -45,7 +45,7 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
         foreach (ReplicaActor replica in leaders)
         {
             replica.PauseCommands();
-            _paused.Add(replica);
+            _paused.Add(replica.Group, replica);
         }
 
         node.Loop.SetTimer(node.Loop.Now + maxPause, this, PauseEndTag);
@@ -100,12 +100,12 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
     private void CaptureDrained()
     {
         bool isDraining = false;
-        foreach (ReplicaActor replica in _paused.Where(replica => replica.Role == LineRole.Leader && !_captured.ContainsKey(replica.Group)))
+        foreach (ReplicaActor replica in _paused.Values.Where(replica => replica.Role == LineRole.Leader && !_captured.ContainsKey(replica.Group)))
         {
             LogIndex applied = replica.Progress.Applied.Index;
             if (applied == replica.Boundaries.Appended)
             {
-                var export = new StateExport(replica, node.Loop, Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2));
+                var export = new StateExport(replica, node.Ports, Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2));
                 _captured.Add(replica.Group, new Captured(new LedGroup(replica), applied, export));
             }
             else
@@ -149,7 +149,7 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
             captured.Export.Dispose();
         }
 
-        if (_paused.Remove(replica))
+        if (_paused.Remove(replica.Group))
         {
             replica.ResumeCommands();
         }
@@ -166,7 +166,7 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
 
     public void ResumeAll()
     {
-        foreach (ReplicaActor replica in _paused)
+        foreach (ReplicaActor replica in _paused.Values)
         {
             replica.ResumeCommands();
         }

@@ -10,12 +10,15 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>An unpacked backup: one file for each group's state, and the manifest under the new cluster's id. Its settings lie beside it.</summary>
-internal sealed class RestoreFolder(string path)
+/// <remarks>A node reaches the disk only through the virtual members, which the simulator replaces.</remarks>
+internal class RestoreFolder(string path)
 {
     private const string ClusterPrefix = "restored-";
 
     // With a clock that is behind, this leaves room for the membership changes that the old cluster made after the backup.
     private const ulong GenerationGap = 1000;
+
+    public virtual bool IsPresent => Directory.Exists(path);
 
     private string SettingsPath => path + ".conf";
 
@@ -44,14 +47,7 @@ internal sealed class RestoreFolder(string path)
             throw new ArgumentException($"Another restore into '{path}' has just finished. A restore overwrites nothing.");
         }
 
-        BackupManifest manifest = BackupFile.Read(backup, (group, reader) => Write(StatePath(group.Id), file => reader.CopySection(file)));
-        ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
-            .Append(manifest.TakenAt.UnixMilliseconds)
-            .Append((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
-            .Max();
-        manifest = manifest with { Cluster = ClusterPrefix + generation.ToString(CultureInfo.InvariantCulture) };
-        byte[] encoded = manifest.Encode();
-        Write(ManifestPath, file => file.Write([.. SHA256.HashData(encoded), .. encoded]));
+        BackupManifest manifest = WriteManifest(BackupFile.Read(backup, WriteState), DateTimeOffset.UtcNow);
         string settings = Path.Combine(path, "settings");
         Write(settings, file => file.Write(Encoding.UTF8.GetBytes(SettingsFor(manifest))));
         FileSync.SyncFolder(path);
@@ -62,34 +58,65 @@ internal sealed class RestoreFolder(string path)
         }
     }
 
+    public void WriteState(BackupGroup group, BackupReader reader) => Write(StatePath(group.Id), file => reader.CopySection(file));
+
+    /// <returns>The manifest under the new cluster's id.</returns>
+    public BackupManifest WriteManifest(BackupManifest manifest, DateTimeOffset now)
+    {
+        ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
+            .Append(manifest.TakenAt.UnixMilliseconds)
+            .Append((ulong)now.ToUnixTimeMilliseconds())
+            .Max();
+        manifest = manifest with { Cluster = ClusterPrefix + generation.ToString(CultureInfo.InvariantCulture) };
+        byte[] encoded = manifest.Encode();
+        Write(ManifestPath, file => file.Write([.. SHA256.HashData(encoded), .. encoded]));
+        return manifest;
+    }
+
     /// <exception cref="InvalidDataException">It is damaged.</exception>
     public BackupManifest ReadManifest()
     {
-        ReadOnlySpan<byte> bytes = File.ReadAllBytes(ManifestPath);
+        ReadOnlySpan<byte> bytes = ReadAll(ManifestPath);
         ReadOnlySpan<byte> encoded = bytes[Math.Min(SHA256.HashSizeInBytes, bytes.Length)..];
         return (bytes.StartsWith(SHA256.HashData(encoded)) ? BackupManifest.Decode(encoded) : null)
             ?? throw new InvalidDataException($"'{ManifestPath}' is damaged.");
     }
 
-    public Stream OpenState(GroupId group) => File.OpenRead(StatePath(group));
+    public Stream OpenState(GroupId group) => OpenRead(StatePath(group));
 
-    public bool WasImported(ConfigEpoch generation, NodeId node, GroupId group) => File.Exists(MarkerPath(generation, node, group));
+    public byte[] ReadState(GroupId group) => ReadAll(StatePath(group));
+
+    public bool WasImported(ConfigEpoch generation, NodeId node, GroupId group) => Exists(MarkerPath(generation, node, group));
 
     /// <summary>Leaves a marker that outlives the node's storage. A folder that was deleted needs none.</summary>
     public void MarkImported(ConfigEpoch generation, NodeId node, GroupId group)
     {
-        if (File.Exists(StatePath(group)) && !WasImported(generation, node, group))
+        if (Exists(StatePath(group)) && !WasImported(generation, node, group))
         {
             Write(MarkerPath(generation, node, group), static _ => { });
-            FileSync.SyncFolder(path);
+            SyncFolder();
         }
     }
 
-    private static void Write(string path, Action<Stream> write)
+    protected virtual bool Exists(string file) => File.Exists(file);
+
+    protected virtual Stream OpenRead(string file) => File.OpenRead(file);
+
+    protected virtual void SyncFolder() => FileSync.SyncFolder(path);
+
+    protected virtual void Write(string file, Action<Stream> write)
     {
-        using FileStream file = BackupFile.Create(path);
-        write(file);
-        BackupFile.Sync(file);
+        using FileStream output = BackupFile.Create(file);
+        write(output);
+        BackupFile.Sync(output);
+    }
+
+    private byte[] ReadAll(string file)
+    {
+        using Stream input = OpenRead(file);
+        byte[] bytes = new byte[input.Length];
+        input.ReadExactly(bytes);
+        return bytes;
     }
 
     private string StatePath(GroupId group) => Path.Combine(path, $"{group.Value}.state");

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Backup;
@@ -16,11 +17,12 @@ internal sealed class StateExport : IDisposable
 {
     private const int BufferBytes = 1024 * 1024;
     private static readonly TimeSpan ReadWait = TimeSpan.FromSeconds(1);
-    private static readonly PipeOptions Buffering = new(
+
+    public static readonly PipeOptions Buffering = new(
         pauseWriterThreshold: BufferBytes, resumeWriterThreshold: BufferBytes / 2, minimumSegmentSize: 64 * 1024, useSynchronizationContext: false);
 
-    private readonly Pipe _pipe = new(Buffering);
-    private readonly IEventLoop _loop;
+    private readonly Pipe _pipe;
+    private readonly NodePorts _ports;
     private readonly int _maxChunkBytes;
     private readonly string _name;
 
@@ -30,9 +32,9 @@ internal sealed class StateExport : IDisposable
     private bool _isReading;
     private Task _read = Task.CompletedTask;
 
-    public StateExport(ReplicaActor replica, IEventLoop loop, int maxChunkBytes)
+    public StateExport(ReplicaActor replica, NodePorts ports, int maxChunkBytes)
     {
-        (_loop, _maxChunkBytes, _name) = (loop, maxChunkBytes, replica.Group.ToString());
+        (_pipe, _ports, _maxChunkBytes, _name) = (new Pipe(ports.ExportPipe), ports, maxChunkBytes, replica.Group.ToString());
         try
         {
             _capture = replica.CaptureState();
@@ -55,7 +57,7 @@ internal sealed class StateExport : IDisposable
         if (_capture is { } capture)
         {
             _capture = null;
-            new Thread(() => Serialize(capture)) { IsBackground = true, Name = "backup" }.Start();
+            _ports.StartExport(() => Serialize(capture));
         }
 
         _isReading = true;
@@ -68,7 +70,8 @@ internal sealed class StateExport : IDisposable
         _capture = null;
 
         // The serializing thread gets this exception from its next write.
-        _ = _read.ContinueWith(_ => _pipe.Reader.Complete(new ObjectDisposedException(nameof(StateExport))), TaskScheduler.Default);
+        _ = _read.ContinueWith(
+            _ => _pipe.Reader.Complete(new ObjectDisposedException(nameof(StateExport))), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
     private void Serialize(ReplicatedStateCapture capture)
@@ -92,21 +95,21 @@ internal sealed class StateExport : IDisposable
 
     private async Task AnswerAsync(IOrderAsker asker)
     {
-        using var wait = new CancellationTokenSource(ReadWait);
+        using var wait = new CancellationTokenSource(ReadWait, _ports.Time);
         try
         {
             ReadResult read = await _pipe.Reader.ReadAsync(wait.Token).ConfigureAwait(false);
             byte[] chunk = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, _maxChunkBytes)).ToArray();
             _pipe.Reader.AdvanceTo(read.Buffer.GetPosition(chunk.Length));
-            _loop.Post(new Reply(this, chunk.Length, () => asker.Answer(chunk)));
+            _ports.Loop.Post(new Reply(this, chunk.Length, () => asker.Answer(chunk)));
         }
         catch (OperationCanceledException) when (wait.IsCancellationRequested)
         {
-            _loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Overloaded, "the next chunk is not ready")));
+            _ports.Loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Overloaded, "the next chunk is not ready")));
         }
         catch (Exception fault)
         {
-            _loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Refused, $"{_name} cannot be backed up: {fault.Message}")));
+            _ports.Loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Refused, $"{_name} cannot be backed up: {fault.Message}")));
         }
     }
 

@@ -81,7 +81,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         IEffectCarrier carrier = ports.Effects ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
-        (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options));
+        (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options, ports.RestoreFolderAt));
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
         {

@@ -1,9 +1,11 @@
+using System.IO.Pipelines;
 using System.Security.Cryptography;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
@@ -37,6 +39,14 @@ internal sealed record NodePorts(
 
     /// <summary>Hashes states; null for a thread of the node's own.</summary>
     public IBackgroundWorker? DigestWorker { get; init; }
+
+    /// <summary>Serializes a state for a backup. The work blocks while <see cref="ExportPipe"/> is full.</summary>
+    public Action<Action> StartExport { get; init; } = static work => new Thread(work.Invoke) { IsBackground = true, Name = "backup" }.Start();
+
+    public PipeOptions ExportPipe { get; init; } = StateExport.Buffering;
+
+    /// <summary>Opens <see cref="ClusterSettings.RestoreFrom"/>.</summary>
+    public Func<string, RestoreFolder> RestoreFolderAt { get; init; } = static path => new RestoreFolder(path);
 
     public IResourceMeter Resources { get; init; } = new ResourceMeter();
 
