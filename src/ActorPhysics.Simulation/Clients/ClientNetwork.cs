@@ -24,6 +24,9 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     /// <summary>Whether a share of the requests goes to a random node.</summary>
     public bool Misdirects { get; set; } = true;
 
+    /// <summary>How much later than usual a request arrives; null for never.</summary>
+    public Func<RequestKind, GroupId, TimeSpan>? DelayOf { get; init; }
+
     private bool IsLossy => !IsReliable && !cluster.Network.IsHealed;
 
     /// <summary>In a space without a config group, every node answers for <see cref="ConfigGroup"/> with this.</summary>
@@ -33,7 +36,7 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     public void Ask(SimulatedNode node, in ClientRequest request, Action<ClientReply?> reply)
     {
         (byte[] bytes, bool isStandIn, RequestKind kind) = (ProcessNetwork.Encode(request), request.Group == ConfigGroup && StandInConfig is not null, request.Kind);
-        Carry(TimeSpan.Zero, () =>
+        Carry(DelayOf?.Invoke(kind, request.Group) ?? TimeSpan.Zero, () =>
         {
             if (node.Process is { } process)
             {

@@ -76,6 +76,9 @@ internal sealed class Observatory
 
     /// <summary>If set, this ends the run in place of the monitors, so that a bug runs on until it shows from outside.</summary>
     public Func<bool>? OutsideVerdict { get; set; }
+
+    /// <summary>False for a group whose log does not start empty. Then only the product's own faults are reported.</summary>
+    public bool HasMonitors { get; init; } = true;
     public CoverageMarks Marks { get; } = new();
 
     /// <summary>Where each thing that happens is told, for people; null when nobody reads.</summary>
@@ -234,7 +237,7 @@ internal sealed class Observatory
 
     private void NoteConfigurations(Subject subject, HistoryEvent record)
     {
-        if (record is not EntriesAppended appended)
+        if (!HasMonitors || record is not EntriesAppended appended)
         {
             return;
         }
@@ -254,7 +257,7 @@ internal sealed class Observatory
         _hash.Add((kind << 56) ^ who);
     }
 
-    private Monitor[] MonitorsOf(Subject subject) => subject.IsRolledBack ? [] : _monitors;
+    private Monitor[] MonitorsOf(Subject subject) => subject.IsRolledBack || !HasMonitors ? [] : _monitors;
 
     private void Each(Subject subject, Action<Monitor, Subject> look)
     {

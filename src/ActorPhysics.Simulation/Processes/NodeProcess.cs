@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -21,6 +22,9 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
 {
     private const long Plenty = 1L << 40;
 
+    // A writer that waited for its reader would stop the simulation's only thread.
+    private static readonly PipeOptions UnboundedPipe = new(readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false);
+
     private readonly SeededRandom _random;
     private readonly SimulatedJournal _journal;
 
@@ -43,6 +47,9 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
             NewIdentity = () => NextBits() | 1,
             Pool = pool,
             DigestWorker = pool,
+            StartExport = work => pool.Start(new BlockingJob(work, static _ => { }), Loop),
+            ExportPipe = UnboundedPipe,
+            RestoreFolderAt = _ => cluster.RestoreFolder,
             Resources = this,
             Effects = this,
         };
@@ -125,6 +132,12 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
         SimulatedDisk disk = Node.Disk.Of(replica);
         _journal.Mount(replica, disk);
         return new ReplicaStorage(Node.Version == ProcessVersion.Later ? new LaterJournal(_journal) : _journal, disk.Snapshots, BirthRecorder.HasRun(Core, replica));
+    }
+
+    ReplicaStorage IReplicaFactory.Open(JournalStreamId replica)
+    {
+        ReplicaStorage storage = Open(replica);
+        return storage with { Journal = new BlockingJournal(storage.Journal, Node.Disk.Of(replica), Node.Condition, _random, Node.JournalFailed) };
     }
 
     public void Open(NodeCore node, AttachedReplica replica)

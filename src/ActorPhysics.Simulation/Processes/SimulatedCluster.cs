@@ -6,6 +6,7 @@ using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Processes;
@@ -39,6 +40,9 @@ internal sealed class SimulatedCluster : IDisposable
 
     /// <summary>Receives the effects of commands.</summary>
     public OutsideWorld Outside { get; }
+
+    /// <summary>Empty unless the cluster starts from a backup.</summary>
+    public SimulatedRestoreFolder RestoreFolder { get; } = new();
 
     /// <summary>The result of every command that a replica has answered, whoever asked.</summary>
     public Dictionary<(GroupId Group, LogIndex Index, EntryOrdinal Ordinal), byte[]> Results { get; } = [];

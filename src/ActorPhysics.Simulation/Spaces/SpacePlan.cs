@@ -46,6 +46,9 @@ public sealed record SpacePlan(
     /// <summary>What an operator replaces, in this order. Each new node is one of the world's spares.</summary>
     internal ImmutableArray<Replacement> Replacements { get; init; } = [];
 
+    /// <summary>How many backups an operator begins under faults. Above 0, one more follows the healing, and one is restored. Needs a space that comes from the settings.</summary>
+    internal int Backups { get; init; }
+
     /// <summary>The fault that follows the healing; null for none.</summary>
     internal Outage? Outage { get; init; }
 

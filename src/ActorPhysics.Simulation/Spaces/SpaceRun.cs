@@ -21,6 +21,7 @@ using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Simulation.Spaces.Backups;
 using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Spaces.Transactions;
@@ -96,6 +97,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             Transactions,
             plan.StreamEntities > 0 || plan.HasSecondStreamSpace ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null,
             Replacements,
+            plan.Backups > 0 ? new BackupOperator(this, SeededRandom.For(world.Seed, 75)) : null,
         ];
         Parts = [.. parts.OfType<IWorldPart>()];
     }

@@ -16,6 +16,7 @@ namespace ActorPhysics.Simulation.Spaces;
 internal static class WorldSwarm
 {
     private const ulong Purpose = 70;
+    private const ulong BackupsPurpose = 76;
 
     public static SpacePlan Draw(ulong seed)
     {
@@ -68,6 +69,7 @@ internal static class WorldSwarm
             HasSecondStreamSpace = random.OneIn(3),
             HasReliableClients = random.OneIn(2),
             Replacements = replacements,
+            Backups = DrawBackups(SeededRandom.For(seed, BackupsPurpose)),
             Outage = Outage.Draw(random, options, withChanges: !idles),
         };
         return idles ? plan
@@ -76,6 +78,8 @@ internal static class WorldSwarm
                 ? added with { Transactions = transactions with { Clients = 2, ThinkTime = transactions.ThinkTime + (options.HeartbeatInterval * 2) } }
                 : plan;
     }
+
+    private static int DrawBackups(SeededRandom random) => random.OneIn(3) ? 1 + random.Below(3) : 0;
 
     /// <summary>Quiescence is on, as it is by default, and the limits are loose enough to promise a time.</summary>
     private static LineOptions DrawOptions(SeededRandom random)

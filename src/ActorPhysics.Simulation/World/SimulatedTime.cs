@@ -16,18 +16,17 @@ internal sealed class SimulatedTime(EventQueue events, SimulatedClock wall, Acti
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new OneShotTimer(after, callback, state);
+        var timer = new SimulatedTimer(after, callback, state);
         timer.Change(dueTime, period);
         return timer;
     }
 
-    private sealed class OneShotTimer(Action<TimeSpan, Action> after, TimerCallback callback, object? state) : ITimer
+    private sealed class SimulatedTimer(Action<TimeSpan, Action> after, TimerCallback callback, object? state) : ITimer
     {
         private long _version;
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(period, TimeSpan.Zero);
             long version = ++_version;
             if (dueTime != Timeout.InfiniteTimeSpan)
             {
@@ -35,6 +34,7 @@ internal sealed class SimulatedTime(EventQueue events, SimulatedClock wall, Acti
                 {
                     if (version == _version)
                     {
+                        Change(period > TimeSpan.Zero ? period : Timeout.InfiniteTimeSpan, period);
                         callback(state);
                     }
                 });
