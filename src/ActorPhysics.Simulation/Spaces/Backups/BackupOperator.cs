@@ -5,6 +5,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Requests;
@@ -55,7 +56,8 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
         TakenBackup chosen = troubled.Count == 0 || random.OneIn(8) ? _afterHealing : troubled[random.Below(troubled.Count)];
         using var cluster = new RestoredCluster(run, chosen, random.Fork());
         run.Trace?.Note($"== {chosen} is restored onto {cluster.Nodes} nodes");
-        var reader = new RestoreReader(run);
+        AppendAttempt[] appends = [.. run.Parts.OfType<StreamWorkload>().SelectMany(streams => streams.Attempts)];
+        var reader = new RestoreReader(run, appends.Select(append => append.Stream).Distinct(StringComparer.Ordinal));
         string? stall = cluster.Serve(reader.ReadAndWriteAsync);
         Count("Restored");
         Count("RestoredOntoOtherNodeCount", cluster.Nodes != run.Plan.Nodes);
@@ -63,7 +65,7 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
 
         List<Evidence> evidence = [.. cluster.Evidence.Select(found => found with { Detail = $"after the restore of {chosen}: {found.Detail}" })];
         IEnumerable<(string Invariant, string Detail)> faults = !reader.HasScanned ? reader.Faults
-            : reader.Faults.Concat(new CutJudge(chosen, reader.Values).Judge(run.History.Operations, run.Transactions?.Records ?? []));
+            : reader.Faults.Concat(new CutJudge(chosen, reader.Values).Judge(run.History.Operations, run.Transactions?.Records ?? [], appends));
         evidence.AddRange(faults.Select(fault => new Evidence(Symptom.RecoveredWrong, fault.Invariant, $"in {chosen}, {fault.Detail}", cluster.Now.SinceBeginning)));
         if (stall is not null)
         {

@@ -3,6 +3,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Specifications;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Spaces.Transactions;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
@@ -14,7 +15,7 @@ namespace ActorPhysics.Simulation.Spaces.Backups;
 /// Judges the values of a restored cluster by what clients saw of the old one. Each value, and each transaction's presence or absence, can be true only at
 /// some times. A consistent cut has one instant during the backup at which all of them are.
 /// </summary>
-/// <param name="restored">The values by key. No key is used in two spaces.</param>
+/// <param name="restored">The values by key, and the last sequence numbers by stream. No name is used twice.</param>
 internal sealed class CutJudge(TakenBackup backup, IReadOnlyDictionary<string, string> restored)
 {
     private readonly List<(string Invariant, string Detail)> _faults = [];
@@ -22,7 +23,7 @@ internal sealed class CutJudge(TakenBackup backup, IReadOnlyDictionary<string, s
     private Period[] _instants = [new(backup.Began, backup.Ended)];
 
     /// <returns>What is wrong; empty for a consistent cut.</returns>
-    public IReadOnlyList<(string Invariant, string Detail)> Judge(IReadOnlyList<OperationRecord> operations, IReadOnlyList<TransactionRecord> transactions)
+    public IReadOnlyList<(string Invariant, string Detail)> Judge(IReadOnlyList<OperationRecord> operations, IReadOnlyList<TransactionRecord> transactions, IReadOnlyList<AppendAttempt> appends)
     {
         ILookup<string?, OperationRecord> writes = operations.Where(MayHaveWritten)
             .ToLookup(write => (write.Drawn.Operation as KeyValueSpecification.KeyOperation)?.Key, StringComparer.Ordinal);
@@ -41,7 +42,12 @@ internal sealed class CutJudge(TakenBackup backup, IReadOnlyDictionary<string, s
             JudgeList(key, transactions);
         }
 
-        if (SpaceTransactions.Accounts.Sum(account => long.Parse(restored.GetValueOrDefault(account.Key, "0"), CultureInfo.InvariantCulture)) is not 0 and var sum)
+        foreach (IGrouping<string, AppendAttempt> stream in appends.GroupBy(append => append.Stream, StringComparer.Ordinal))
+        {
+            JudgeStream(stream.Key, [.. stream]);
+        }
+
+        if (SpaceTransactions.Accounts.Sum(account => NumberAt(account.Key)) is not 0 and var sum)
         {
             _faults.Add((InvariantNames.TransactionAtomicity, $"the accounts hold {sum} together, and should hold 0"));
         }
@@ -106,6 +112,17 @@ internal sealed class CutJudge(TakenBackup backup, IReadOnlyDictionary<string, s
             _faults.Add((InvariantNames.TransactionAtomicity, $"'{key}' is '{list}', which nobody wrote"));
         }
     }
+
+    /// <summary>A stream ends where an append ended, until a later one is acknowledged.</summary>
+    private void JudgeStream(string stream, AppendAttempt[] appends)
+    {
+        long last = NumberAt(stream);
+        WorldTime until = appends.Where(append => append.Sequences[^1] > last).Select(append => append.AcknowledgedAt).DefaultIfEmpty(WorldTime.Never).Min();
+        Require($"the stream '{stream}' ends at {last}", last == 0 ? [new(default, until)]
+            : [.. appends.Where(append => !append.IsRefused && append.Sequences[^1] == last).Select(append => new Period(append.Began, until))]);
+    }
+
+    private long NumberAt(string key) => long.Parse(restored.GetValueOrDefault(key, "0"), CultureInfo.InvariantCulture);
 
     private string[] ElementsOf(string list) => restored.GetValueOrDefault(list, "").Split(',');
 

@@ -1,9 +1,12 @@
+using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Client.Streams;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Spaces.Transactions;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Wire.Machines;
@@ -11,12 +14,13 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Simulation.Spaces.Backups;
 
 /// <summary>Reads every shard of a restored cluster through the shipped client, and then replaces each value at the group that owns its key.</summary>
-internal sealed class RestoreReader(SpaceRun run)
+/// <param name="streams">The streams to fence, which tells where they end.</param>
+internal sealed class RestoreReader(SpaceRun run, IEnumerable<string> streams)
 {
     private const string NewValue = "restored";
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The values by key, before the writes.</summary>
+    /// <summary>The values by key and the last sequence numbers by stream, before the writes.</summary>
     public Dictionary<string, string> Values { get; } = new(StringComparer.Ordinal);
 
     public List<(string Invariant, string Detail)> Faults { get; } = [];
@@ -33,6 +37,12 @@ internal sealed class RestoreReader(SpaceRun run)
         foreach (SpaceSettings space in run.Transactions?.Spaces.Prepend(run.SpaceSettings) ?? [run.SpaceSettings])
         {
             await ScanAsync(process, new SpaceClient(process.Client, space.Name), space.Sharding).ConfigureAwait(false);
+        }
+
+        foreach (string stream in streams)
+        {
+            StreamInfo fence = await RepeatAsync(process, () => new StreamClient(process.Client, StreamWorkload.SecondSpace).FenceAsync(stream)).ConfigureAwait(false);
+            Values.Add(stream, fence.LastSequence.ToString(CultureInfo.InvariantCulture));
         }
 
         HasScanned = true;

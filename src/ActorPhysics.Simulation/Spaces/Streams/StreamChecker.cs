@@ -1,6 +1,7 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core;
+using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces.Streams;
 
@@ -10,6 +11,8 @@ internal sealed record AppendAttempt(int Number, string Stream, long? Epoch, lon
 {
     public bool IsStored { get; set; }
     public bool IsRefused { get; set; }
+    public WorldTime Began { get; set; }
+    public WorldTime AcknowledgedAt { get; set; } = WorldTime.Never;
 }
 
 /// <summary>Checks what the clients of streams are told, from their view alone. An append counts as stored once it is acknowledged, or any of it is read.</summary>
@@ -19,6 +22,7 @@ internal sealed class StreamChecker(Action<Symptom, string, string> report)
     private readonly List<AppendAttempt> _stored = [];
     private readonly Dictionary<string, History> _streams = [];
 
+    public IReadOnlyList<AppendAttempt> Attempts => _attempts;
     public int Stored => _stored.Count;
 
     public AppendAttempt Begin(string stream, long? epoch, long[] sequences, string? tag)

@@ -52,6 +52,8 @@ internal sealed class StreamWorkload : IWorldPart
 
     public IEnumerable<KeyValuePair<string, int>> Counts => [new("Append", _checker.Stored), new("FencedAppend", _fenced), new("UncertainAppend", _uncertain), new("Cliff", _cliffs)];
 
+    public IReadOnlyList<AppendAttempt> Attempts => _checker.Attempts;
+
     private string SpaceName => _run.Plan.HasSecondStreamSpace ? SecondSpace : SpaceRun.SpaceName;
 
     private int EntityCount => Math.Max(1, _run.Plan.StreamEntities);
@@ -231,11 +233,11 @@ internal sealed class StreamWorkload : IWorldPart
         AppendAttempt attempt = _checker.Begin(stream, options.Epoch, [.. Enumerable.Range(1, 1 + _random.Below(3)).Select(each => after + each)], _random.OneIn(2) ? Tag : null);
         var template = new NewEvent(BitConverter.GetBytes(attempt.Number)) { Tags = attempt.Tag is null ? null : [attempt.Tag] };
         NewEvent[] events = Array.ConvertAll(attempt.Sequences, sequence => template with { Sequence = options.ExpectedSequence is null ? sequence : 0 });
-        WorldTime began = _run.Events.Now;
+        attempt.Began = _run.Events.Now;
         try
         {
             _checker.Acknowledged(attempt, await streams.AppendAsync(stream, events, options).ConfigureAwait(false));
-            _servedAt = WorldTime.Max(_servedAt, began);
+            (attempt.AcknowledgedAt, _servedAt) = (_run.Events.Now, WorldTime.Max(_servedAt, attempt.Began));
             return attempt.Sequences[^1];
         }
         catch (RequestException failure)
