@@ -97,7 +97,7 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
     {
         GroupConfiguration configuration = leader.Configurations.Newest;
         var order = new HostReplicaOperation(ProposeId(configuration, member), replicas.CharterOf(leader.Group), configuration.Incarnation);
-        var operation = new ReplaceReplicaOperation(order, member.Replica, configuration.HighestReplica, leader.IsFounder(member.Replica));
+        var operation = new ReplaceReplicaOperation(order, member.Replica, configuration.HighestReplica, IsFounder: configuration.Epoch == ConfigEpoch.Founding);
         round.UnderWay++;
         requests.Ask(
             member.Node, leader.Group, RequestKind.ReplaceLostReplica, ProtoEncoding.ToArray<ReplaceReplicaOperation, ReplaceReplicaOperation>(operation),

@@ -237,8 +237,6 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     /// <summary>An encoded <see cref="ReplicaHistory"/>.</summary>
     internal byte[] EncodeHistory(LogIndex entry) => ReplicaHistory.Encode(_engine.Stepper, _engine.Log, entry);
 
-    internal bool IsFounder(ReplicaId replica) => _engine.Stepper.IsFounder(replica);
-
     /// <summary>Whether another replica of the group may take its place on this node.</summary>
     public bool MayBeReplaced => ConsensusRole == LineRole.Retired || NeverBegan;
 

@@ -58,6 +58,8 @@ public sealed class OpenRequests(IEventLoop loop) : ITimerTarget, IRunnable
         }
     }
 
+    internal bool IsWaitingFor(NodeId node) => _underWay.GetValueOrDefault(node) > 0;
+
     public void TimerFired(TimerHandle timer, ulong tag)
     {
         var request = new RequestId(tag);

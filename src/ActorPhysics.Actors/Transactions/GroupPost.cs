@@ -25,6 +25,9 @@ internal sealed class GroupPost(INodeRequests requests, GroupId configGroup, Fun
 
     private readonly SortedDictionary<GroupId, NodeId> _leaders = [];
 
+    // How many answers each node still owes.
+    private readonly SortedDictionary<NodeId, int> _owed = [];
+
     /// <summary>Has the group of a transaction's part carry out a command about it; null when it could not be asked now.</summary>
     public void Ask(PartAnchor anchor, CommandKind kind, byte[] payload, Action<TransactionAnswer?> answer)
     {
@@ -41,8 +44,9 @@ internal sealed class GroupPost(INodeRequests requests, GroupId configGroup, Fun
     {
         private const int MostHops = 32;
 
+        // The last leader comes first, unless it owes an answer: it may have fallen silent, and the others would know its successor.
         private readonly Queue<NodeId> _candidates =
-            new(post._leaders.TryGetValue(group, out NodeId last) ? post.Nodes().Where(node => node != last).Prepend(last) : post.Nodes());
+            new(post.Nodes().OrderBy(node => (post._owed.GetValueOrDefault(node) > 0, node != post._leaders.GetValueOrDefault(group))));
 
         private PeerAnswer? _absence;
         private bool _isHosted;
@@ -60,10 +64,15 @@ internal sealed class GroupPost(INodeRequests requests, GroupId configGroup, Fun
             }
         }
 
-        private void Ask(NodeId node) => post.Requests.Ask(node, group, kind, operation, Patience, told => Heard(node, told));
+        private void Ask(NodeId node)
+        {
+            post._owed[node] = post._owed.GetValueOrDefault(node) + 1;
+            post.Requests.Ask(node, group, kind, operation, Patience, told => Heard(node, told));
+        }
 
         private void Heard(NodeId node, PeerAnswer told)
         {
+            post._owed[node]--;
             switch (told.Outcome)
             {
                 case ResponseOutcome.NoSuchGroup:

@@ -17,7 +17,10 @@ internal sealed record LocalReplica(NodeStatus Node, GroupStatus Group, ReplicaS
     public bool KnowsLeader =>
         Group.LeaderReplica != ReplicaId.None && Status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Learner or ReplicaRole.Witness;
 
-    public bool LacksLeader => NeedsLeader && !KnowsLeader;
+    /// <summary>It was hosted for a change of members that has not begun, or was given up. It serves nobody, so nobody misses its leader.</summary>
+    public bool WaitsToJoin => Group is { LeaderEpoch.Value: 0, Configuration: { } known } && known.Find(Status.Replica) is null;
+
+    public bool LacksLeader => NeedsLeader && !KnowsLeader && !WaitsToJoin;
 
     /// <summary>The replicas of groups with a leader.</summary>
     public static IEnumerable<LocalReplica> AllOf(NodeStatus status) =>

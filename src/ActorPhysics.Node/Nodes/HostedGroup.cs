@@ -46,12 +46,12 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public override ReplicaFitness Fitness =>
         StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
-        : Node.Loop.Now < RejoinsUntil ? ReplicaFitness.Rejoining
+        : Node.Loop.Now < RejoinsUntil && (RetiredBecause is not null || Actor is null or { NeverBegan: true }) ? ReplicaFitness.Rejoining
         : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
-        : IsResident && Actor is not { HasCaughtUp: true } ? ReplicaFitness.CatchingUp
+        : IsResident && Actor is not ({ HasCaughtUp: true } or { NeverBegan: true }) ? ReplicaFitness.CatchingUp
         : ReplicaFitness.Fit;
 
-    /// <summary>How long a lost replica keeps its node unready. It is bounded, because its successor may be placed elsewhere.</summary>
+    /// <summary>How long a lost replica, and then its successor until it joins, keeps its node unready. It is bounded, because the successor may be placed elsewhere.</summary>
     public Core.Time.MonotonicTime? RejoinsUntil { get; set; }
 
     /// <summary>What the replica's actor failed with; null while it runs.</summary>

@@ -78,7 +78,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
-        IEffectCarrier carrier = ports.Effects ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
+        IEffectCarrier carrier = ports.Effects?.Carrier ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
         (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options, ports.RestoreFolderAt));
@@ -154,7 +154,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public StateAudit Audit { get; }
 
     /// <summary>The names to which this node can deliver effects.</summary>
-    public string[] Destinations => [.. _deliverers.SelectMany(each => each.Names).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+    public string[] Destinations => Ports.Effects?.Destinations ?? [.. _deliverers.SelectMany(each => each.Names).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
 
     public WriteTelemetry Writes { get; }
 
@@ -167,6 +167,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public BackupImporter Importer { get; }
 
     public NodeRequests Requests { get; }
+
+    public RelayHandler Relays => field ??= new RelayHandler(this);
 
     public AssignmentClient Assignments { get; }
     public LevelRequests Levels { get; }
@@ -249,7 +251,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     bool IReportRoad.TrySend(NodeId node, string address, byte[] report, TimeSpan patience, Action<PeerAnswer> answer)
     {
-        if (node != Id && !Ports.Network.IsConnected(node))
+        if (node != Id && !Ports.Network.IsConnected(node) && Requests.Detours.ViaOf(node) == default)
         {
             return Ports.Network.TryIntroduce(node, Directory.DialAddressOf(node, address), report, patience, answer);
         }

@@ -109,4 +109,10 @@ internal static partial class NodeLog
 
     [LoggerMessage(1018, LogLevel.Warning, "Node {Node} has not confirmed the forced recovery of group {Group}: {Detail}. Retrying")]
     public static partial void RecoveryNotHeard(ILogger logger, string node, string group, string detail);
+
+    [LoggerMessage(1020, LogLevel.Warning, "{Peer} does not answer over its link, but through {Via}. Requests to it take that detour; replication does not")]
+    public static partial void DetourBegun(ILogger logger, string peer, string via);
+
+    [LoggerMessage(1021, LogLevel.Information, "{Peer} answers over its link again")]
+    public static partial void DetourEnded(ILogger logger, string peer);
 }

@@ -50,8 +50,8 @@ internal sealed record NodePorts(
 
     public IResourceMeter Resources { get; init; } = new ResourceMeter();
 
-    /// <summary>Delivers effects; null for the registered and configured deliverers.</summary>
-    public IEffectCarrier? Effects { get; init; }
+    /// <summary>Takes the place of the registered and configured deliverers, if set.</summary>
+    public (IEffectCarrier Carrier, string[] Destinations)? Effects { get; init; }
 
     /// <summary>Where the node's data lies; null if it is on a database server.</summary>
     public string? DataFolder { get; init; }

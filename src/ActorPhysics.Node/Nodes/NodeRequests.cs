@@ -2,11 +2,12 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>This node's requests to other nodes. Those to itself go straight to its router. Used on the loop.</summary>
+/// <summary>This node's requests to other nodes. Those to itself go straight to its router, and those over a broken link take a detour. Used on the loop.</summary>
 internal sealed class NodeRequests : Requester, INodeRequests
 {
     private readonly NodeCore _core;
@@ -21,21 +22,32 @@ internal sealed class NodeRequests : Requester, INodeRequests
 
     public override NodeId Node => _core.Id;
 
+    public Detours Detours => field ??= new Detours(_core);
+
     public void Ask(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer)
+    {
+        NodeId via = node == Node ? default : Detours.ViaOf(node);
+        if (via == default)
+        {
+            AskDirectly(node, group, kind, operation, patience, answer);
+            return;
+        }
+
+        byte[] request = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(RequestOf(default, group, kind, operation, patience));
+        byte[] relay = ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(new RelayOperation { Origin = Node, Target = node, Request = request });
+        AskDirectly(via, default, RequestKind.Relay, relay, patience, answer);
+    }
+
+    public bool IsWaitingFor(NodeId node) => _open.IsWaitingFor(node);
+
+    public void AskDirectly(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer)
     {
         if (!_open.TryBegin(node, patience, answer, out RequestId id))
         {
             return;
         }
 
-        var request = new ClientRequest
-        {
-            RequestId = id,
-            Group = group,
-            PatienceMs = (uint)Math.Clamp(patience.TotalMilliseconds, 1, uint.MaxValue),
-            Kind = kind,
-            Operation = operation,
-        };
+        ClientRequest request = RequestOf(id, group, kind, operation, patience);
         if (node == Node)
         {
             _core.Router.Accept(this, request);
@@ -54,7 +66,20 @@ internal sealed class NodeRequests : Requester, INodeRequests
     public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default) => OnResponse(Node, response, proof);
 
     /// <summary>A late response is dropped.</summary>
-    public void OnResponse(NodeId from, in ClientResponse response, ReadOnlyMemory<byte> proof) => _open.End(response.RequestId, from, PeerAnswer.Of(response, proof));
+    public void OnResponse(NodeId from, in ClientResponse response, ReadOnlyMemory<byte> proof)
+    {
+        Detours.OnHeard(from);
+        _open.End(response.RequestId, from, PeerAnswer.Of(response, proof));
+    }
 
     public void OnLinkLost(NodeId node, string reason) => _open.Lost(node, $"the connection with {node} was lost: {reason}");
+
+    private static ClientRequest RequestOf(RequestId id, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience) => new()
+    {
+        RequestId = id,
+        Group = group,
+        PatienceMs = (uint)Math.Clamp(patience.TotalMilliseconds, 1, uint.MaxValue),
+        Kind = kind,
+        Operation = operation,
+    };
 }

@@ -84,7 +84,7 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     /// <summary>Starts a loaded replica in place of the group's present one.</summary>
     public void Replace(HostedGroup group)
     {
-        Remove(group.Id);
+        group.RejoinsUntil = Remove(group.Id)?.RejoinsUntil;
         Add(group);
         NodeLog.Hosted(node.Logger, group.Name, group.Replica.ToString());
         group.Start();

@@ -99,7 +99,7 @@ public sealed class ConfigController
                 // Its orders are over; the next move may need the very same ones.
                 _moves.Forget(move.Id);
                 _desk.Orders.Forget(group);
-                if (now is not null && ReferenceEquals(now.Configuration, then.Configuration) && move.Move is not Placement.TransferLeader)
+                if (now is not null && (move.Move is Placement.TransferLeader transfer ? _desk.SightOf(group)?.Leader == transfer.From : ReferenceEquals(now.Configuration, then.Configuration)))
                 {
                     // It was given up: the planner would ask for the same at once.
                     _placement.Rest(group);

@@ -158,7 +158,9 @@ internal sealed class GroupPursuit(ControlDesk desk)
             return;
         }
 
-        if (FounderOn(group, node) is not null)
+        // The node may have lost its disk. After a change of members, a founder that starts anew may know none of those that could show it that. A leader
+        // replaces it under a new id instead.
+        if (FounderOn(group, node) is not null && (group.Configuration.Epoch == ConfigEpoch.Founding || desk.SightOf(group.Group) is null))
         {
             _missing.Add((group.Group, node));
         }

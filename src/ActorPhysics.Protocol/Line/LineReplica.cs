@@ -108,9 +108,6 @@ public sealed partial class LineReplica : IRoleSwitch
 
     internal ClockDriftBound ClockDrift => _state.Options.ClockDrift;
 
-    internal bool IsFounder(ReplicaId replica) =>
-        _state.Metadata?.Founding is { } founding && founding.Epoch == ConfigEpoch.Founding && founding.Find(replica) is not null;
-
     /// <summary>On a leader: the members whose nodes are connected and who have not been heard for an election timeout.</summary>
     internal IEnumerable<ReplicaId> SilentPeers => _role is LeaderRole { IsAsleep: false } leader ? leader.SilentPeers : [];
 

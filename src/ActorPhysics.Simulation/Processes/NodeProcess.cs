@@ -9,6 +9,7 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
@@ -51,7 +52,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
             ExportPipe = UnboundedPipe,
             RestoreFolderAt = _ => cluster.RestoreFolder,
             Resources = this,
-            Effects = this,
+            Effects = (this, [EmittingMachine.Destination]),
         };
         var local = new LocalNode(GroupPlan.ClusterOf(options.Cluster), node.Node, new ProcessRun(NextBits() | 1), "simulated", VersionRange.Supported);
         Core = new NodeCore(options, local, cluster.Run.Machines, new EffectDeliverers(), new EffectDeliverers(), ports);

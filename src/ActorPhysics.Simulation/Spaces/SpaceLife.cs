@@ -23,8 +23,9 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
     private (Symptom Symptom, string What)? UnfinishedPart => run.Parts.Select(part => part.Unfinished).FirstOrDefault(unfinished => unfinished is not null);
 
     /// <summary>What the shipped health check holds against a node.</summary>
-    private string? HealthProblem => run.InService.Select(node => Health.OfNode(node.Process!.Core.Status.Read()))
-        .FirstOrDefault(health => health.Level != HealthLevel.Healthy)?.ToString();
+    private string? HealthProblem => run.InService
+        .Select(node => node.Process is null ? "down" : Health.OfNode(node.Process.Core.Status.Read()) is { Level: not HealthLevel.Healthy } health ? health.ToString() : null)
+        .FirstOrDefault(problem => problem is not null);
 
     public static bool AreServed(SpaceRun run, IReadOnlyList<SimulatedClient> clients, WorldTime since)
     {

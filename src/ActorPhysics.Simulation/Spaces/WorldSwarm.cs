@@ -28,6 +28,7 @@ internal static class WorldSwarm
         TimeSpan start = options.ElectionTimeoutMaximum, phase = random.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5));
         ClientPlan clients = Swarm.DrawClients(random, options);
         ControlPlan control = ControlPlan.Draw(random, phase);
+        var outage = Outage.Draw(random, options, withChanges: !idles);
         var world = new SimulationPlan
         {
             Seed = seed,
@@ -41,7 +42,7 @@ internal static class WorldSwarm
                 Watchers = 0,
                 ThinkTime = idles ? options.QuiesceAfter!.Value * 4 : clients.ThinkTime + options.HeartbeatInterval,
                 AttemptTimeout = options.ElectionTimeoutMaximum,
-                OperationDeadline = Outage.LimitOf(options) + options.ElectionTimeoutMaximum,
+                OperationDeadline = outage.LimitOf(options) + options.ElectionTimeoutMaximum,
             },
             Clocks = Swarm.DrawClocks(random, shape.AllNodes, options.ClockDrift),
             Faults = [.. FaultMix.Draw(random, shape with { Spares = 0 }, options, phase).Where(SpaceFaults.IsKnown).Select(fault => fault with { At = fault.At + start })],
@@ -70,7 +71,7 @@ internal static class WorldSwarm
             HasReliableClients = random.OneIn(2),
             Replacements = replacements,
             Backups = DrawBackups(SeededRandom.For(seed, BackupsPurpose)),
-            Outage = Outage.Draw(random, options, withChanges: !idles),
+            Outage = outage,
         };
         return idles ? plan
             : random.OneIn(6) ? plan with { World = Swarm.WithLevels(plan.World) }

@@ -37,6 +37,7 @@ public enum RequestKind
     WeakWrite = 20,
     WeakWriteQuery = 21,
     ReplaceLostReplica = 24,
+    Relay = 25,
     Backup = 31,
     History = 40,
     Causal = 50,

@@ -51,6 +51,7 @@ public sealed class RequestTableTests
         [RequestKind.WeakWrite] = GroupWriter,
         [RequestKind.WeakWriteQuery] = AnyWriter,
         [RequestKind.ReplaceLostReplica] = Nodes,
+        [RequestKind.Relay] = Nodes,
         [RequestKind.Backup] = ClusterAdmin,
         [RequestKind.History] = GroupReader,
         [RequestKind.Causal] = AnyReader,

@@ -290,13 +290,15 @@ internal sealed partial class LeaderRole : Role
             return;
         }
 
-        if (_inSync?.Contains(target) == false)
+        // A transfer holds writes up until it ends, so none begins that cannot succeed.
+        Stir();
+        string? obstacle = _inSync?.Contains(target) == false ? "is not in the in-sync set" : peer.Connected && peer.IsLive(State.Now, State.PeerTimeout) ? null : "does not answer";
+        if (obstacle is not null)
         {
-            State.Emit(new RefuseRequests([transfer.Request], Refusal.TransferFailed, State.Self, $"{target} is not in the in-sync set"));
+            State.Emit(new RefuseRequests([transfer.Request], Refusal.TransferFailed, State.Self, $"{target} {obstacle}"));
             return;
         }
 
-        Stir();
         _transfer = new LeadershipTransfer(transfer.Request, target, State.Now + State.PeerTimeout);
         _inSync?.Review(always: true);
         _replicator.Feed(peer);

@@ -63,7 +63,7 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
             group.Report(Symptom.CommittedNotDurable, InvariantNames.CommitQuorumDurability, $"{group.Trunk.End} is committed, and {subject} lacks it under {assignment}");
         }
 
-        if (subject.Id == assignment.Primary && (subject.DurablePromise?.Epoch ?? LeaderEpoch.None) < assignment.Epoch)
+        if (subject.Id == assignment.Primary && !subject.IsRolledBack && (subject.DurablePromise?.Epoch ?? LeaderEpoch.None) < assignment.Epoch)
         {
             group.Report(Symptom.PromiseNotDurable, InvariantNames.ElectionSafety, $"{subject.Id} has not durably promised the epoch of {assignment}");
         }

@@ -29,24 +29,28 @@ internal enum OutageKind
 /// One fault that lasts, in a cluster that is otherwise sound. It leaves every group a connected quorum, so no client may wait longer than a few election
 /// timeouts, whatever the operator asks for meanwhile.
 /// </summary>
-/// <param name="After">When it begins. Like the times of the changes, counted from the moment when the cluster is sound.</param>
+/// <param name="After">When it begins, unless it waits for a handoff. Like the times of the changes, counted from when the cluster is sound.</param>
 /// <param name="Choice">Picks the nodes. It favours those that lead.</param>
 internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, ImmutableArray<ControlChange> Changes)
 {
     private const int ElectionTimeoutsAllowed = 6;
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The longest that a client may wait.</summary>
-    public static TimeSpan LimitOf(LineOptions options) => options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed;
+    // A handoff waits this long for a piece from a silent node, before it asks the next.
+    private static readonly TimeSpan HandoffPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
     public static Outage Draw(SeededRandom random, LineOptions options, bool withChanges)
     {
-        TimeSpan after = random.Between(TimeSpan.Zero, options.ElectionTimeoutMaximum);
+        TimeSpan after = random.Between(TimeSpan.Zero, options.ElectionTimeoutMaximum * 2);
         ControlWish[] wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Replace, ControlWish.Transfer, ControlWish.Drain];
         IEnumerable<ControlChange> changes = Enumerable.Range(0, withChanges ? 1 + random.Below(3) : 0)
-            .Select(_ => new ControlChange(random.Between(after / 2, after + options.ElectionTimeoutMaximum), random.Pick(wishes), random.Below(1 << 20)));
+            .Select(_ => new ControlChange(random.Between(TimeSpan.Zero, after + options.ElectionTimeoutMinimum), random.Pick(wishes), random.Below(1 << 20)));
         return new Outage(random.Pick(Enum.GetValues<OutageKind>()), after, random.Below(1 << 20), [.. changes]);
     }
+
+    /// <summary>The longest that a client may wait.</summary>
+    public TimeSpan LimitOf(LineOptions options) =>
+        (options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed) + (Kind == OutageKind.SilentNode && !Changes.IsEmpty ? HandoffPatience : TimeSpan.Zero);
 
     /// <summary>Lets the fault last until every client has been served in it, and no change is young enough to stop one yet.</summary>
     /// <param name="advance">Lets the world go on for a while; false once something has gone wrong.</param>
@@ -54,9 +58,12 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, Immut
     {
         run.Clients.Misdirects = false;
         driver.Plan(Changes, run.Events.Now);
-        if (!advance(After))
+        for (WorldTime due = run.Events.Now + After; run.Events.Now < due && !(Choice % 2 == 0 && driver.HasFrozenKeys);)
         {
-            return;
+            if (!advance(Step / 10))
+            {
+                return;
+            }
         }
 
         (WorldTime since, TimeSpan limit) = (run.Events.Now, LimitOf(run.Plan.World.Options));
@@ -83,16 +90,17 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, Immut
 
     private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest)
     {
-        SimulatedNode[] nodes = [.. run.InService, .. run.Groups.Select(group => run.LeaderOf(group.Founding.Group)?.Node).OfType<SimulatedNode>()];
-        SimulatedNode one = nodes[Choice % nodes.Length];
+        SimulatedNode[] nodes = [.. run.InService, .. run.Living.Select(group => run.LeaderOf(group.Founding.Group)?.Node).OfType<SimulatedNode>()];
+        SimulatedNode one = (Choice / 2 % 2 == 0 ? run.LeaderOf(SpaceRun.ConfigGroup)?.Node : null) ?? nodes[Choice / 4 % nodes.Length];
         SimulatedNode[] others = Array.FindAll(nodes, node => node != one);
-        SimulatedNode other = others[Choice / nodes.Length % others.Length];
+        SimulatedNode other = others[Choice / 256 % others.Length];
         if (Kind == OutageKind.SilentNode)
         {
             one.Pause(longest);
             return ($"{one.Node} is silent", () => run.Faults.Restart(one, TimeSpan.Zero, ProcessVersion.Same));
         }
 
+        (one, other) = Choice / 128 % 2 == 0 ? (one, other) : (other, one);
         var partition = new Partition(default, 1 << one.Index, 1 << other.Index, BothWays: Kind != OutageKind.OneWayLink, longest, Noticed: Kind == OutageKind.BrokenLink);
         IReadOnlyList<(int From, int To)> cut = run.Cluster.Links.Cut(partition);
         return ($"the link from {one.Node} to {other.Node} is down ({Kind})", () => run.Cluster.Links.Mend(cut));

@@ -93,7 +93,7 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
         : Living.FirstOrDefault(group => !IsSound(group, node)) is { } unsound ? $"{unsound.Founding.Group} is not sound: {ConfigurationOf(unsound)}"
         : null;
 
-    /// <summary>Every member runs and has begun, no change is under way, and the others have heard the one on the node.</summary>
+    /// <summary>Every member runs and has begun, no change is under way, and the loss of the one on the node would be noticed.</summary>
     private bool IsSound(SimulatedGroup group, SimulatedNode node)
     {
         GroupConfiguration configuration = ConfigurationOf(group);
@@ -103,7 +103,14 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
         return configuration.Stage == MembershipStage.Settled && members.Length == configuration.Members.Length && members.Length > 2
             && driver.State.Groups.GetValueOrDefault(configuration.Group) is null or { Move: null, Stage: GroupStage.Serving }
             && members.All(member => member.Actor is { NeverBegan: false } actor && !member.Subject.IsHidden && actor.Configurations.Newest.Epoch == configuration.Epoch)
-            && (own is null || (members.Contains(own) ? members.All(member => member == own || member.Subject.HasHeard(own.Subject)) : own.Actor is not { NeverBegan: true }));
+            && (own is null || (members.Contains(own) ? IsRemembered(own, members) : own.Actor is not { NeverBegan: true }));
+    }
+
+    /// <summary>Only a peer that has heard a replica can show it what it lost. One is enough while all can reach each other.</summary>
+    private bool IsRemembered(SimulatedReplica replica, SimulatedReplica[] members)
+    {
+        int peers = members.Count(member => member != replica && member.Subject.HasHeard(replica.Subject));
+        return peers == members.Length - 1 || (peers > 0 && run.Cluster.Network.IsHealed);
     }
 
     private void Replace(Replacement what, SimulatedNode node)
