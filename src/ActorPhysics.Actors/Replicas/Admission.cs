@@ -149,7 +149,10 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         return new Rejection($"keys do not move until all members report the same version of state machine '{engine.State.Definition.Name}'", IsTemporary: true);
     }
 
-    /// <summary>The giver's version arrives with the keys and would stop the members that lack it. The first piece names it.</summary>
+    /// <summary>
+    /// The giver's version arrives with the keys and would stop the members that lack it. The first piece names it. The keys are frozen meanwhile, so a
+    /// minority that cannot be reached is not waited for.
+    /// </summary>
     private Rejection? CheckTakeIn(in CommandView command)
     {
         if (!HandoffCodec.TryDecode(command.Payload, out TakeIn? order, out ReadOnlyMemory<byte> piece) || order.OffsetBytes != 0)
@@ -159,9 +162,10 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
         using var parcel = new MemoryStream(piece.ToArray());
         int needed = ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0;
-        return needed > engine.State.MachineVersion && MembersWithState.Select(VersionOn).Any(version => version < needed && (version != 0 || engine.State.IsVersioned))
-            ? WaitFor(needed)
-            : null;
+        ReplicaId[] lacking = [.. MembersWithState.Where(member => VersionOn(member) is var version && version < needed && (version != 0 || engine.State.IsVersioned)).Select(member => member.Replica)];
+        bool canDoWithout = !lacking.Any(replica => replica == self || _peers.ContainsKey(replica))
+            && IsQuorum([.. engine.Configurations.Newest.Members.Select(member => member.Replica).Except(lacking)]);
+        return needed <= engine.State.MachineVersion || lacking.Length == 0 || canDoWithout ? null : WaitFor(needed);
     }
 
     /// <summary>Release 0.1.0, whose messages report no version, halts on this kind of command.</summary>

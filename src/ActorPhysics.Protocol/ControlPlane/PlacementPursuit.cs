@@ -92,7 +92,9 @@ internal sealed class PlacementPursuit(ControlDesk desk)
             bool rests = _resting.TryGetValue(move.Group, out MonotonicTime until) && desk.Now < until;
             bool isInHandoff = desk.State.HandoffOf(move.Group) is not null;
             GroupRecord group = desk.State.Groups[move.Group];
-            bool isNeededNow = move.Reason is PlacementReason.LostReplica or PlacementReason.MissingReplica or PlacementReason.Drain && !desk.State.HasPromisedCopies(group);
+
+            // The handoff itself may be waiting for the lost member to report its version.
+            bool isNeededNow = move.Reason is PlacementReason.LostReplica || (move.Reason is PlacementReason.MissingReplica or PlacementReason.Drain && !desk.State.HasPromisedCopies(group));
             if (!rests && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving)
             {
                 desk.Propose(new BeginMove(move, ByOperator: false) { DuringHandoff = isInHandoff }, move.Group.Value);

@@ -31,6 +31,7 @@ internal sealed class Subject : IDiskWatcher
     }
 
     public ReplicaId Id { get; }
+    public GroupId Group => _observatory.Configuration.Group;
     public int Index { get; }
     public SimulatedDisk? Disk { get; set; }
 

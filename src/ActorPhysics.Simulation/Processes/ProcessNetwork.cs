@@ -1,3 +1,4 @@
+using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core;
@@ -126,6 +127,11 @@ internal sealed class ProcessNetwork(NodeProcess process) : INodeNetwork
 
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {
+            if (response.Outcome != ResponseOutcome.Ok)
+            {
+                self.Cluster.Trace?.Note($"{self.Node} answers {Node}: {response.Outcome} {Encoding.UTF8.GetString(response.Detail)}");
+            }
+
             if (peer.IsAlive)
             {
                 var reply = ClientReply.Of(response, proof);

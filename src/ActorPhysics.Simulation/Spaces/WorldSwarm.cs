@@ -28,7 +28,8 @@ internal static class WorldSwarm
         TimeSpan start = options.ElectionTimeoutMaximum, phase = random.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5));
         ClientPlan clients = Swarm.DrawClients(random, options);
         ControlPlan control = ControlPlan.Draw(random, phase);
-        var outage = Outage.Draw(random, options, withChanges: !idles);
+        int minInSync = random.OneIn(4) ? 1 + random.Below(2) : 0;
+        var outage = Outage.Draw(random, options, withChanges: !idles, isAssigned: minInSync > 0);
         var world = new SimulationPlan
         {
             Seed = seed,
@@ -42,7 +43,7 @@ internal static class WorldSwarm
                 Watchers = 0,
                 ThinkTime = idles ? options.QuiesceAfter!.Value * 4 : clients.ThinkTime + options.HeartbeatInterval,
                 AttemptTimeout = options.ElectionTimeoutMaximum,
-                OperationDeadline = outage.LimitOf(options) + options.ElectionTimeoutMaximum,
+                OperationDeadline = outage.Limit + options.ElectionTimeoutMaximum,
             },
             Clocks = Swarm.DrawClocks(random, shape.AllNodes, options.ClockDrift),
             Faults = [.. FaultMix.Draw(random, shape with { Spares = 0 }, options, phase).Where(SpaceFaults.IsKnown).Select(fault => fault with { At = fault.At + start })],
@@ -66,7 +67,7 @@ internal static class WorldSwarm
                 Changes = [.. control.Changes.Select(change => change with { At = change.At + start })],
             })
         {
-            MinInSync = random.OneIn(4) ? 1 + random.Below(2) : 0,
+            MinInSync = minInSync,
             HasSecondStreamSpace = random.OneIn(3),
             HasReliableClients = random.OneIn(2),
             Replacements = replacements,

@@ -12,7 +12,7 @@ internal sealed class TextTrace(TextWriter output) : ITraceWriter
 
     public void Note(string text) => output.WriteLine($"{Now()} {text}");
 
-    public void Happened(Subject at, string text) => Note($"{at.Id} {text}");
+    public void Happened(Subject at, string text) => Note($"{NameOf(at)} {text}");
 
     public void Struck(Fault fault) => Note($"** {fault}");
 
@@ -22,8 +22,11 @@ internal sealed class TextTrace(TextWriter output) : ITraceWriter
     }
 
     public void Sent(Subject from, LineMessage message) =>
-        output.WriteLine($"{Now()} {from.Id} → {message.Envelope.To}  {MessageText.Of(message)}");
+        output.WriteLine($"{Now()} {NameOf(from)} → {message.Envelope.To}  {MessageText.Of(message)}");
 
     public void Delivered(Subject to, LineMessage message) =>
-        output.WriteLine($"{Now()} {to.Id} ← {message.Envelope.From}  {MessageText.Of(message)}");
+        output.WriteLine($"{Now()} {NameOf(to)} ← {message.Envelope.From}  {MessageText.Of(message)}");
+
+    /// <summary>Replica ids repeat from group to group.</summary>
+    private static string NameOf(Subject subject) => subject.Group == GroupShape.Group ? $"{subject.Id}" : $"{subject.Group}/{subject.Id}";
 }

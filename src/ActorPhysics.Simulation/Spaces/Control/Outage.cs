@@ -31,26 +31,25 @@ internal enum OutageKind
 /// </summary>
 /// <param name="After">When it begins, unless it waits for a handoff. Like the times of the changes, counted from when the cluster is sound.</param>
 /// <param name="Choice">Picks the nodes. It favours those that lead.</param>
-internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, ImmutableArray<ControlChange> Changes)
+/// <param name="Limit">The longest that a client may wait.</param>
+internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeSpan Limit, ImmutableArray<ControlChange> Changes)
 {
     private const int ElectionTimeoutsAllowed = 6;
 
-    // A handoff waits this long for a piece from a silent node, before it asks the next.
-    private static readonly TimeSpan HandoffPatience = TimeSpan.FromSeconds(5);
+    // A handoff, or a primary that needs the config group, waits up to this long for a silent node before it asks the next.
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
-    public static Outage Draw(SeededRandom random, LineOptions options, bool withChanges)
+    public static Outage Draw(SeededRandom random, LineOptions options, bool withChanges, bool isAssigned)
     {
         TimeSpan after = random.Between(TimeSpan.Zero, options.ElectionTimeoutMaximum * 2);
         ControlWish[] wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Replace, ControlWish.Transfer, ControlWish.Drain];
         IEnumerable<ControlChange> changes = Enumerable.Range(0, withChanges ? 1 + random.Below(3) : 0)
             .Select(_ => new ControlChange(random.Between(TimeSpan.Zero, after + options.ElectionTimeoutMinimum), random.Pick(wishes), random.Below(1 << 20)));
-        return new Outage(random.Pick(Enum.GetValues<OutageKind>()), after, random.Below(1 << 20), [.. changes]);
+        OutageKind kind = random.Pick(Enum.GetValues<OutageKind>());
+        TimeSpan limit = (options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed) + (kind == OutageKind.SilentNode && (withChanges || isAssigned) ? RequestTimeout : TimeSpan.Zero);
+        return new Outage(kind, after, random.Below(1 << 20), limit, [.. changes]);
     }
-
-    /// <summary>The longest that a client may wait.</summary>
-    public TimeSpan LimitOf(LineOptions options) =>
-        (options.ElectionTimeoutMaximum * ElectionTimeoutsAllowed) + (Kind == OutageKind.SilentNode && !Changes.IsEmpty ? HandoffPatience : TimeSpan.Zero);
 
     /// <summary>Lets the fault last until every client has been served in it, and no change is young enough to stop one yet.</summary>
     /// <param name="advance">Lets the world go on for a while; false once something has gone wrong.</param>
@@ -66,16 +65,16 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, Immut
             }
         }
 
-        (WorldTime since, TimeSpan limit) = (run.Events.Now, LimitOf(run.Plan.World.Options));
-        WorldTime earliestEnd = since + (run.Plan.World.Options.ElectionTimeoutMaximum * 2), latestEnd = since + (limit * 2);
+        WorldTime since = run.Events.Now;
+        WorldTime earliestEnd = since + (run.Plan.World.Options.ElectionTimeoutMaximum * 2), latestEnd = since + (Limit * 2);
         (string fault, Action mend) = Begin(run, latestEnd - since);
         run.Trace?.Note($"== {fault}");
         while (advance(Step) && run.Events.Now < latestEnd)
         {
             OperationRecord[] waiting = [.. clients.Select(client => client.Current).OfType<OperationRecord>()];
-            if (Array.Find(waiting, operation => run.Events.Now - WorldTime.Max(operation.Invoked, since) > limit) is { } late)
+            if (Array.Find(waiting, operation => run.Events.Now - WorldTime.Max(operation.Invoked, since) > Limit) is { } late)
             {
-                run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault}, and {late} has waited for {limit.TotalSeconds:0.0} s; under way: {driver.Describe()}");
+                run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault}, and {late} has waited for {Limit.TotalSeconds:0.0} s; under way: {driver.Describe()}");
             }
 
             if (run.Events.Now >= earliestEnd && !driver.HasFrozenKeys && SpaceLife.AreServed(run, clients, since) && waiting.All(operation => operation.Invoked >= earliestEnd))
