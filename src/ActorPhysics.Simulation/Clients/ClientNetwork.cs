@@ -24,8 +24,8 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     /// <summary>Whether a share of the requests goes to a random node.</summary>
     public bool Misdirects { get; set; } = true;
 
-    /// <summary>How much later than usual a request arrives; null for never.</summary>
-    public Func<RequestKind, GroupId, TimeSpan>? DelayOf { get; init; }
+    /// <summary>How much later than usual a request arrives, by its kind and operation; null for never.</summary>
+    public Func<RequestKind, ReadOnlySpan<byte>, TimeSpan>? DelayOf { get; init; }
 
     private bool IsLossy => !IsReliable && !cluster.Network.IsHealed;
 
@@ -36,7 +36,7 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
     public void Ask(SimulatedNode node, in ClientRequest request, Action<ClientReply?> reply)
     {
         (byte[] bytes, bool isStandIn, RequestKind kind) = (ProcessNetwork.Encode(request), request.Group == ConfigGroup && StandInConfig is not null, request.Kind);
-        Carry(DelayOf?.Invoke(kind, request.Group) ?? TimeSpan.Zero, () =>
+        Carry(DelayOf?.Invoke(kind, request.Operation) ?? TimeSpan.Zero, () =>
         {
             if (node.Process is { } process)
             {

@@ -2,12 +2,12 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Core;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Spaces.Backups;
@@ -19,24 +19,27 @@ namespace ActorPhysics.Simulation.Spaces.Backups;
 internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorldPart
 {
     // Longer than a node's first pause, so that captures go stale.
-    private static readonly TimeSpan MaxStepDelay = TimeSpan.FromSeconds(2);
+    private const int MaxDelayMs = 2000;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
     private readonly List<TakenBackup> _taken = [];
+    private readonly List<BackupLoad> _loads = [];
     private TakenBackup? _afterHealing;
     private string _trouble = "the first attempt has not ended";
 
     public IEnumerable<KeyValuePair<string, int>> Counts => _counts;
 
-    public (Symptom Symptom, string What)? Unfinished => _afterHealing is null ? (Symptom.Unanswered, $"no backup has succeeded: {_trouble}") : null;
+    public (Symptom Symptom, string What)? Unfinished => _afterHealing is null ? (Symptom.Unanswered, $"no backup has succeeded: {_trouble}")
+        : _loads.Find(load => load.Current is not null) is { } waiting ? (Symptom.Unanswered, $"{waiting.Current} waits")
+        : null;
 
     public void Start()
     {
         TimeSpan phase = run.Plan.World.FaultPhase;
         for (int left = run.Plan.Backups; left > 0; left--)
         {
-            run.After(random.Between(phase / 3, phase), TakeOnce);
+            run.After(random.Between(phase / 3, phase), () => TakeOnce(isDelayed: !random.OneIn(4)));
         }
 
         run.After(phase + RetryPause, Insist);
@@ -52,8 +55,8 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
             return new Judgement([]);
         }
 
-        List<TakenBackup> troubled = _taken.FindAll(backup => backup != _afterHealing);
-        TakenBackup chosen = troubled.Count == 0 || random.OneIn(8) ? _afterHealing : troubled[random.Below(troubled.Count)];
+        // The longest one has met the most.
+        TakenBackup chosen = random.OneIn(2) ? _taken.MaxBy(backup => backup.Ended - backup.Began)! : _taken[random.Below(_taken.Count)];
         using var cluster = new RestoredCluster(run, chosen, random.Fork());
         run.Trace?.Note($"== {chosen} is restored onto {cluster.Nodes} nodes");
         AppendAttempt[] appends = [.. run.Parts.OfType<StreamWorkload>().SelectMany(streams => streams.Attempts)];
@@ -77,19 +80,23 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
 
     private void Count(string what, bool hasHappened = true) => _counts[what] = _counts.GetValueOrDefault(what) + (hasHappened ? 1 : 0);
 
-    private ClientProcess NewProcess() => new(
+    private ClientProcess NewProcess(bool isDelayed) => new(
         "the backup operator",
-        new ClientNetwork(run.Cluster, random) { ConfigGroup = SpaceRun.ConfigGroup, IsReliable = true, DelayOf = DelayOf },
+        new ClientNetwork(run.Cluster, random) { ConfigGroup = SpaceRun.ConfigGroup, IsReliable = true, DelayOf = isDelayed ? DelayOf : null },
         run.Plan.World.Clients with { MisdirectedPercent = 0 },
         random.Fork());
 
-    /// <summary>Spreads the steps of a cut over time. Reads of a state name their group, and are not delayed.</summary>
-    private TimeSpan DelayOf(RequestKind kind, GroupId group) =>
-        kind == RequestKind.Backup && group == default && !run.Cluster.Network.IsHealed && random.OneIn(8) ? random.Between(TimeSpan.Zero, MaxStepDelay) : TimeSpan.Zero;
-
-    private void TakeOnce()
+    /// <summary>Spreads the nodes' captures and confirmations over time.</summary>
+    private TimeSpan DelayOf(RequestKind kind, ReadOnlySpan<byte> operation) => (kind == RequestKind.Backup ? BackupRequest.Decode(operation) : null) switch
     {
-        ClientProcess process = NewProcess();
+        { Step: BackupStep.Capture, PauseMs: < MaxDelayMs } when random.OneIn(3) => TimeSpan.FromMilliseconds(random.Below(MaxDelayMs)),
+        { Step: BackupStep.Confirm } when random.OneIn(16) => TimeSpan.FromMilliseconds(random.Below(MaxDelayMs)),
+        _ => TimeSpan.Zero,
+    };
+
+    private void TakeOnce(bool isDelayed)
+    {
+        ClientProcess process = NewProcess(isDelayed);
         process.Watch(TakeAsync(process));
         if (random.OneIn(6))
         {
@@ -103,7 +110,7 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
 
     private void Insist()
     {
-        ClientProcess process = NewProcess();
+        ClientProcess process = NewProcess(isDelayed: false);
         process.Watch(TryAsync());
 
         async Task TryAsync()
@@ -116,7 +123,7 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
             else if (random.OneIn(2))
             {
                 // The lasting fault begins about then.
-                run.After(random.Between(TimeSpan.Zero, run.Plan.World.Options.ElectionTimeoutMaximum * 2), TakeOnce);
+                run.After(random.Between(TimeSpan.Zero, run.Plan.World.Options.ElectionTimeoutMaximum * 2), () => TakeOnce(isDelayed: false));
             }
         }
     }
@@ -127,6 +134,11 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
         WorldTime began = run.Events.Now;
         using var file = new MemoryStream();
         run.Trace?.Note("-- a backup begins");
+        if (!random.OneIn(4))
+        {
+            _loads.Add(new BackupLoad(run, _loads.Count, process, random.Fork()));
+        }
+
         try
         {
             await new BackupClient(process.Client).WriteAsync(file).ConfigureAwait(false);
