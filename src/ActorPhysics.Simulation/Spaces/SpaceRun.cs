@@ -97,7 +97,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             Transactions,
             plan.StreamEntities > 0 || plan.HasSecondStreamSpace ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null,
             Replacements,
-            plan.Backups > 0 ? new BackupOperator(this, SeededRandom.For(world.Seed, 75)) : null,
+            plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
         ];
         Parts = [.. parts.OfType<IWorldPart>()];
     }

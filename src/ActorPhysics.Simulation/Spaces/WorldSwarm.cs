@@ -81,7 +81,7 @@ internal static class WorldSwarm
                 : plan;
     }
 
-    private static int DrawBackups(SeededRandom random) => random.OneIn(3) ? 1 + random.Below(3) : 0;
+    private static int DrawBackups(SeededRandom random) => random.OneIn(3) ? 1 + random.Below(2) : 0;
 
     /// <summary>Quiescence is on, as it is by default, and the limits are loose enough to promise a time.</summary>
     private static LineOptions DrawOptions(SeededRandom random)

@@ -4,6 +4,7 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
@@ -16,7 +17,7 @@ namespace ActorPhysics.Simulation.Spaces.Backups;
 /// Takes backups through the shipped client. Those under faults may fail, and their clients may die; after the healing one must succeed. When the run is
 /// over, it restores one of them and judges the result.
 /// </summary>
-internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorldPart
+internal sealed class BackupOperator(SpaceRun run, ConfigDriver driver, SeededRandom random) : IWorldPart
 {
     // Longer than a node's first pause, so that captures go stale.
     private const int MaxDelayMs = 2000;
@@ -39,7 +40,13 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
         TimeSpan phase = run.Plan.World.FaultPhase;
         for (int left = run.Plan.Backups; left > 0; left--)
         {
-            run.After(random.Between(phase / 3, phase), () => TakeOnce(isDelayed: !random.OneIn(4)));
+            TimeSpan at = random.Between(phase / 2, phase);
+            run.After(at, () => TakeOnce(isDelayed: !random.OneIn(4)));
+            if (random.OneIn(2))
+            {
+                // A handoff that is under way at the cut.
+                driver.Plan([new ControlChange(at - random.Between(TimeSpan.Zero, phase / 8), random.OneIn(3) ? ControlWish.Merge : ControlWish.Split, random.Below(1 << 20))], run.Events.Now);
+            }
         }
 
         run.After(phase + RetryPause, Insist);
@@ -55,8 +62,7 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
             return new Judgement([]);
         }
 
-        // The longest one has met the most.
-        TakenBackup chosen = random.OneIn(2) ? _taken.MaxBy(backup => backup.Ended - backup.Began)! : _taken[random.Below(_taken.Count)];
+        TakenBackup chosen = random.OneIn(2) ? _taken[random.Below(_taken.Count)] : _taken.MaxBy(WritesDuring)!;
         using var cluster = new RestoredCluster(run, chosen, random.Fork());
         run.Trace?.Note($"== {chosen} is restored onto {cluster.Nodes} nodes");
         AppendAttempt[] appends = [.. run.Parts.OfType<StreamWorkload>().SelectMany(streams => streams.Attempts)];
@@ -78,6 +84,9 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
         return new Judgement(evidence);
     }
 
+    private int WritesDuring(TakenBackup backup) =>
+        run.History.Operations.Count(operation => operation is { Drawn.IsQuery: false, Outcome: OperationOutcome.Ok } && operation.Invoked > backup.Began && operation.Completed < backup.Ended);
+
     private void Count(string what, bool hasHappened = true) => _counts[what] = _counts.GetValueOrDefault(what) + (hasHappened ? 1 : 0);
 
     private ClientProcess NewProcess(bool isDelayed) => new(
@@ -86,11 +95,12 @@ internal sealed class BackupOperator(SpaceRun run, SeededRandom random) : IWorld
         run.Plan.World.Clients with { MisdirectedPercent = 0 },
         random.Fork());
 
-    /// <summary>Spreads the nodes' captures and confirmations over time.</summary>
+    /// <summary>Spreads the nodes' captures, confirmations and reads over time.</summary>
     private TimeSpan DelayOf(RequestKind kind, ReadOnlySpan<byte> operation) => (kind == RequestKind.Backup ? BackupRequest.Decode(operation) : null) switch
     {
-        { Step: BackupStep.Capture, PauseMs: < MaxDelayMs } when random.OneIn(3) => TimeSpan.FromMilliseconds(random.Below(MaxDelayMs)),
+        { Step: BackupStep.Capture, PauseMs: < MaxDelayMs } when random.OneIn(3) => TimeSpan.FromMilliseconds(random.Between(MaxDelayMs / 2, MaxDelayMs)),
         { Step: BackupStep.Confirm } when random.OneIn(16) => TimeSpan.FromMilliseconds(random.Below(MaxDelayMs)),
+        { Step: BackupStep.Read, OffsetBytes: 0 } when random.OneIn(3) => TimeSpan.FromMilliseconds(random.Below(MaxDelayMs / 8)),
         _ => TimeSpan.Zero,
     };
 
