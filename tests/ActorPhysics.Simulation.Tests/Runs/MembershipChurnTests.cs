@@ -47,7 +47,7 @@ public sealed class MembershipChurnTests
         Assert.True(result.IsClean, result.Diagnosis?.ToString());
         Assert.Equal(9, result.History.Trunk.OfType<Protocol.Line.Log.ConfigurationEntry>().Count());
         Assert.Equal<ulong>(
-            [4, 5, 6], result.History.Trunk.OfType<Protocol.Line.Log.ConfigurationEntry>().Last().Configuration.Members.Select(member => member.Replica.Value));
+            [4, 5, 6], result.History.Trunk.OfType<Protocol.Line.Log.ConfigurationEntry>().Last().Configuration.Members.Select(member => member.Node.Value));
     }
 
     [Fact]
