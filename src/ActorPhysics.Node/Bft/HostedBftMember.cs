@@ -53,6 +53,9 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
 
     public BftOptions Options { get; }
 
+    /// <summary>Set by the host, to hear of each block that the member has applied.</summary>
+    public Action<CommittedBlock>? OnApplied { get; set; }
+
     /// <summary>Null while it recovers, and after its end.</summary>
     public BftDriver? Driver => StoppedBecause is null ? (BftDriver?)LastDriver : null;
 
@@ -96,6 +99,7 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
     public void Applied(CommittedBlock entry, int commands)
     {
         Node.Metrics.Applied(Name, entries: 1, commands);
+        OnApplied?.Invoke(entry);
         if (Driver is { Executor.State.Outbox.Pending.IsEmpty: false })
         {
             Warn($"the machine has emitted effects, and {BftRefusals.Effects}");

@@ -117,7 +117,7 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : Atta
     {
         var history = new CausalHistory(new CrdtStore(Node.Machines.Crdts));
         CausalStorage storage = Read(journal, snapshots, history);
-        var options = new CausalOptions { MaxDeltaBytes = Node.Options.Limits.MaxCommandBytes };
+        CausalOptions options = Node.Ports.CausalBounds with { MaxDeltaBytes = Node.Options.Limits.MaxCommandBytes };
         options = options with
         {
             BatchBytes = Math.Min(options.BatchBytes, options.MaxDeltaBytes),

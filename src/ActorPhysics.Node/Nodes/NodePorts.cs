@@ -11,6 +11,7 @@ using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
 
@@ -67,6 +68,9 @@ internal sealed record NodePorts(
 
     /// <summary>This node's keys in a group that signs its votes. Throws <see cref="ArgumentException"/> if they cannot be used.</summary>
     public Func<NodeOptions, GroupSettings, MemberKeys> Keys { get; init; } = MemberKeys.Load;
+
+    /// <summary>The bounds of causal replicas that no setting changes. The simulator lowers them, so that small runs reach them.</summary>
+    public CausalOptions CausalBounds { get; init; } = new();
 
     /// <summary>Reads <see cref="NodeStatus.ClusterSplit"/>; null without Akka.Cluster.</summary>
     public Func<string>? ClusterSplit { get; init; }

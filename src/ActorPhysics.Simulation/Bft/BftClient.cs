@@ -63,14 +63,14 @@ internal sealed class BftClient(BftRun run, int number)
         run.After(RetryAfter, () => Attempt(call, operation));
         foreach (BftSite site in run.Sites.Where(_ => run.Network.IsHealed || !run.Random.OneIn(10)))
         {
-            run.After(run.Network.DrawLatency(), () => site.Process?.Submit(request, reply => run.After(run.Network.DrawLatency(), () =>
+            run.Submit(site, request, reply =>
             {
                 if (_call == call && tally.Add(reply) is { } agreed)
                 {
                     _group = tally.Group;
                     Complete(call, agreed);
                 }
-            })));
+            });
         }
     }
 

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
@@ -15,28 +16,28 @@ namespace ActorPhysics.Simulation.Bft;
 
 /// <summary>Holds the honest members to the safety argument. It counts votes from their disks, and trusts none of the product's checks.</summary>
 /// <param name="faulty">These members are taken to have signed everything.</param>
-internal sealed class BftJudge(BftRun run, int faulty)
+internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, EventQueue events, Action<Symptom, string> report)
 {
+    public const string Invariant = "ByzantineGroup";
     public const string Key = "n";
     private const int MaxSlots = 32;
 
-    private readonly Monitors.QuorumArithmetic _quorums = new(run.Group.Quorums);
+    private readonly Monitors.QuorumArithmetic _quorums = new(founding.Quorums);
     private readonly List<(Digest Block, long Counter)> _trunk = [];
     private readonly Dictionary<Statement, MemberSet> _durable = [];
     private readonly Dictionary<(NodeId Member, Statement Place), Digest> _votes = [];
     private readonly Dictionary<ulong, Statement> _committable = [];
+    private readonly SimulatedClock _clock = new(events, TimeSpan.Zero, partsPerMillion: 0);
     private TraceHash _hash;
     private string? _voteAfterLoss;
 
     public static byte[] Query { get; } = KvQueries.Get(Key);
 
-    public List<Evidence> Evidence { get; } = [];
-
     /// <summary>Every request that a client has signed.</summary>
     public Dictionary<Digest, BftCall> Calls { get; } = [];
 
     /// <summary>With the committed key changes.</summary>
-    public BftGroup Group { get; private set; } = run.Group;
+    public BftGroup Group { get; private set; } = founding;
 
     public long Counter { get; private set; }
 
@@ -45,6 +46,9 @@ internal sealed class BftJudge(BftRun run, int faulty)
     public int Messages { get; private set; }
 
     public ulong Hash => _hash.Value;
+
+    /// <summary>The true time.</summary>
+    public LogTime WallTime => _clock.WallTime;
 
     public static long CounterIn(ReadOnlySpan<byte> result) =>
         KvResult.Read(result)?.Value is { } value && long.TryParse(value.Span, CultureInfo.InvariantCulture, out long counter) ? counter : 0;
@@ -56,12 +60,12 @@ internal sealed class BftJudge(BftRun run, int faulty)
         return CounterIn(answer.WrittenSpan);
     }
 
-    public void Report(Symptom symptom, string detail) => Evidence.Add(new Evidence(symptom, "ByzantineGroup", detail, run.Events.Now.SinceBeginning));
+    public void Report(Symptom symptom, string detail) => report(symptom, detail);
 
     /// <summary>A vote after a loss is reported last, so that the run shows the fork that it leads to.</summary>
     public void Conclude()
     {
-        if (Evidence.Count == 0 && _voteAfterLoss is not null)
+        if (_voteAfterLoss is not null)
         {
             Report(Symptom.PromiseForgotten, _voteAfterLoss);
         }
@@ -91,7 +95,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
                 case BftRecord.ViewStarted started:
                     CheckStart(site, started.Start);
                     break;
-                case BftRecord.Equivocated { Proof.First.Author: var accused } when run.Sites[accused.Value - 1] is { IsFaulty: false, HasForgotten: false, FormerKey: null }:
+                case BftRecord.Equivocated { Proof.First.Author: var accused } when sites[accused.Value - 1] is { IsFaulty: false, HasForgotten: false, FormerKey: null }:
                     Report(Symptom.TwoVotesInOneEpoch, $"{site.Node} accuses the honest {accused}");
                     break;
                 default:
@@ -105,7 +109,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
     public void Sent(BftSite site, BftMessage message, int bytes)
     {
         Messages++;
-        _hash.Add(run.Events.Now.Microseconds + bytes);
+        _hash.Add(events.Now.Microseconds + bytes);
         Vote? own = site.IsFaulty ? null : message switch
         {
             BftMessage.Proposal proposal => proposal.Vote,
@@ -176,13 +180,13 @@ internal sealed class BftJudge(BftRun run, int faulty)
     }
 
     private bool HasQuorum(Statement statement) =>
-        _quorums.IsCommitQuorum(run.Sites.Where(site => site.IsFaulty).Aggregate(_durable.GetValueOrDefault(statement), (set, site) => set.With((int)site.Node.Value - 1)));
+        _quorums.IsCommitQuorum(sites.Where(site => site.IsFaulty).Aggregate(_durable.GetValueOrDefault(statement), (set, site) => set.With((int)site.Node.Value - 1)));
 
     /// <summary>A view inherits the reported lock with the highest index, and of those the one from the latest view.</summary>
     private void CheckStart(BftSite site, BftMessage.NewView start)
     {
         Statement floor = start.Floor;
-        if (Array.Find(start.Reports, report => report.Lock.Index > floor.Index || (report.Lock.Index == floor.Index && report.Lock.View > floor.View)) is { } higher)
+        if (Array.Find(start.Reports, each => each.Lock.Index > floor.Index || (each.Lock.Index == floor.Index && each.Lock.View > floor.View)) is { } higher)
         {
             Report(Symptom.LeaderWithoutTrunk, $"{site.Node} started view {start.View} from {floor}, although {higher.Vote.Author} reported {higher.Lock}");
         }
@@ -218,7 +222,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
         }
 
         // With too many faulty members the run goes on until real harm shows.
-        if (vote.Kind == StatementKind.Commit && faulty <= run.Group.Faults && HasQuorum(vote))
+        if (vote.Kind == StatementKind.Commit && faulty <= Group.Faults && HasQuorum(vote))
         {
             _committable.TryAdd(vote.Index, vote);
         }
@@ -226,7 +230,7 @@ internal sealed class BftJudge(BftRun run, int faulty)
 
     private void Extend(Block block)
     {
-        if (block.Time.MillisecondsSince(run.WallTime) > BftOptions.MaxClockSkewMs + BftRun.ClockSpread.TotalMilliseconds)
+        if (block.Time.MillisecondsSince(WallTime) > BftOptions.MaxClockSkewMs + BftRun.ClockSpread.TotalMilliseconds)
         {
             Report(Symptom.WrongResult, $"block {block.Index} gave the machine a time far in the future");
         }

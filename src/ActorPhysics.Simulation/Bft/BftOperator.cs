@@ -18,23 +18,18 @@ internal sealed class BftOperator(BftRun run, BftSite site)
 
     private BftGroup Group => run.Judge.Group;
 
-    public void Wipe() => Lose(() => site.Disk.CopyFrom(EmptyDisk()));
+    public void Wipe() => Lose(() => site.Machine.Restore(EmptyDisk()));
 
-    public void LoseJournal() => Lose(() =>
-    {
-        SimulatedDisk left = EmptyDisk();
-        left.Snapshots.CopyFrom(site.Disk.Snapshots);
-        site.Disk.CopyFrom(left);
-    });
+    public void LoseJournal() => Lose(site.Disk.LoseJournal);
 
     public void DamageJournal() => Lose(() => site.Disk.Damage(run.Random, misdirected: false, alsoGuarded: false));
 
     /// <summary>Only a peer that saw the later votes can tell, so this is for a member that counts among the f.</summary>
     public void RestoreOldCopy()
     {
-        SimulatedDisk copy = EmptyDisk();
-        run.Restart(site, () => copy.CopyFrom(site.Disk));
-        run.After(run.Random.Exponential(RetryAfter), () => Lose(() => site.Disk.CopyFrom(copy)));
+        NodeDisk copy = EmptyDisk();
+        run.Restart(site, () => copy.CopyFrom(site.Machine.Disk));
+        run.After(run.Random.Exponential(RetryAfter), () => Lose(() => site.Machine.Restore(copy)));
     }
 
     public void ReplaceKey()
@@ -50,7 +45,7 @@ internal sealed class BftOperator(BftRun run, BftSite site)
         }
     }
 
-    private SimulatedDisk EmptyDisk() => new(site.Condition, watcher: null);
+    private NodeDisk EmptyDisk() => new(site.Machine.Condition);
 
     private void Lose(Action lose)
     {
@@ -79,7 +74,7 @@ internal sealed class BftOperator(BftRun run, BftSite site)
 
         SignedRequest request = change.ToRequest(run.WallTime);
         run.Judge.Calls[request.Digest] = new BftCall(client: -1, isIncrement: false, floor: 0);
-        Array.ForEach(run.Sites, member => member.Process?.Submit(request, static _ => { }));
+        Array.ForEach(run.Sites, member => run.Submit(member, request, static _ => { }));
         run.After(RetryAfter, () => Submit(change));
     }
 
@@ -88,7 +83,7 @@ internal sealed class BftOperator(BftRun run, BftSite site)
         run.Judge.ReadDisk(site);
         if (run.Random.OneIn(2))
         {
-            site.Disk.CopyFrom(EmptyDisk());
+            site.Machine.Restore(EmptyDisk());
         }
 
         (site.FormerKey, site.Key, site.PublicKeys) = (site.Key, _newKey, Group);

@@ -1,21 +1,22 @@
-using System.Collections.Immutable;
 using System.Text.Json;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Bft;
-using ActorPhysics.Simulation.Clients;
-using ActorPhysics.Simulation.Monitors;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Network;
 using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Bft;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Bft;
 
-/// <summary>One seed of a Byzantine group with faulty members, crashes and partitions. Then the network heals, and every client must be served while the lies go on.</summary>
+/// <summary>One seed of a Byzantine group on shipped nodes, with faulty members, crashes and partitions. Then the network heals, and every client must be served while the lies go on.</summary>
 internal sealed class BftRun
 {
     public static readonly TimeSpan ClockSpread = TimeSpan.FromSeconds(5);
@@ -23,8 +24,7 @@ internal sealed class BftRun
     private static readonly TimeSpan HealingTime = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
 
-    private readonly SortedDictionary<string, int> _faults = new(StringComparer.Ordinal);
-    private readonly SimulatedClock _clock;
+    private readonly BareCluster _cluster;
     private readonly BftClient[] _clients;
     private readonly BftOperator? _operator;
 
@@ -35,32 +35,43 @@ internal sealed class BftRun
     private BftRun(ulong seed, int? faulty)
     {
         Random = new SeededRandom(seed);
-        _clock = new SimulatedClock(Events, TimeSpan.Zero, partsPerMillion: 0);
         int members = faulty is null && Random.OneIn(8) ? Random.Pick([5, 7]) : BftGroup.MinMembers;
-        Group = new BftGroup(new GroupId(1), default, [.. Enumerable.Range(1, members).Select(node => new NodeId((ulong)node))], new SimulatedKeys(members));
-        Options = new BftOptions { TimeoutTicks = 6, BatchBytes = Random.Pick([200, 4000]), CheckpointBytes = Random.Pick([1000, 2500, 100_000]), ChunkBytes = Random.Pick([200, 4000]) };
-        Weather = new DiskWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), TimeSpan.FromMilliseconds(Random.Pick([2, 30])));
+        Group = SimulatedKeys.GroupOf(GroupShape.Group, members);
         bool forgets = faulty is null && Random.OneIn(4);
-        Sites = DrawSites(faulty ?? Group.Faults, mayLoseDisks: faulty is null && !forgets, needsTwins: forgets && Random.OneIn(2));
-        var links = new NetworkWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), Random.Pick([0, 30_000]), 0, Reorders: Random.OneIn(2), Encodes: true);
-        Network = new SimulatedNetwork(Events, links, Random, Sites.Length, carry: null, deliver: static (_, _, _) => { });
-        Judge = new BftJudge(this, faulty ?? Group.Faults);
+
+        // The leaders of the first views get to do the most harm.
+        NodeId[] bad = [.. Group.Members.OrderBy(member => Random.Below(4 * (int)member.Value)).Take(faulty ?? Group.Faults)];
+        Lies[] drawn = bad is [] || (faulty is null && !forgets && Random.OneIn(12)) ? [] : DrawLies(needsTwins: forgets && Random.OneIn(2));
+        SimulationPlan plan = Swarm.Draw(seed) with
+        {
+            Group = new GroupShape(members, Spares: drawn.Contains(Lies.Twins) ? bad.Length : 0),
+            Options = new LineOptions { HeartbeatInterval = Poll / 2, ElectionTimeoutMinimum = 2 * Poll, ElectionTimeoutMaximum = 3 * Poll },
+            MaximumIntakeBatchBytes = Random.Pick([200, 4000]),
+            Disk = new DiskWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), TimeSpan.FromMilliseconds(Random.Pick([2, 30]))),
+            Network = new NetworkWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(Random.Pick([1, 15])), Random.Pick([0, 30_000]), 0, Reorders: Random.OneIn(2), Encodes: false),
+        };
+        (int checkpointBytes, int chunkBytes) = (Random.Pick([1000, 2500, 100_000]), Random.Pick([200, 4000]));
+        _cluster = new BareCluster(BftJudge.Invariant, plan, Random, options => BftWatcher.Configure(options, Group, checkpointBytes, chunkBytes))
+        {
+            ClockSpread = ClockSpread,
+            LongestFault = FaultTime / 2,
+        };
+        Array.ForEach(drawn, lie => Count(JsonNamingPolicy.KebabCaseLower.ConvertName(lie.ToString())));
+        Sites = DrawSites(bad, drawn.Aggregate(Lies.None, (all, lie) => all | lie));
+        Judge = new BftJudge(Group, Sites, bad.Length, Events, _cluster.Report);
+        _cluster.Cluster.Watchers.Add(new BftWatcher(Group, Sites, Judge) { Carry = Send });
         _clients = [.. Enumerable.Range(0, Random.Between(2, 3)).Select(number => new BftClient(this, number))];
         BftSite? tended = forgets ? Random.Pick(Array.FindAll(Sites, site => !site.IsFaulty)) : Array.Find(Sites, site => site is { IsFaulty: true, Liar: null });
         _operator = tended is null ? null : new BftOperator(this, tended);
     }
 
-    public EventQueue Events { get; } = new();
+    public EventQueue Events => _cluster.Events;
 
     public SeededRandom Random { get; }
 
     public BftGroup Group { get; }
 
-    public BftOptions Options { get; }
-
-    public DiskWeather Weather { get; }
-
-    public SimulatedNetwork Network { get; }
+    public SimulatedNetwork Network => _cluster.Cluster.Network;
 
     /// <summary>One for each member, then the twins.</summary>
     public BftSite[] Sites { get; }
@@ -70,68 +81,95 @@ internal sealed class BftRun
     /// <summary>The liars follow the protocol, and the second twins are cut off. A key change needs a quorum without the member that lost its storage.</summary>
     public bool IsTruce { get; private set; }
 
-    public LogTime WallTime => _clock.WallTime;
+    public LogTime WallTime => Judge.WallTime;
 
     /// <summary>A client signed it long before the run.</summary>
     public SignedRequest AncientRequest => Group.SignRequest(SimulatedKeys.Client, new LogTime(1), default, SimulatedKeys.SignerOf(SimulatedKeys.Client));
 
-    private bool IsClean => Judge.Evidence.Count == 0;
+    private bool IsClean => _cluster.IsClean;
 
     /// <param name="faulty">How many of four members lie; null for as many as a group of four to seven tolerates.</param>
     public static SimulationResult Execute(ulong seed, int? faulty = null)
     {
         var run = new BftRun(seed, faulty);
-        run.Disturb();
-        run.Heal(mustProgress: !(faulty > run.Group.Faults));
-        run.Judge.Conclude();
-        return new SimulationResult
+        run._cluster.Play(() =>
         {
-            Plan = Swarm.Draw(seed),
-            TraceHash = run.Judge.Hash,
-            Diagnosis = Diagnosis.Of(run.Judge.Evidence),
-            SimulatedTime = run.Events.Now.SinceBeginning,
-            Marks = new CoverageMarks(),
-            History = new ClientHistory([]),
-            Counts = new SimulationCounts(
-                run.Events.Happened, run.Judge.Messages, run.Network.Dropped, MessagesDuplicated: 0, run.Judge.Committed, Elections: (int)run.Sites.Max(site => site.DurableView) - 1,
-                run._clients.Sum(client => client.Completed), Failed: 0, Unknown: 0, run._faults.ToImmutableSortedDictionary(StringComparer.Ordinal)),
-        };
+            run.Disturb();
+            run.Heal(mustProgress: !(faulty > run.Group.Faults));
+        });
+        if (run.IsClean)
+        {
+            run.Judge.Conclude();
+        }
+
+        int elections = (int)run.Sites.Max(site => site.DurableView) - 1;
+        return run._cluster.Conclude(run.Judge.Hash, run.Judge.Messages, run.Judge.Committed, elections, (run._clients.Sum(client => client.Completed), 0, 0));
     }
 
-    public void After(TimeSpan delay, Action happen) => Events.Plan(Events.Now + delay, happen);
+    public void After(TimeSpan delay, Action happen) => _cluster.After(delay, happen);
 
-    public void Count(string fault) => _faults[fault] = _faults.GetValueOrDefault(fault) + 1;
+    public void Count(string fault) => _cluster.Count(fault);
 
-    public bool Suppresses(BftMessage message, NodeId to) =>
+    public void Restart(BftSite site, Action? whileDown = null) => _cluster.Restart(site.Machine, whileDown);
+
+    /// <summary>Sends a client's request to one member.</summary>
+    /// <param name="reply">Gets each signed reply. A liar may send several.</param>
+    public void Submit(BftSite site, SignedRequest request, Action<byte[]> reply)
+    {
+        if (LiarAt(site)?.Ignores(request) != true)
+        {
+            _cluster.Clients.Ask(site.Machine, RequestOf(BftCodec.Encode(new BftMessage.Request(request))), answer =>
+            {
+                if (answer?.Read().Outcome == ResponseOutcome.Ok)
+                {
+                    byte[] signed = answer.Read().Result.ToArray();
+                    Array.ForEach(LiarAt(site)?.Replies(request, signed) ?? [signed], reply);
+                }
+            });
+        }
+    }
+
+    private Liar? LiarAt(BftSite site) => IsTruce ? null : site.Liar;
+
+    private ClientRequest RequestOf(byte[] message) => new() { Group = Group.Id, Kind = RequestKind.Byzantine, Operation = message };
+
+    private bool Suppresses(BftMessage message, NodeId to) =>
         (!Network.IsHealed && _rivalLocks?.Drops(message, to) == true)
         || (_soleCommitter is { } sole && to != sole && message is BftMessage.Blocks or BftMessage.Votes { Items: [{ Statement.Kind: StatementKind.Commit }] });
 
-    public void Carry(BftSite from, NodeId peer, byte[] message)
+    private void Send(BftSite from, NodeId peer, BftMessage message, byte[] encoded)
     {
-        foreach (BftSite to in Sites)
+        foreach (byte[] sent in Suppresses(message, peer) ? [] : LiarAt(from)?.Rewrite(peer, message, encoded) ?? [encoded])
         {
-            if (to.Node == peer && (IsTruce ? Math.Max(from.Index, to.Index) < Group.Members.Length : from.Side == to.Side || !(from.IsTwin || to.IsTwin)))
+            foreach (BftSite to in Sites)
             {
-                Network.Post(from.Index, to.Index, TimeSpan.Zero, () => to.Process?.Receive(from.Node, message));
+                if (to.Node == peer && (IsTruce ? Math.Max(from.Index, to.Index) < Group.Members.Length : from.Side == to.Side || !(from.IsTwin || to.IsTwin)))
+                {
+                    Carry(from.Machine.Process!, to, sent);
+                }
             }
         }
     }
 
-    public void Restart(BftSite site, Action? whileDown = null)
+    private void Carry(NodeProcess sender, BftSite to, byte[] message) => _cluster.Cluster.Post(sender.Node, to.Machine, receiver =>
     {
-        site.Process?.Kill();
-        whileDown?.Invoke();
-        After(Random.Exponential(2 * Poll), () => Start(site));
-    }
+        if (LiarAt(to)?.Ignores(message) != true)
+        {
+            receiver.Network.AcceptFromPeer(sender, ProcessNetwork.Encode(RequestOf(message)));
+            to.Liar?.KeepVoting();
+        }
+    });
 
-    private BftSite[] DrawSites(int faulty, bool mayLoseDisks, bool needsTwins)
+    private Lies[] DrawLies(bool needsTwins) => [.. Enum.GetValues<Lies>().Skip(1).Where(lie => Random.Below(5) < 2 || (needsTwins && lie == Lies.Twins)).DefaultIfEmpty(Lies.Twins)];
+
+    private BftSite[] DrawSites(NodeId[] bad, Lies lies)
     {
-        // The leaders of the first views get to do the most harm.
-        NodeId[] bad = [.. Group.Members.OrderBy(member => Random.Below(4 * (int)member.Value)).Take(faulty)];
-        Lies[] drawn = faulty == 0 || (mayLoseDisks && Random.OneIn(12)) ? [] : [.. Enum.GetValues<Lies>().Skip(1).Where(lie => Random.Below(5) < 2 || (needsTwins && lie == Lies.Twins)).DefaultIfEmpty(Lies.Twins)];
-        Array.ForEach(drawn, lie => Count(JsonNamingPolicy.KebabCaseLower.ConvertName(lie.ToString())));
-        Lies lies = drawn.Aggregate(Lies.None, (all, lie) => all | lie);
-        BftSite[] sites = [.. Group.Members.Concat(lies.HasFlag(Lies.Twins) ? bad : []).Select((node, index) => new BftSite(index, node, bad.Contains(node)))];
+        foreach ((SimulatedNode twin, NodeId member) in _cluster.Cluster.Nodes.Skip(Group.Members.Length).Zip(bad))
+        {
+            twin.Node = member;
+        }
+
+        BftSite[] sites = [.. _cluster.Cluster.Nodes.Select(node => new BftSite(node, Group.Id, bad.Contains(node.Node)))];
         foreach (BftSite site in sites)
         {
             site.Liar = site.IsFaulty && lies != Lies.None ? new Liar(this, site, lies) : null;
@@ -144,16 +182,9 @@ internal sealed class BftRun
 
     private void Disturb()
     {
-        Array.ForEach(Sites, Start);
+        Array.ForEach(Sites, site => _cluster.Start(site.Machine));
         Array.ForEach(_clients, client => client.Next());
-        (string Name, Action<BftSite> Inject)[] kinds = [.. FaultKinds().Where((_, index) => index == 0 || !Random.OneIn(3))];
-        for (int faults = Random.Between(1, 10); faults > 0; faults--)
-        {
-            (string name, Action<BftSite> inject) = Random.Pick(kinds);
-            Count(name);
-            After(Random.Between(TimeSpan.Zero, FaultTime), () => inject(Random.Pick(Sites)));
-        }
-
+        _cluster.PlanFaults(FaultKinds(), Sites, Random.Between(1, 10), FaultTime);
         if (_operator is { Site.IsFaulty: false } && Random.OneIn(2))
         {
             Count("wipe-in-split");
@@ -164,7 +195,7 @@ internal sealed class BftRun
         {
             // Cut off until the healing, it falls behind the checkpoints.
             Count("long-partition");
-            Array.ForEach(LinksOf(Random.Pick(Sites)), link => Network.Cut(link.From, link.To));
+            _cluster.Cut(_cluster.LinksOf(Random.Pick(Sites).Machine));
         }
 
         bool hasRivalLocks = Random.OneIn(4);
@@ -176,12 +207,12 @@ internal sealed class BftRun
 
         // A loss may follow its fault by a while, and needs time to do harm. So do two view changes.
         TimeSpan end = _operator is null && !hasRivalLocks ? FaultTime : 2.5 * FaultTime;
-        RunUntil(() => Events.Now.SinceBeginning > end);
+        _cluster.RunUntil(() => Events.Now.SinceBeginning > end, Poll);
     }
 
     private void Heal(bool mustProgress)
     {
-        Network.Heal();
+        _cluster.Heal();
         if (_operator is { Site: { IsFaulty: false, HasForgotten: true } lost })
         {
             // The restarts clear the false votes that hide a liar's true ones.
@@ -197,17 +228,17 @@ internal sealed class BftRun
         {
             Array.ForEach(_clients, client => client.IsStopped = true);
             ulong committed = (ulong)Judge.Committed;
-            Await(Symptom.LeftBehind, "a member stays behind", () => Sites.All(site => site.Liar is not null || site.Process?.Driver.Boundaries.Applied.Value >= committed));
+            Await(Symptom.LeftBehind, "a member stays behind", () => Sites.All(site => site.Liar is not null || site.Driver?.Boundaries.Applied.Value >= committed));
         }
     }
 
     private bool Await(Symptom symptom, string failure, Func<bool> condition)
     {
         WorldTime deadline = Events.Now + HealingTime;
-        RunUntil(() => condition() || deadline <= Events.Now);
+        _cluster.RunUntil(() => condition() || deadline <= Events.Now, Poll);
         if (IsClean && !condition())
         {
-            IEnumerable<string> states = Sites.Select(site => site.Process?.Driver.Replica.State).OfType<MemberState>()
+            IEnumerable<string> states = Sites.Select(site => site.Driver?.Replica.State).OfType<MemberState>()
                 .Select(state => $"{state.Self} is in view {state.View} and has committed {state.Committed}");
             Judge.Report(symptom, $"after healing {failure}: {string.Join("; ", states)}");
         }
@@ -221,13 +252,13 @@ internal sealed class BftRun
         [
             ("crash", site => Restart(site)),
             ("crash-all", _ => Array.ForEach(Sites, site => Restart(site))),
-            ("partition", site => Cut(LinksOf(site))),
-            ("split", _ => Cut(LinksBetweenSides())),
-            ("one-way-cut", site => Cut([(site.Index, Random.Below(Sites.Length))])),
+            ("partition", site => _cluster.CutForAWhile(_cluster.LinksOf(site.Machine))),
+            ("split", _ => _cluster.CutForAWhile(LinksBetweenSides())),
+            ("one-way-cut", site => _cluster.CutForAWhile([(site.Index, Random.Below(Sites.Length))])),
             ("change-of-side", site => site.Side ^= !site.IsTwin),
-            ("lost-commits", site => ForAWhile(isOn => _soleCommitter = !isOn ? null : Random.OneIn(2) ? site.Node : default(NodeId))),
-            ("failed-sync", site => site.Condition.FailsNextSync = true),
-            ("disk-full", site => ForAWhile(isFull => site.Condition.IsFull = site.Disk.Snapshots.FailsWrites = isFull)),
+            ("lost-commits", site => _cluster.ForAWhile(isOn => _soleCommitter = !isOn ? null : Random.OneIn(2) ? site.Node : default(NodeId))),
+            ("failed-sync", site => site.Machine.Condition.FailsNextSync = true),
+            ("disk-full", site => _cluster.ForAWhile(isFull => site.Machine.Condition.IsFull = site.Disk.Snapshots.FailsWrites = isFull)),
         ];
         if (_operator is { Site: var tended })
         {
@@ -250,42 +281,15 @@ internal sealed class BftRun
         }
 
         (int From, int To)[] before = LinksBetweenSides();
-        Array.ForEach(before, link => Network.Cut(link.From, link.To));
+        _cluster.Cut(before);
         After(Random.Between(TimeSpan.Zero, FaultTime / 2), () =>
         {
             @operator.Wipe();
             @operator.Site.Side ^= true;
-            Array.ForEach(before, link => Network.Mend(link.From, link.To));
-            Array.ForEach(LinksBetweenSides(), link => Network.Cut(link.From, link.To));
+            _cluster.Cluster.Links.Mend(before);
+            _cluster.Cut(LinksBetweenSides());
         });
     }
 
     private (int From, int To)[] LinksBetweenSides() => [.. from one in Sites from other in Sites where one.Side != other.Side select (one.Index, other.Index)];
-
-    private (int From, int To)[] LinksOf(BftSite site) => [.. Sites.SelectMany(other => new[] { (site.Index, other.Index), (other.Index, site.Index) })];
-
-    private void Cut((int From, int To)[] links) => ForAWhile(isCut =>
-    {
-        Action<int, int> change = isCut ? Network.Cut : Network.Mend;
-        Array.ForEach(links, link => change(link.From, link.To));
-    });
-
-    private void ForAWhile(Action<bool> set)
-    {
-        set(true);
-        After(Random.Between(TimeSpan.Zero, FaultTime / 2), () => set(false));
-    }
-
-    private void Start(BftSite site) => site.Process ??= new BftProcess(this, site);
-
-    private void RunUntil(Func<bool> isOver)
-    {
-        while (IsClean && !isOver())
-        {
-            for (WorldTime end = Events.Now + Poll; IsClean && Events.TryNext(end, out WorldEvent? next);)
-            {
-                next!.Happen();
-            }
-        }
-    }
 }

@@ -1,16 +1,24 @@
+using ActorPhysics.Actors.Bft;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Storage;
 
 namespace ActorPhysics.Simulation.Bft;
 
 /// <summary>A machine across its processes. Twins are two sites with one node id and key.</summary>
-internal sealed class BftSite(int index, NodeId node, bool isFaulty)
+internal sealed class BftSite(SimulatedNode machine, GroupId group, bool isFaulty)
 {
-    public int Index => index;
+    private (NodeProcess? Process, HostedBftMember? Member) _opened;
 
-    public NodeId Node => node;
+    public SimulatedNode Machine => machine;
+
+    public int Index => machine.Index;
+
+    public NodeId Node => machine.Node;
 
     /// <summary>It counts among the f: it lies, or may lose its disk unnoticed.</summary>
     public bool IsFaulty => isFaulty;
@@ -19,7 +27,7 @@ internal sealed class BftSite(int index, NodeId node, bool isFaulty)
     public Liar? Liar { get; set; }
 
     /// <summary>The owner of its signing key, for <see cref="SimulatedKeys"/>.</summary>
-    public ulong Key { get; set; } = node.Value;
+    public ulong Key { get; set; } = machine.Node.Value;
 
     /// <summary>The key that was replaced last. The liars get it.</summary>
     public ulong? FormerKey { get; set; }
@@ -35,15 +43,16 @@ internal sealed class BftSite(int index, NodeId node, bool isFaulty)
     /// <summary>A twin talks only to the sites on its side.</summary>
     public bool Side { get; set; }
 
-    public DiskCondition Condition { get; } = new();
+    public SimulatedDisk Disk => field ??= machine.Disk.Of(new JournalStreamId(group, GroupFounding.ReplicaOn(Node)));
 
-    public SimulatedDisk Disk => field ??= new SimulatedDisk(Condition, watcher: null);
-
-    public BftProcess? Process { get; set; }
+    /// <summary>Null while the member does not run.</summary>
+    public BftDriver? Driver => _opened.Process == machine.Process ? _opened.Member?.Driver : null;
 
     /// <summary>How far the judge has read the disk.</summary>
     public JournalSequence Scanned { get; set; }
 
     /// <summary>The highest view that the judge has found there.</summary>
     public ulong DurableView { get; set; } = 1;
+
+    public void Opened(HostedBftMember member) => _opened = (machine.Process, member);
 }

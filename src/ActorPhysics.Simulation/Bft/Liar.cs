@@ -44,12 +44,12 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
 
     private SeededRandom Random => run.Random;
 
-    private MemberState State => site.Process!.Driver.Replica.State;
+    private MemberState State => site.Driver!.Replica.State;
 
     /// <summary>Whatever its peers show it of its own key.</summary>
     public void KeepVoting()
     {
-        if (site.Process is not null && !State.MayVote)
+        if (site.Driver is not null && !State.MayVote)
         {
             State.Replay(State.Standing with { Loss = "" });
             State.IsAdmitted = true;

@@ -10,6 +10,9 @@ internal sealed class SimulatedKeys(int members) : IVerifier
 {
     public const ulong Client = 1000;
 
+    /// <summary>A group of the first nodes, each with the key of its own number.</summary>
+    public static BftGroup GroupOf(GroupId id, int members) => new(id, default, [.. Enumerable.Range(1, members).Select(node => new NodeId((ulong)node))], new SimulatedKeys(members));
+
     public static ISigner SignerOf(ulong owner) => new Signer(owner);
 
     public bool IsOfMember(NodeId member, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature) => member.Value - 1 < (ulong)members && Matches(member.Value, content, signature);

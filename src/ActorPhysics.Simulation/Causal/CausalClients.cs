@@ -3,23 +3,39 @@ using ActorPhysics.Checking;
 using ActorPhysics.Checking.Causal;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Checking.Isolation;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Causal.Values;
+using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Causal;
+using ActorPhysics.Wire.Protos.Causal;
 
 namespace ActorPhysics.Simulation.Causal;
 
-/// <summary>Sessions that move between replicas. Every answer goes to the judge, and the reads and writes of three registers also to the causal checker.</summary>
-internal sealed class CausalClients(CausalRun run)
+/// <summary>
+/// Sessions of the shipped client that move between replicas. Every answer goes to the judge, and the reads and writes of three registers also to the causal checker.
+/// </summary>
+internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, SeededRandom random, CausalJudge judge)
 {
+    public const string SpaceName = "causal";
     private const int Registers = 3;
 
     private readonly TransactionHistoryBuilder _history = new();
-    private readonly CrdtWorkload _workload = new(run.Random.Fork());
-    private readonly int _registersPercent = run.Random.Pick([10, 50, 80]);
-    private readonly int _pauseMs = run.Random.Pick([100, 100, 15]);
+    private readonly CrdtWorkload _workload = new(random.Fork());
+    private readonly int _registersPercent = random.Pick([10, 50, 80]);
     private int _sessions;
     private int _time;
+
+    public required Func<bool> MayBegin { get; init; }
+
+    /// <summary>The node for a session's next call: <c>default</c> lets the client choose, and null makes it wait.</summary>
+    public Func<int, NodeId?> NodeFor { get; init; } = static _ => default(NodeId);
 
     public int Pending { get; private set; }
 
@@ -29,70 +45,82 @@ internal sealed class CausalClients(CausalRun run)
 
     public int Unknown { get; private set; }
 
-    /// <summary>Each operation that succeeded, with its type.</summary>
-    public SortedSet<string> Acknowledged { get; } = new(StringComparer.Ordinal);
+    /// <summary>When the latest update that succeeded began.</summary>
+    public WorldTime? LastServed { get; private set; }
 
-    public void StartSession() => Continue(++_sessions, new VersionVector());
+    /// <summary>The acknowledged updates, with the number of disks that each asked for.</summary>
+    public List<(CrdtUpdate Update, Dot Id, int Replicas)> Acknowledged { get; } = [];
+
+    public void AddClient() => Continue(
+        new ClientProcess("causal client", network, plan, random.Fork(), adjust: options => options with { ConnectTimeout = plan.AttemptTimeout }), ++_sessions, new CausalSession());
 
     public void Check()
     {
         CausalReport report = CausalChecker.Check(_history.Build());
         if (report.Judge(CausalLevel.Causal) != Verdict.Holds)
         {
-            run.Judge.Report(Symptom.NoLegalOrder, report.Anomalies.FirstOrDefault()?.Draw(report.History) ?? report.Undecided ?? "");
+            judge.Report(Symptom.NoLegalOrder, report.Anomalies.FirstOrDefault()?.Draw(report.History) ?? report.Undecided ?? "");
         }
     }
 
-    private void Continue(int session, VersionVector token) => run.After(run.Random.Exponential(TimeSpan.FromMilliseconds(run.Random.OneIn(2) ? 2 : _pauseMs)), () =>
-    {
-        if (run.Network.IsHealed)
+    private void Continue(ClientProcess process, int number, CausalSession session) =>
+        network.Events.Plan(network.Events.Now + random.Exponential(random.OneIn(2) ? TimeSpan.FromMilliseconds(2) : plan.ThinkTime), () =>
         {
-            return;
-        }
-
-        if (run.Sites[run.Random.OneIn(3) ? run.Random.Below(run.Sites.Length) : session % run.Sites.Length].Process is { } process)
-        {
-            Call(process, session, token);
-        }
-        else
-        {
-            Continue(session, token);
-        }
-    });
-
-    private void Call(CausalProcess process, int session, VersionVector token)
-    {
-        int begun = ++_time;
-        int? register = run.Random.Below(100) < _registersPercent ? run.Random.Below(Registers) : null;
-        CrdtUpdate? update = run.Random.OneIn(register is null ? 3 : 2) ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
-        CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
-        int replicas = update is null ? 0 : run.Random.OneIn(6) ? run.Random.Between(2, 3) : 1;
-        Pending++;
-        process.Call(update?.Encode() ?? query!.Encode(), replicas, [.. token.Dots], response =>
-        {
-            Pending--;
-            var reply = response as CausalEffect.Reply;
-            TransactionOutcome outcome = reply is not null ? TransactionOutcome.Committed
-                : response is CausalEffect.Refuse { Kind: not CausalRefusal.Unconfirmed } ? TransactionOutcome.Aborted
-                : TransactionOutcome.Unknown;
-            _ = reply is not null ? Ok++ : outcome == TransactionOutcome.Aborted ? Failed++ : Unknown++;
-            token.Add(reply?.Heads ?? []);
-            Judge(update, query, replicas, response);
-            if (register is { } key && (update is not null || reply is not null))
+            if (!MayBegin())
             {
-                Record(session, begun, key, update is null ? CrdtValue.Decode(reply!.Result) : null, outcome);
+                process.IsDead = true;
             }
-
-            // What a session has seen may be lost for good, so it does not wait for ever.
-            if (outcome == TransactionOutcome.Unknown || (reply is null && run.Random.OneIn(3)))
+            else if (NodeFor(number) is { } node)
             {
-                StartSession();
+                process.Watch(CallAsync(process, number, session, node));
             }
             else
             {
-                Continue(session, token);
+                Continue(process, number, session);
             }
         });
+
+    private async Task CallAsync(ClientProcess process, int number, CausalSession session, NodeId node)
+    {
+        (int begun, WorldTime invoked) = (++_time, network.Events.Now);
+        int? register = random.Below(100) < _registersPercent ? random.Below(Registers) : null;
+        CrdtUpdate? update = random.OneIn(register is null ? 3 : 2) ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
+        CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
+        int replicas = update is null ? 0 : random.OneIn(6) ? random.Between(2, 3) : 1;
+        (TransactionOutcome outcome, CrdtValue? read) = (TransactionOutcome.Committed, null);
+        Pending++;
+        try
+        {
+            var space = new CausalSpaceClient(process.Client.WithSession(session), SpaceName) { Node = node };
+            CallReply reply = (await space.CallAsync(update?.Encode() ?? query!.Encode(), replicas, timeout: null, CancellationToken.None).ConfigureAwait(false)).Reply.Result;
+            Dot[] heads = CausalCodec.FromMessage(reply.Heads);
+            if (update is null)
+            {
+                judge.Answered(query!, read = CrdtValue.Decode(reply.Result.Span), heads);
+            }
+            else
+            {
+                judge.Answered(update, reply.Result.Span, heads[0]);
+                Acknowledged.Add((update, heads[0], replicas));
+                LastServed = invoked;
+            }
+        }
+        catch (RequestException failure)
+        {
+            outcome = failure.MayHaveTakenEffect ? TransactionOutcome.Unknown : TransactionOutcome.Aborted;
+            network.Trace?.Note($"causal call {begun}: {failure.Message}");
+        }
+
+        Pending--;
+        _ = outcome == TransactionOutcome.Committed ? Ok++ : outcome == TransactionOutcome.Aborted ? Failed++ : Unknown++;
+        if (register is { } key && (update is not null || read is not null))
+        {
+            Record(number, begun, key, read, outcome);
+        }
+
+        // What a session has seen may be lost for good, so it does not wait for ever.
+        bool ends = outcome == TransactionOutcome.Unknown || (outcome == TransactionOutcome.Aborted && random.OneIn(3));
+        Continue(process, ends ? ++_sessions : number, ends ? new CausalSession() : session);
     }
 
     /// <param name="read">Null for a write, whose value is <paramref name="begun"/>.</param>
@@ -109,24 +137,5 @@ internal sealed class CausalClients(CausalRun run)
         }
 
         _history.End(outcome, ++_time);
-    }
-
-    private void Judge(CrdtUpdate? update, CrdtQuery? query, int replicas, CausalEffect? response)
-    {
-        switch (response)
-        {
-            case CausalEffect.Reply reply when update is not null:
-                Acknowledged.Add($"{update.Operation} {update.Type}".TrimEnd());
-                run.Judge.Acknowledged(update, reply, replicas);
-                break;
-            case CausalEffect.Reply reply:
-                run.Judge.Answered(query!, reply);
-                break;
-            case CausalEffect.Refuse { Kind: CausalRefusal.Invalid } refusal when replicas <= 1 && !(update is null ? CrdtWorkload.MayBeRefused(query!) : CrdtWorkload.MayBeRefused(update)):
-                run.Judge.Report(Symptom.FalseRefusal, $"'{update?.ToString() ?? query!.Key}' was refused: {refusal.Reason}");
-                break;
-            default:
-                break;
-        }
     }
 }

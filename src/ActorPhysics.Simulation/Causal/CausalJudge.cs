@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Causal;
 using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Causal.Values;
@@ -8,7 +9,7 @@ using ActorPhysics.Simulation.World;
 namespace ActorPhysics.Simulation.Causal;
 
 /// <summary>Checks what the replicas say against what their disks hold, and their values against the specification of each type.</summary>
-internal sealed class CausalJudge(CausalRun run)
+internal sealed class CausalJudge(CausalSite[] sites, Action<Symptom, string> report)
 {
     // In the order in which they were written, which is a causal order.
     private readonly OrderedDictionary<Dot, (CausalEvent Event, VersionVector Past)> _events = [];
@@ -16,15 +17,15 @@ internal sealed class CausalJudge(CausalRun run)
     private readonly VersionVector _stable = new();
     private TraceHash _hash;
 
-    public List<Evidence> Evidence { get; } = [];
-
     public ulong Hash => _hash.Value;
 
     public int Messages { get; private set; }
 
     public int Events => _events.Count;
 
-    public void Report(Symptom symptom, string detail) => Evidence.Add(new Evidence(symptom, "CausalSpace", detail, run.Events.Now.SinceBeginning));
+    public void Report(Symptom symptom, string detail) => report(symptom, detail);
+
+    public CausalSite SiteOf(NodeId node) => sites[node.Value - 1];
 
     public void Written(CausalSite site, CausalEvent written)
     {
@@ -45,7 +46,7 @@ internal sealed class CausalJudge(CausalRun run)
         }
 
         string? wrong = _values.Add(ModelUpdate.Of(written, past) with { StableSequence = _stable[written.Id.Origin] });
-        if (!site.Space.IsServedBy(site.Node))
+        if (!site.Space.IsServedBy(site.Node) && !site.Hosted!.Space.IsServedBy(site.Node))
         {
             Report(Symptom.RemovedReplicaActs, $"{site.Node} took an update while it was leaving");
         }
@@ -72,10 +73,6 @@ internal sealed class CausalJudge(CausalRun run)
         Messages++;
         _hash.Add(encoded);
         Shown(site, [.. sync.Events.Select(sent => sent.Id), .. sync.Part?.Content.Seen ?? []]);
-        if (sync.Part is { IsLast: true })
-        {
-            run.Count("state-transfer");
-        }
     }
 
     public void Shown(CausalSite site, Dot[] events)
@@ -89,21 +86,27 @@ internal sealed class CausalJudge(CausalRun run)
         site.EverShown.Add(events);
     }
 
-    public void Answered(CrdtQuery query, CausalEffect.Reply reply) => ReportValue(_values.CheckRead(query, CrdtValue.Decode(reply.Result), reply.Heads));
+    public void Answered(CrdtQuery query, CrdtValue value, Dot[] heads) => ReportValue(_values.CheckRead(query, value, heads));
 
-    public void Acknowledged(CrdtUpdate update, CausalEffect.Reply reply, int replicas)
+    public void Answered(CrdtUpdate update, ReadOnlySpan<byte> result, Dot id) => ReportValue(_values.CheckReply(update, id, result));
+
+    public void Acknowledged(Dot id, int replicas)
     {
-        Dot id = reply.Heads[0];
-        ReportValue(_values.CheckReply(update, id, reply.Result));
-        if (run.Sites.Count(site => site.EverShown.Covers(id)) < replicas)
+        if (sites.Count(site => site.EverShown.Covers(id)) < replicas)
         {
             Report(Symptom.CommittedNotDurable, $"{id} was acknowledged before {replicas} disks had it");
         }
     }
 
-    public void Recovered(CausalSite site, CausalStorage storage, CausalHistory history)
+    public void Recovered(CausalSite site, CausalDriver driver)
     {
-        site.Recovered(storage.Member, history);
+        if (driver.Storage.Loss is { } loss && !site.IsHarmed)
+        {
+            Report(Symptom.RecoveredWrong, $"{site.Node} has all its storage, and says that {loss}");
+        }
+
+        CausalHistory history = driver.Replica.History;
+        site.Recovered(driver);
         Delivered(site, history.Seen);
         if (!history.Seen.Covers(site.Shown.Dots))
         {
@@ -114,7 +117,10 @@ internal sealed class CausalJudge(CausalRun run)
     public void Certified(CausalSite site, StabilityCertificate certificate)
     {
         _stable.Add(certificate.Stable.Dots);
-        foreach (CausalSite member in site.Space.Members.Select(run.SiteOf).Where(member => member != site && !member.EverShown.Covers(certificate.Stable.Dots)))
+
+        // The members may have changed in this turn, before or after the certificate.
+        IEnumerable<CausalSite> members = site.Space.Members.Intersect(site.Hosted!.Space.Members).Select(SiteOf);
+        foreach (CausalSite member in members.Where(member => member != site && !member.EverShown.Covers(certificate.Stable.Dots)))
         {
             Report(Symptom.OvertakenByTrim, $"{site.Node} counts events as stable that {member.Node} never had");
         }
@@ -122,8 +128,8 @@ internal sealed class CausalJudge(CausalRun run)
 
     public void HandedOver(CausalSite site)
     {
-        Dot[] own = [.. site.Shown.Dots.Where(last => last.Origin == site.Process!.Replica.Origin)];
-        if (!run.Sites.Any(other => site.Space.IsServedBy(other.Node) && other.EverShown.Covers(own)))
+        Dot[] own = [.. site.Shown.Dots.Where(last => last.Origin == site.Replica!.Origin)];
+        if (!sites.Any(other => site.Space.IsServedBy(other.Node) && other.EverShown.Covers(own)))
         {
             Report(Symptom.KeyLost, $"{site.Node} left with updates that no staying member had");
         }
@@ -132,8 +138,8 @@ internal sealed class CausalJudge(CausalRun run)
     /// <summary>The members have the same events; they must have the values that those give.</summary>
     public void Converged(CausalSite[] members)
     {
-        CrdtValue[] values = [.. members.Select(member => member.Process!.Replica.History.Store.Read(CrdtQuery.Scan(), out _))];
-        Dot[] events = [.. members[0].Process!.Replica.Durable.Dots];
+        CrdtValue[] values = [.. members.Select(member => member.Replica!.History.Store.Read(CrdtQuery.Scan(), out _))];
+        Dot[] events = [.. members[0].Replica!.Durable.Dots];
         if (values.Select(value => _values.CheckRead(CrdtQuery.Scan(), value, events)).FirstOrDefault(wrong => wrong is not null) is { } wrong)
         {
             ReportValue(wrong);

@@ -1,40 +1,55 @@
+using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Wire.Causal;
 
 namespace ActorPhysics.Simulation.Causal;
 
-/// <summary>A node across its processes: its disk, and what the judge knows of that disk without asking the replica.</summary>
-internal sealed class CausalSite
+/// <summary>A node across its processes, and what the judge knows of its disk without asking the replica.</summary>
+internal sealed class CausalSite(SimulatedNode machine)
 {
-    private readonly CausalMedium _backup = new();
-    private CausalSpaceRecord _spaceOfBackup;
+    private readonly NodeDisk _backup = new(machine.Condition);
+    private bool _isBackupHarmed;
+    private (NodeProcess? Process, HostedCausalReplica? Replica) _opened;
     private ulong _member;
     private VersionVector _onDisk = new();
     private JournalSequence _scanned;
     private LogIndex _checkpoint;
 
-    public CausalSite(int index, CausalSpaceRecord space) => (Index, Space, _spaceOfBackup) = (index, space, space);
+    public SimulatedNode Machine => machine;
 
-    public int Index { get; }
+    public NodeId Node => machine.Node;
 
-    public NodeId Node => new((ulong)Index + 1);
+    /// <summary>Null unless the running process has opened a replica.</summary>
+    public HostedCausalReplica? Hosted
+    {
+        get => _opened.Process == machine.Process ? _opened.Replica : null;
+        set => (_opened, Space) = ((machine.Process, value), value!.Space);
+    }
 
-    public JournalStreamId Stream => new(Space.Group, new ReplicaId(Node.Value));
+    /// <summary>Null while it does not run.</summary>
+    public CausalReplica? Replica => Hosted?.Driver?.Replica;
 
-    public CausalMedium Medium { get; } = new();
+    /// <summary>That of the latest run, also after its end.</summary>
+    public CausalDriver? Driver { get; private set; }
 
-    public DiskCondition Condition => Medium.Condition;
+    /// <summary>The member list that the replica went by when the last turn ended. Set with <see cref="Hosted"/>.</summary>
+    public CausalSpaceRecord Space { get; set; } = null!;
 
-    public SimulatedDisk Disk => Medium.Disk;
+    /// <summary>How many events that run had, how many were its own, and how many stable, when the last turn ended.</summary>
+    public (long Seen, ulong Written, long? Stable) Progress { get; set; }
 
-    /// <summary>The member list that the node has stored.</summary>
-    public CausalSpaceRecord Space { get; set; }
+    /// <summary>Whether a recovery has reason to find a loss.</summary>
+    public bool IsHarmed { get; set; }
 
-    public CausalProcess? Process { get; set; }
+    private JournalStreamId Stream => _opened.Replica!.Stream;
+
+    private SimulatedDisk Disk => machine.Disk.Of(Stream);
 
     /// <summary>What it has shown to clients and peers as its present member, and since its disk was last restored.</summary>
     public VersionVector Shown { get; private set; } = new();
@@ -63,23 +78,28 @@ internal sealed class CausalSite
     }
 
     /// <summary>Only a replica that has noticed a loss, and is a new member for that, is released from what it has shown.</summary>
-    public void Recovered(ulong member, CausalHistory history)
+    public void Recovered(CausalDriver driver)
     {
-        (_onDisk, _scanned, _checkpoint) = (new VersionVector(history.Seen.Dots), Disk.Durable, Disk.Snapshots.Newest);
+        (VersionVector seen, ulong member) = (driver.Replica.History.Seen, driver.Storage.Member);
+        (Driver, Progress) = (driver, (seen.Count, seen[driver.Replica.Origin], null));
+        (_onDisk, _scanned, _checkpoint) = (new VersionVector(seen.Dots), Disk.Durable, Disk.Snapshots.Newest);
         (Shown, _member) = (member == _member ? Shown : new VersionVector(), member);
+
+        // A journal reports its damage until the next append.
+        IsHarmed = Disk.IsDamaged;
     }
 
     /// <summary>No process may be running.</summary>
     public void BackUp()
     {
-        _backup.CopyFrom(Medium);
-        _spaceOfBackup = Space;
+        _backup.CopyFrom(machine.Disk);
+        _isBackupHarmed = IsHarmed;
     }
 
     /// <summary>No replica can notice this, so it releases the node from what it has shown.</summary>
     public void Restore()
     {
-        Medium.CopyFrom(_backup);
-        (Space, Shown) = (_spaceOfBackup, new VersionVector());
+        machine.Restore(_backup);
+        (IsHarmed, Shown) = (_isBackupHarmed, new VersionVector());
     }
 }

@@ -16,10 +16,10 @@ internal sealed class ClientProcess : ClientRuntime
 
     /// <param name="name">For traces.</param>
     /// <param name="wallOffset">By how much its wall clock is ahead.</param>
-    public ClientProcess(string name, ClientNetwork network, ClientPlan plan, SeededRandom random, TimeSpan wallOffset = default)
+    public ClientProcess(string name, ClientNetwork network, ClientPlan plan, SeededRandom random, TimeSpan wallOffset = default, Func<ClientOptions, ClientOptions>? adjust = null)
     {
         (Network, _random) = (network, random);
-        Client = new ActorPhysicsClient(new ClientCore(new ClientOptions
+        var options = new ClientOptions
         {
             Name = name,
             Nodes = [.. network.Cluster.Nodes.Take(network.Cluster.Plan.Group.Nodes).Select(node => NodeAddress.Parse(SimulatedSettings.AddressOf(node.Node).ToString()))],
@@ -32,7 +32,8 @@ internal sealed class ClientProcess : ClientRuntime
             Clock = new SimulatedTime(network.Events, new SimulatedClock(network.Events, TimeSpan.Zero, 0) { WallOffset = wallOffset }, After),
             Runtime = this,
             Dialer = (_, link) => Task.FromResult(link.Attach(new SimulatedConnection(this, link, plan.MisdirectedPercent, random))),
-        }));
+        };
+        Client = new ActorPhysicsClient(new ClientCore(adjust?.Invoke(options) ?? options));
     }
 
     public ActorPhysicsClient Client { get; }

@@ -5,7 +5,6 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
-using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;

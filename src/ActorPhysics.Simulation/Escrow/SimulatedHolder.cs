@@ -5,7 +5,6 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
-using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Randomness;
 
 namespace ActorPhysics.Simulation.Escrow;

@@ -54,6 +54,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
             Resources = this,
             Effects = (this, [EmittingMachine.Destination]),
         };
+        ports = cluster.Watchers.Aggregate(ports, (adjusted, watcher) => watcher.Adjust(node, adjusted));
         var local = new LocalNode(GroupPlan.ClusterOf(options.Cluster), node.Node, new ProcessRun(NextBits() | 1), "simulated", VersionRange.Supported);
         Core = new NodeCore(options, local, cluster.Run.Machines, new EffectDeliverers(), new EffectDeliverers(), ports);
     }
@@ -144,11 +145,17 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
     public void Open(NodeCore node, AttachedReplica replica)
     {
         ReplicaStorage storage = Open(replica.Stream);
+        IReplicaWatcher? watcher = Node.Cluster.WatcherOf(replica.Id);
+        watcher?.Opened(Node, replica);
         replica.OnEnded = fault =>
         {
             if (fault is JournalFaultException)
             {
                 Node.JournalFailed();
+            }
+            else if (fault is not null)
+            {
+                watcher?.Failed(Node, fault);
             }
         };
         replica.Attach(Loop, storage.Journal, storage.Snapshots);

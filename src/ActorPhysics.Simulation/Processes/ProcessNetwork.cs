@@ -41,6 +41,12 @@ internal sealed class ProcessNetwork(NodeProcess process) : INodeNetwork
 
     public SendResult TrySend(NodeId node, in ClientRequest request)
     {
+        ClientRequest inner = Unwrap(request, node, out NodeId target);
+        if (Cluster.WatcherOf(inner.Group)?.Sends(Self, target, inner) == false)
+        {
+            return SendResult.Accepted;
+        }
+
         if (!IsConnected(node))
         {
             return SendResult.Closed;
@@ -82,7 +88,37 @@ internal sealed class ProcessNetwork(NodeProcess process) : INodeNetwork
             Router.Admit(_clients);
         }
 
-        Router.Accept(_clients, Decode(bytes) with { RequestId = _clients.Await(reply) });
+        ClientRequest request = Decode(bytes);
+        Action<ClientReply>? see = Cluster.WatcherOf(request.Group)?.Receives(Self, default, request);
+        Router.Accept(_clients, request with { RequestId = _clients.Await(see is null ? reply : Watched) });
+
+        void Watched(ClientReply? answer)
+        {
+            if (answer is not null)
+            {
+                see(answer);
+            }
+
+            reply(answer);
+        }
+    }
+
+    public void AcceptFromPeer(NodeProcess peer, byte[] bytes)
+    {
+        if (!_peers.TryGetValue(peer.Node.Node, out PeerRequester? requester) || requester.Peer != peer)
+        {
+            Forget(peer.Node.Node);
+            Router.Admit(_peers[peer.Node.Node] = requester = new PeerRequester(Self, peer));
+        }
+
+        ClientRequest request = Decode(bytes);
+        ClientRequest inner = Unwrap(request, peer.Node.Node, out NodeId origin);
+        if (Cluster.WatcherOf(inner.Group)?.Receives(Self, origin, inner) is { } see)
+        {
+            requester.Watched.Add(request.RequestId, see);
+        }
+
+        Router.Accept(requester, request);
     }
 
     public void OnLinkChanged(NodeId peer, bool isUp)
@@ -100,6 +136,20 @@ internal sealed class ProcessNetwork(NodeProcess process) : INodeNetwork
     /// <summary>The process has died, and its clients' connections break.</summary>
     public void Reset() => _clients.Reset();
 
+    /// <summary>A relayed request is watched where it begins and where it ends.</summary>
+    private ClientRequest Unwrap(ClientRequest request, NodeId neighbour, out NodeId otherEnd)
+    {
+        if (request.Kind == RequestKind.Relay && RelayOperation.TryRead(request.Operation, out RelayOperation relay) && (relay.Origin == Self.Node || relay.Target == Self.Node)
+            && ClientRequest.TryRead(relay.Request, out ClientRequest inner))
+        {
+            otherEnd = relay.Origin == Self.Node ? relay.Target : relay.Origin;
+            return inner;
+        }
+
+        otherEnd = neighbour;
+        return request;
+    }
+
     private void Forget(NodeId peer)
     {
         if (_peers.Remove(peer, out PeerRequester? requester))
@@ -108,20 +158,11 @@ internal sealed class ProcessNetwork(NodeProcess process) : INodeNetwork
         }
     }
 
-    private void AcceptFromPeer(NodeProcess peer, byte[] bytes)
-    {
-        if (!_peers.TryGetValue(peer.Node.Node, out PeerRequester? requester) || requester.Peer != peer)
-        {
-            Forget(peer.Node.Node);
-            Router.Admit(_peers[peer.Node.Node] = requester = new PeerRequester(Self, peer));
-        }
-
-        Router.Accept(requester, Decode(bytes));
-    }
-
     private sealed class PeerRequester(SimulatedNode self, NodeProcess peer) : Requester
     {
         public NodeProcess Peer => peer;
+
+        public Dictionary<RequestId, Action<ClientReply>> Watched { get; } = [];
 
         public override NodeId Node => peer.Node.Node;
 
@@ -132,9 +173,14 @@ internal sealed class ProcessNetwork(NodeProcess process) : INodeNetwork
                 self.Cluster.Trace?.Note($"{self.Node} answers {Node}: {response.Outcome} {Encoding.UTF8.GetString(response.Detail)}");
             }
 
+            var reply = ClientReply.Of(response, proof);
+            if (Watched.Remove(response.RequestId, out Action<ClientReply>? see))
+            {
+                see(reply);
+            }
+
             if (peer.IsAlive)
             {
-                var reply = ClientReply.Of(response, proof);
                 self.Cluster.Post(self, peer.Node, _ => peer.Core.Requests.OnResponse(self.Node, reply.Read(), reply.Proof));
             }
         }

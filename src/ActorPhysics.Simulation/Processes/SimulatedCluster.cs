@@ -47,7 +47,12 @@ internal sealed class SimulatedCluster : IDisposable
     /// <summary>The result of every command that a replica has answered, whoever asked.</summary>
     public Dictionary<(GroupId Group, LogIndex Index, EntryOrdinal Ordinal), byte[]> Results { get; } = [];
 
+    /// <summary>Added before the first node starts.</summary>
+    public List<IReplicaWatcher> Watchers { get; } = [];
+
     public SimulatedNode this[NodeId node] => _nodes[(int)node.Value - 1];
+
+    public IReplicaWatcher? WatcherOf(GroupId group) => Watchers.Find(watcher => watcher.Watches(group));
 
     public void Send(SimulatedNode from, NodeId to, LineMessage message)
     {

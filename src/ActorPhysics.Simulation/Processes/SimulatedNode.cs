@@ -33,7 +33,9 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
 
     public SimulatedCluster Cluster => cluster;
     public int Index => index;
-    public NodeId Node => new((ulong)index + 1);
+
+    /// <summary>Two machines share an id only as the twins of a faulty member.</summary>
+    public NodeId Node { get; set; } = new((ulong)index + 1);
     public DiskCondition Condition { get; } = new();
     public NodeDisk Disk => field ??= new NodeDisk(Condition);
     public SettingsEdits Edits { get; } = new();
@@ -282,6 +284,11 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
             replica.Subject.TurnBegins();
         }
 
+        foreach (IReplicaWatcher watcher in cluster.Watchers)
+        {
+            watcher.TurnBegins(this);
+        }
+
         Process!.Loop.BeginTurn();
     }
 
@@ -296,6 +303,11 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
         foreach (SimulatedReplica replica in _replicas)
         {
             replica.Subject.TurnEnded();
+        }
+
+        foreach (IReplicaWatcher watcher in cluster.Watchers)
+        {
+            watcher.TurnEnded(this);
         }
 
         if (_failed)

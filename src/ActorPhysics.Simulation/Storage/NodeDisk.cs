@@ -16,6 +16,9 @@ internal sealed class NodeDisk(DiskCondition condition)
 
     public ReplicaRegistry OpenRegistry() => new Registry(this, condition);
 
+    /// <summary>No process may be using the disk.</summary>
+    public void LoseRegistry() => _registry = [];
+
     /// <summary>Writes even to a full disk, as a tool does that an operator runs after making room.</summary>
     public void WriteAnyway(ReplicaRegistry registry, params IReadOnlyList<RegistryItem> items)
     {

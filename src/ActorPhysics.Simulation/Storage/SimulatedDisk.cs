@@ -139,6 +139,14 @@ internal sealed class SimulatedDisk(DiskCondition condition, IDiskWatcher? watch
         }
     }
 
+    /// <summary>Keeps only the snapshots. No process may be using the disk.</summary>
+    public void LoseJournal()
+    {
+        var rest = new SimulatedDisk(condition, watcher: null);
+        rest.Snapshots.CopyFrom(Snapshots);
+        CopyFrom(rest);
+    }
+
     /// <summary>Replaces the contents with those of another disk. No process may be using either.</summary>
     public void CopyFrom(SimulatedDisk other)
     {

@@ -31,8 +31,8 @@ internal sealed class CrdtWorkload
         _updatesPerDelete = random.Pick([4, 10, 30]);
     }
 
-    /// <summary>Every replica must know these.</summary>
-    public static CrdtRegistry Types => new CrdtRegistry().Add(Own);
+    /// <summary>Every replica must know the workload's own type.</summary>
+    public static void AddTypeTo(CrdtRegistry types) => types.Add(Own);
 
     /// <summary>Whether a replica may refuse the update because of what it holds.</summary>
     public static bool MayBeRefused(CrdtUpdate update) => update.Key == Mixed || update.Operation == CrdtOperation.Remove;

@@ -2,11 +2,10 @@ using ActorPhysics.Actors.Causal;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
-using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
 
-namespace ActorPhysics.Simulation.Causal;
+namespace ActorPhysics.Simulation.Escrow;
 
 /// <summary>All that a causal replica stores: its journal, its snapshots and its entry in the registry. Each can be lost alone.</summary>
 internal sealed class CausalMedium
@@ -14,13 +13,13 @@ internal sealed class CausalMedium
     // Whether a recovery has reason to find a loss.
     private bool _isHarmed;
 
-    public CausalMedium() => Disk = NewDisk();
+    public CausalMedium() => Disk = new SimulatedDisk(Condition, watcher: null);
 
     /// <summary>The losses that a replica must notice.</summary>
     public static (string Name, Action<CausalMedium, SeededRandom> Harm)[] Losses { get; } =
     [
         ("wipe", static (medium, _) => medium.CopyFrom(new CausalMedium())),
-        ("lost-journal", static (medium, _) => medium.LoseJournal()),
+        ("lost-journal", static (medium, _) => medium.Disk.LoseJournal()),
         ("lost-snapshots", static (medium, _) => medium.Disk.Snapshots.CopyFrom(new SimulatedSnapshots())),
         ("lost-registry", static (medium, _) => medium.Registered = default),
         ("damage", static (medium, random) => _ = random.OneIn(2) ? medium.Disk.Snapshots.DamageNewest() : medium.Disk.Damage(random, misdirected: false, alsoGuarded: false)),
@@ -52,7 +51,7 @@ internal sealed class CausalMedium
     {
         Registered = Registered.Member == 0 ? new CausalCopy(random.NextBits() | 1) : Registered;
         var storage = new CausalStorage(stream, journal, Disk.Snapshots, Registered, Register);
-        var history = new CausalHistory(new CrdtStore(CrdtWorkload.Types));
+        var history = new CausalHistory(new CrdtStore(new CrdtRegistry()));
         storage.Recover(history);
         if (storage.Loss is { } loss && !_isHarmed)
         {
@@ -67,13 +66,4 @@ internal sealed class CausalMedium
     }
 
     private void Register(CausalCopy copy) => Registered = Condition.IsFull && copy != Registered ? throw new SimulatedStorageException("no room for the registry") : copy;
-
-    private void LoseJournal()
-    {
-        SimulatedDisk rest = NewDisk();
-        rest.Snapshots.CopyFrom(Disk.Snapshots);
-        Disk.CopyFrom(rest);
-    }
-
-    private SimulatedDisk NewDisk() => new(Condition, watcher: null);
 }
