@@ -159,6 +159,11 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             }
         }
 
+        if (finding.MayBeGone)
+        {
+            ReturnScans(completed);
+        }
+
         core.DoubtOwner(route);
         _isDoubt &= route.Target is not null;
 
@@ -166,6 +171,20 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         bool isOver = (route.Parked.Count == 0 && SilentTarget() is null) || core.Closing.IsCancellationRequested;
         route.Searching = !isOver;
         return isOver;
+    }
+
+    /// <summary>The read of a whole shard names no key by which it could follow a merge, so its scan must look at the map again.</summary>
+    private void ReturnScans(List<PendingRequest> completed)
+    {
+        for (PendingRequest? request = route.Parked.First, next; request is not null; request = next)
+        {
+            next = request.Next;
+            if (!request.Scope.IsEmpty)
+            {
+                core.GiveUp(request, UnknownCause.LaterRefusal, new RequestRefusedException(ResponseOutcome.NoSuchGroup, $"No node that answers hosts {route.Group}."));
+                completed.Add(request);
+            }
+        }
     }
 
     private async Task<Finding> FindLeaderAsync()
@@ -309,7 +328,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
         string trouble = string.Join(" ", heard.Where(probe => probe.Trouble.Length > 0).Select(probe => probe.Trouble).Take(5));
         return new Finding(
             best?.Link, best?.Epoch ?? default, trouble.Length > 0 || best is not null ? trouble : "No node knows of a leader.", nobodyHosts)
-        { Answers = answers };
+        { Answers = answers, MayBeGone = answers > 0 && !heard.Exists(probe => probe.Hosts) };
     }
 
     private async Task<Finding> FindAnyAsync()
@@ -432,5 +451,8 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private readonly record struct Finding(NodeLink? Target, LeaderEpoch Epoch, string Trouble, bool NobodyHosts)
     {
         public int Answers { get; init; }
+
+        /// <summary>No node that answered hosts the group. One that is down might.</summary>
+        public bool MayBeGone { get; init; }
     }
 }

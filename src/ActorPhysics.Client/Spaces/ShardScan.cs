@@ -12,6 +12,9 @@ internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, Rea
 {
     private readonly TimeLimit _deadline = new(client.Options.Clock, timeout);
 
+    // Set while the last refusal was for a group that no node hosts.
+    private string? _missing;
+
     public async Task<IReadOnlyList<ShardAnswer>> RunAsync(KeyRange range, CancellationToken cancellation)
     {
         var answers = new List<ShardAnswer>();
@@ -42,7 +45,7 @@ internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, Rea
 
     private TimeSpan Remaining => !_deadline.IsPast
         ? _deadline.Remaining
-        : throw new RequestTimedOutException($"The keys of '{space.Name}' were moving between groups. {space.LastTrouble}".TrimEnd());
+        : throw new RequestTimedOutException($"{_missing ?? $"The keys of '{space.Name}' were moving between groups."} {space.LastTrouble}".TrimEnd());
 
     private static IEnumerable<ShardPart> PartsOf(ShardMap map, List<KeyRange> open) =>
         from range in open
@@ -61,6 +64,7 @@ internal sealed class ShardScan(ActorPhysicsClient client, SpaceRoute space, Rea
         }
         catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.WrongShard or ResponseOutcome.NoSuchGroup)
         {
+            _missing = refusal.Outcome == ResponseOutcome.NoSuchGroup ? refusal.Message : null;
             return part;
         }
     }

@@ -45,7 +45,7 @@ internal sealed class ClientNetwork(SimulatedCluster cluster, SeededRandom rando
             else if (!IsLossy || random.OneIn(2))
             {
                 // A dead node's machine refuses the connection, or says nothing.
-                Carry(TimeSpan.Zero, () => reply(ClientReply.Of(ResponseOutcome.Unavailable)));
+                Carry(TimeSpan.Zero, () => reply(IsReliable ? null : ClientReply.Of(ResponseOutcome.Unavailable)));
             }
         });
 

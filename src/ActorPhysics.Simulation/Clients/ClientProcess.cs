@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
@@ -31,7 +32,9 @@ internal sealed class ClientProcess : ClientRuntime
             RandomSeed = random.Below(int.MaxValue),
             Clock = new SimulatedTime(network.Events, new SimulatedClock(network.Events, TimeSpan.Zero, 0) { WallOffset = wallOffset }, After),
             Runtime = this,
-            Dialer = (_, link) => Task.FromResult(link.Attach(new SimulatedConnection(this, link, plan.MisdirectedPercent, random))),
+            Dialer = (_, link) => network.IsReliable && !network.Cluster[SimulatedSettings.NodeAt(link.Address.Host)].IsRunning
+                ? Task.FromException<NodeConnection>(new DialException($"{link.Address}: the connection was refused."))
+                : Task.FromResult(link.Attach(new SimulatedConnection(this, link, plan.MisdirectedPercent, random))),
         };
         Client = new ActorPhysicsClient(new ClientCore(adjust?.Invoke(options) ?? options));
     }
