@@ -1,5 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Client;
 
@@ -19,6 +22,10 @@ internal class ClientRuntime
 
     /// <summary>A number from 0 to 1.</summary>
     public virtual double NextJitter() => Random.Shared.NextDouble();
+
+    /// <summary>Signs a batch for a Byzantine group. ECDSA draws random numbers.</summary>
+    public virtual SignedRequest Sign(GroupCredentials credentials, LogTime now, byte[] batch) =>
+        credentials.PublicKeys.Rules.SignRequest(GroupKeys.FingerprintOf(credentials.SigningKey.PublicKey), now, batch, credentials.SigningKey);
 
     public virtual Task DelayAsync(TimeSpan delay, TimeProvider clock, CancellationToken cancellation) => Task.Delay(delay, clock, cancellation);
 

@@ -27,8 +27,8 @@ internal sealed class BatchCall(ClientCore core, GroupKeys keys, MemberLinks mem
 
     private BftGroup Group => keys.Rules;
 
-    public static SignedRequest Sign(ClientCore core, GroupCredentials credentials, LogTime now, byte[][] operations) => credentials.PublicKeys.Rules.SignRequest(
-        GroupKeys.FingerprintOf(credentials.SigningKey.PublicKey), now, BftCodec.EncodeBatch(core.Runtime.NextId(), operations), credentials.SigningKey);
+    public static SignedRequest Sign(ClientCore core, GroupCredentials credentials, LogTime now, byte[][] operations) =>
+        core.Runtime.Sign(credentials, now, BftCodec.EncodeBatch(core.Runtime.NextId(), operations));
 
     /// <param name="isAwaited">Is told why there is no result yet, and says whether to go on.</param>
     public async Task RunAsync(Func<string, bool> isAwaited)

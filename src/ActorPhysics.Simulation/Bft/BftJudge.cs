@@ -62,6 +62,10 @@ internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, E
 
     public void Report(Symptom symptom, string detail) => report(symptom, detail);
 
+    public string Describe() => string.Join("; ", sites.Select(site => site.Driver?.Replica.State is { } state
+        ? $"{site.Node} is in view {state.View} and has committed {state.Committed}"
+        : $"{site.Node} does not run"));
+
     /// <summary>A vote after a loss is reported last, so that the run shows the fork that it leads to.</summary>
     public void Conclude()
     {

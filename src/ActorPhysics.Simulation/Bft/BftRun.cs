@@ -238,9 +238,7 @@ internal sealed class BftRun
         _cluster.RunUntil(() => condition() || deadline <= Events.Now, Poll);
         if (IsClean && !condition())
         {
-            IEnumerable<string> states = Sites.Select(site => site.Driver?.Replica.State).OfType<MemberState>()
-                .Select(state => $"{state.Self} is in view {state.View} and has committed {state.Committed}");
-            Judge.Report(symptom, $"after healing {failure}: {string.Join("; ", states)}");
+            Judge.Report(symptom, $"after healing {failure}: {Judge.Describe()}");
         }
 
         return IsClean;

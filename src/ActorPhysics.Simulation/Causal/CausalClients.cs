@@ -51,6 +51,9 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
     /// <summary>The acknowledged updates, with the number of disks that each asked for.</summary>
     public List<(CrdtUpdate Update, Dot Id, int Replicas)> Acknowledged { get; } = [];
 
+    /// <summary>After the healing a session asks for nothing that depends on another replica's being there.</summary>
+    private bool IsTroubled => !network.Cluster.Network.IsHealed;
+
     public void AddClient() => Continue(
         new ClientProcess("causal client", network, plan, random.Fork(), adjust: options => options with { ConnectTimeout = plan.AttemptTimeout }), ++_sessions, new CausalSession());
 
@@ -86,7 +89,7 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
         int? register = random.Below(100) < _registersPercent ? random.Below(Registers) : null;
         CrdtUpdate? update = random.OneIn(register is null ? 3 : 2) ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
         CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
-        int replicas = update is null ? 0 : random.OneIn(6) ? random.Between(2, 3) : 1;
+        int replicas = update is null ? 0 : IsTroubled && random.OneIn(6) ? random.Between(2, 3) : 1;
         (TransactionOutcome outcome, CrdtValue? read) = (TransactionOutcome.Committed, null);
         Pending++;
         try
@@ -119,7 +122,7 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
         }
 
         // What a session has seen may be lost for good, so it does not wait for ever.
-        bool ends = outcome == TransactionOutcome.Unknown || (outcome == TransactionOutcome.Aborted && random.OneIn(3));
+        bool ends = outcome == TransactionOutcome.Unknown || (outcome == TransactionOutcome.Aborted && (!IsTroubled || random.OneIn(3)));
         Continue(process, ends ? ++_sessions : number, ends ? new CausalSession() : session);
     }
 

@@ -11,6 +11,8 @@ namespace ActorPhysics.Simulation.Causal;
 /// <summary>Checks what the replicas say against what their disks hold, and their values against the specification of each type.</summary>
 internal sealed class CausalJudge(CausalSite[] sites, Action<Symptom, string> report)
 {
+    public const string Invariant = "CausalSpace";
+
     // In the order in which they were written, which is a causal order.
     private readonly OrderedDictionary<Dot, (CausalEvent Event, VersionVector Past)> _events = [];
     private readonly CrdtJudge _values = new();

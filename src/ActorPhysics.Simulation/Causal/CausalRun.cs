@@ -45,7 +45,7 @@ public sealed class CausalRun
             Network = new NetworkWeather(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(_random.Pick([1, 1, 20])), _random.Pick([0, 20_000]), 0, Reorders: true, Encodes: false),
             Clients = new ClientPlan(_random.Between(2, 4), TimeSpan.FromMilliseconds(_random.Pick([100, 100, 15])), CallTimeout, CallTimeout, 0, 0, 0, 0),
         };
-        _cluster = new BareCluster("CausalSpace", plan, _random, options => options with { Config = options.Config with { Group = GroupShape.Group } })
+        _cluster = new BareCluster(CausalJudge.Invariant, plan, _random, options => options with { Config = options.Config with { Group = GroupShape.Group } })
         {
             ClockSpread = TimeSpan.FromSeconds(20),
             LongestFault = FaultTime / 2,

@@ -2,6 +2,8 @@ using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -51,6 +53,9 @@ internal sealed class ClientProcess : ClientRuntime
     /// <summary>Sees each reply to such a transmission.</summary>
     public Action<RequestKind, ResponseOutcome>? Receiving { get; init; }
 
+    /// <summary>Signs for a Byzantine group, in place of the credentials' key.</summary>
+    public Func<LogTime, byte[], SignedRequest>? Signer { get; init; }
+
     /// <summary>Lets a task run in the background. If it throws, so does the run.</summary>
     public void Watch(Task task) => _ = task.ContinueWith(
         failed => Post(() => ExceptionDispatchInfo.Throw(failed.Exception!.GetBaseException())),
@@ -61,6 +66,8 @@ internal sealed class ClientProcess : ClientRuntime
     public override ulong NextId() => _random.NextBits();
 
     public override double NextJitter() => _random.Fraction();
+
+    public override SignedRequest Sign(GroupCredentials credentials, LogTime now, byte[] batch) => Signer!(now, batch);
 
     // A cancelled Task.Delay would continue on the thread pool.
     public override Task DelayAsync(TimeSpan delay, TimeProvider clock, CancellationToken cancellation) => Task.Delay(delay, clock, CancellationToken.None).WaitAsync(cancellation);

@@ -40,6 +40,12 @@ public sealed record SpacePlan(
     /// <summary>Whether a space of streams runs beside the key-value space.</summary>
     internal bool HasSecondStreamSpace { get; init; }
 
+    /// <summary>Whether a causal space runs beside the key-value space.</summary>
+    internal bool HasCausalSpace { get; init; }
+
+    /// <summary>Whether the first four nodes are the members of a Byzantine group.</summary>
+    internal bool HasByzantineGroup { get; init; }
+
     /// <summary>Whether the clients' connections lose nothing, as over TCP. Otherwise they are like Akka.Remote's.</summary>
     internal bool HasReliableClients { get; init; }
 

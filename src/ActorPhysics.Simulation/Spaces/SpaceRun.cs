@@ -13,6 +13,8 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Simulation.Bft;
+using ActorPhysics.Simulation.Causal;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Levels;
@@ -96,6 +98,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         [
             Transactions,
             plan.StreamEntities > 0 || plan.HasSecondStreamSpace ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null,
+            plan.HasCausalSpace ? new CausalPart(this, SeededRandom.For(world.Seed, 81)) : null,
+            plan.HasByzantineGroup ? new BftPart(this, SeededRandom.For(world.Seed, 82)) : null,
             Replacements,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
         ];
@@ -357,6 +361,10 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         {
             life.RequireEqualStates();
             Cluster.Outside.Judge();
+            foreach (IWorldPart part in Parts)
+            {
+                part.Finish();
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Plans;
@@ -17,6 +18,7 @@ internal static class WorldSwarm
 {
     private const ulong Purpose = 70;
     private const ulong BackupsPurpose = 76;
+    private const ulong KindsPurpose = 80;
 
     public static SpacePlan Draw(ulong seed)
     {
@@ -74,11 +76,21 @@ internal static class WorldSwarm
             Backups = DrawBackups(SeededRandom.For(seed, BackupsPurpose)),
             Outage = outage,
         };
+        plan = WithOtherKinds(plan, SeededRandom.For(seed, KindsPurpose));
         return idles ? plan
             : random.OneIn(6) ? plan with { World = Swarm.WithLevels(plan.World) }
             : TransactionPlan.MayAdd(plan) is { Transactions: { } transactions } added
                 ? added with { Transactions = transactions with { Clients = 2, ThinkTime = transactions.ThinkTime + (options.HeartbeatInterval * 2) } }
                 : plan;
+    }
+
+    /// <summary>A Byzantine group keeps its members and their disks, needs clocks within 15 s of each other, and makes its cluster refuse backups.</summary>
+    private static SpacePlan WithOtherKinds(SpacePlan plan, SeededRandom random)
+    {
+        plan = plan with { HasCausalSpace = random.OneIn(3) };
+        return plan is { Nodes: >= BftGroup.MinMembers, Replacements.IsEmpty: true, Backups: 0 } && !random.OneIn(4)
+            ? plan with { HasByzantineGroup = true, World = plan.World with { Faults = plan.World.Faults.RemoveAll(fault => fault is WallJump) } }
+            : plan;
     }
 
     private static int DrawBackups(SeededRandom random) => random.OneIn(3) ? 1 + random.Below(2) : 0;

@@ -21,6 +21,9 @@ public sealed class GroupKeys : IVerifier
     private readonly Lock _gate = new();
     private volatile BftGroup _rules;
 
+    /// <summary>For the simulator, whose rules verify cheaper signatures. It lists no keys.</summary>
+    internal GroupKeys(string cluster, BftGroup rules) => (Cluster, Group, MembersText, _rules) = (cluster, rules.Id, "", rules);
+
     private GroupKeys(string text)
     {
         foreach ((int index, string line) in text.Split('\n').Index())

@@ -77,14 +77,22 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
                 run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault}, and {late} has waited for {Limit.TotalSeconds:0.0} s; under way: {driver.Describe()}");
             }
 
-            if (run.Events.Now >= earliestEnd && !driver.HasFrozenKeys && SpaceLife.AreServed(run, clients, since) && waiting.All(operation => operation.Invoked >= earliestEnd))
+            if (run.Events.Now >= earliestEnd && !driver.HasFrozenKeys && SpaceLife.AreServed(run, clients, since) && Unserved() is null
+                && waiting.All(operation => operation.Invoked >= earliestEnd))
             {
                 break;
             }
         }
 
+        if (run.Events.Now >= latestEnd && Unserved() is { } part)
+        {
+            run.Report(Symptom.Unanswered, InvariantNames.Liveness, $"{fault} for {2 * Limit.TotalSeconds:0.0} s, and {part.Unfinished?.What}");
+        }
+
         run.Trace?.Note("== the fault ends");
         mend();
+
+        IWorldPart? Unserved() => run.Parts.FirstOrDefault(each => each.MustServeInOutage && !each.IsServedSince(since));
     }
 
     private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest)

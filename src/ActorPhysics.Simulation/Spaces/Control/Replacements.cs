@@ -137,7 +137,9 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
     private void SeeOff(SimulatedNode node)
     {
         SimulatedGroup[] groups = [.. GroupsOn(node)];
-        if (groups.Length == 0 && driver.Mover.IsIdle && driver.State.Groups.Values.All(group => group.Move is null && group.Configuration.Members.All(member => member.Node != node.Node)))
+        bool owesEvents = node.IsRunning && driver.State.CausalSpaces.Values.Any(space => space.Members.Contains(node.Node));
+        if (groups.Length == 0 && !owesEvents && driver.Mover.IsIdle
+            && driver.State.Groups.Values.All(group => group.Move is null && group.Configuration.Members.All(member => member.Node != node.Node)))
         {
             run.Remove(node);
             _leaving = null;

@@ -1,0 +1,41 @@
+using ActorPhysics.Simulation.Runs;
+using ActorPhysics.Simulation.Spaces;
+using ActorPhysics.Simulation.Spaces.Control;
+
+namespace ActorPhysics.Simulation.Tests.Spaces;
+
+public sealed class WorldKindsTests
+{
+    [Fact]
+    public void A_causal_space_outlives_a_drained_node_a_dead_node_and_a_lost_disk()
+    {
+        SimulationResult[] results = [.. Enum.GetValues<Replacement>().Select(what => Run(plan => plan is { HasCausalSpace: true, Nodes: 3, Replacements: [var first, ..] } && first == what))];
+
+        Assert.All(results, result => Assert.True(result.Counts.FaultKinds["CausalCall"] > 0));
+        Assert.Contains(results, result => result.Counts.FaultKinds["CausalMembersChanged"] > 0);
+    }
+
+    [Fact]
+    public void A_Byzantine_group_and_a_causal_space_serve_during_every_kind_of_lasting_fault()
+    {
+        SimulationResult[] results = [.. Enum.GetValues<OutageKind>().Select(kind => Run(plan => plan is { HasByzantineGroup: true, HasCausalSpace: true } && plan.Outage?.Kind == kind))];
+
+        Assert.All(results, result => Assert.True(result.Counts.FaultKinds["ByzantineCall"] > 0 && result.Counts.FaultKinds["CausalCall"] > 0));
+    }
+
+    [Fact]
+    public void A_seed_with_both_repeats()
+    {
+        static bool HasBoth(SpacePlan plan) => plan is { HasByzantineGroup: true, HasCausalSpace: true };
+
+        Assert.Equal(Run(HasBoth).TraceHash, Run(HasBoth).TraceHash);
+    }
+
+    /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
+    private static SimulationResult Run(Func<SpacePlan, bool> fits)
+    {
+        SimulationResult result = SpaceRun.Execute(Enumerable.Range(1, 10_000).Select(seed => WorldSwarm.Draw((ulong)seed)).First(fits)).Outcome;
+        Assert.True(result.IsClean, $"seed {result.Plan.Seed}: {result.Diagnosis}");
+        return result;
+    }
+}
