@@ -51,7 +51,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     private ulong _operations;
     private bool _draining;
 
-    private SpaceRun(SpacePlan plan, ITraceWriter? trace)
+    internal SpaceRun(SpacePlan plan, ITraceWriter? trace)
     {
         Plan = plan;
         Trace = trace;

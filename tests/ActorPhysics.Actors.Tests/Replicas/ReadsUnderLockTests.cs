@@ -1,7 +1,10 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Locks;
+using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
@@ -42,6 +45,38 @@ public sealed class ReadsUnderLockTests
         _world.Commit();
 
         Assert.Equal((Reader, Refusal.NoLease), Assert.Single(_world.RefusedRequests));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_lease_read_that_waits_for_a_lock_is_answered_unless_a_transfer_has_begun(bool transfers)
+    {
+        var world = new ReplicaWorld(voters: 3);
+        world.ElectWithPeer(default);
+        Assert.True(world.Offer(1, CommandKind.Prepare, TestParts.Prepare(1, KvCommands.Put("k", "v"u8))));
+        Acknowledge();
+        world.Loop.Advance(TimeSpan.FromMilliseconds(50));
+        world.Loop.RunUntilIdle();
+        world.Receive(new HeartbeatAnswer(world.FromPeer(default), world.Sent.OfType<Heartbeat>().Last().Round));
+        Assert.True(world.Actor.TryOfferRead(Reader, KvCommands.Get("k"), ReadLevel.Lease, ConsistencyLevel.LeaseRead));
+        Assert.True(world.Offer(3, CommandKind.Finish, TestParts.Commit(1)));
+        world.Commit();
+        Assert.Equal((0, 0), (world.ServedReads.Count, world.RefusedRequests.Count));
+
+        // The clock stands still, so only the transfer can end the lease.
+        Assert.True(!transfers || world.Actor.TryTell(new TransferMail(new RequestToken(9, 1), new NodeId(2)), MailClass.Request));
+        Acknowledge();
+
+        Assert.Equal(transfers ? [] : [Reader], world.ServedReads);
+        Assert.Equal(transfers ? [(Reader, Refusal.NoLease)] : [], world.RefusedRequests);
+
+        void Acknowledge()
+        {
+            world.Commit();
+            world.Receive(new AppendAccepted(world.FromPeer(default), world.Actor.Boundaries.Appended));
+            world.Commit();
+        }
     }
 
     [Fact]

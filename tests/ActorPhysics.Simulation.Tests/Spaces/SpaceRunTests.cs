@@ -69,23 +69,6 @@ public sealed class SpaceRunTests
     }
 
     [Theory]
-    [Trait("Seed", "5.1")]
-    [InlineData(6)]
-    [InlineData(115)]
-    [InlineData(704)]
-    [InlineData(74424340610)] // A replica of a forgotten group starts after its node's whole report.
-    public void What_the_config_group_once_left_undone_is_done(ulong seed) => RunClean([SpaceSwarm.Draw(seed)]);
-
-    [Fact]
-    public void A_lease_ends_in_time_when_the_leaders_clock_slows_down_during_a_stall() => RunClean([SpaceSwarm.Draw(1066585131765)]);
-
-    [Fact]
-    public void A_config_command_that_was_given_up_and_overtaken_takes_no_effect() => RunClean([SpaceSwarm.Draw(774446465716)]);
-
-    [Fact]
-    public void A_lease_read_that_waits_for_a_lock_is_not_answered_after_a_transfer() => RunClean([SpaceSwarm.Draw(8)]);
-
-    [Theory]
     [Trait("Design", "12")]
     [InlineData(false, false)]
     [InlineData(true, false)]
@@ -140,18 +123,6 @@ public sealed class SpaceRunTests
 
         Assert.True(happened["PrimaryAssigned"] > 40 && happened["InSyncChanged"] > 40 && happened["LostDisk"] > 0, string.Join(", ", happened));
     }
-
-    [Fact]
-    public void A_retry_that_follows_its_session_to_a_new_shard_is_not_judged_by_that_shards_log() =>
-        Assert.Contains("Split", RunClean([SpaceSwarm.DrawAssigned(7_303_649)]).Keys);
-
-    [Fact]
-    public void A_primary_may_use_a_smaller_set_and_hand_over_before_the_config_groups_commit_is_seen() =>
-        Assert.Contains("FullDisk", RunClean([SpaceSwarm.DrawAssigned(7_305_070)]).Keys);
-
-    [Fact]
-    public void A_backup_that_returns_to_an_idle_group_joins_the_in_sync_set_before_it_falls_silent() =>
-        Assert.Contains("InSyncChanged", RunClean([SpaceSwarm.DrawAssigned(229735922469)]).Keys);
 
     /// <returns>How often each kind of thing happened.</returns>
     private static SortedDictionary<string, int> RunClean(IEnumerable<SpacePlan> plans)

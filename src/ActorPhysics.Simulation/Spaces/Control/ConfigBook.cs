@@ -55,7 +55,8 @@ internal sealed class ConfigBook(SimulatedGroup group)
         }
     }
 
-    private void Apply(CommandEntry entry)
+    /// <summary>Reads the next entry of the trunk that holds commands.</summary>
+    public void Apply(CommandEntry entry)
     {
         var at = new Coordinate(group.Founding.Group, _configuration, entry.Position.Epoch, entry.Position.Index);
         var reader = new CommandBatchReader(entry.Commands.Span);
