@@ -23,6 +23,11 @@ internal interface IClusterRun
     /// <summary>The replica has applied entries.</summary>
     void Applied(SimulatedReplica replica);
 
+    /// <summary>The node has stopped the replica, or has restarted without it.</summary>
+    void Dropped(SimulatedReplica replica)
+    {
+    }
+
     /// <summary>Something outside the replicas threw.</summary>
     void Faulted(Exception fault);
 

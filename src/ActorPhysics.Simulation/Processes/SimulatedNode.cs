@@ -67,6 +67,8 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
     [MemberNotNullWhen(true, nameof(Actor), nameof(Subject))]
     public bool IsUp => Actor is not null;
 
+    private HealthProbe Probe => field ??= new HealthProbe(this);
+
     /// <summary>The one of <see cref="Replicas"/> that belongs to a group, or null.</summary>
     public SimulatedReplica? Find(GroupId group)
     {
@@ -104,6 +106,7 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
         _replicas.Remove(replica);
         replica.Subject.Crashed();
         replica.Subject.HasLeft = true;
+        cluster.Run.Dropped(replica);
     }
 
     public void Start(ProcessVersion version)
@@ -111,11 +114,13 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
         (Run, Version) = (Run + 1, version);
         (_failed, _turnPlanned, _pausedUntil, _wakeAt) = (false, false, default, WorldTime.Never);
         _deferred.Clear();
-        _replicas.ForEach(replica => replica.Subject.HasLeft = true);
+        List<SimulatedReplica> former = [.. _replicas];
+        former.ForEach(replica => replica.Subject.HasLeft = true);
         _replicas.Clear();
         Clock.StallAtNextLook = TimeSpan.Zero;
         Process = new NodeProcess(this, random.Fork());
         Process.Start();
+        former.FindAll(replica => replica.Subject.HasLeft).ForEach(cluster.Run.Dropped);
         Turn();
     }
 
@@ -316,6 +321,7 @@ internal sealed class SimulatedNode(SimulatedCluster cluster, int index, ClockPl
             return;
         }
 
+        Probe.TurnEnded(_pausedUntil);
         PlanWake();
     }
 

@@ -102,6 +102,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             plan.HasByzantineGroup ? new BftPart(this, SeededRandom.For(world.Seed, 82)) : null,
             Replacements,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
+            new MistakenOrders(this, SeededRandom.For(world.Seed, 90)),
         ];
         Parts = [.. parts.OfType<IWorldPart>()];
     }
@@ -245,6 +246,9 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     SimulatedGroup IClusterRun.GroupOf(GroupOrigin origin) => _groups.Of(origin.Founding, origin.Charter);
 
     void IClusterRun.Applied(SimulatedReplica replica) => Transactions?.Look(replica);
+
+    // After the event, when the config group's decisions have been read.
+    void IClusterRun.Dropped(SimulatedReplica replica) => After(TimeSpan.Zero, () => HostingJudge.JudgeDropped(this, replica));
 
     void IClusterRun.Faulted(Exception fault) => First.Observatory.Thrown(fault);
 
