@@ -1,9 +1,10 @@
+using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
-/// <summary>The split-brain resolver on a real link that drops all packets.</summary>
+/// <summary>One real link of three drops all packets.</summary>
 public sealed class BrokenLinkTests
 {
     private const string Resolver = """
@@ -32,5 +33,42 @@ public sealed class BrokenLinkTests
         CliResult written = await cluster.RunAsync("put", "key", "value", "--timeout", "60");
         Assert.True(written.ExitCode == 0, $"{written}\n{cluster.Logs}");
         Assert.Equal([ended], Saying("The split-brain resolver downs"));
+    }
+
+    [NetworkTheory]
+    [BothHosts]
+    public async Task A_split_finishes_although_the_link_between_the_config_leader_and_the_shards_leader_is_down(Host host)
+    {
+        const string Space = "actorphysics.spaces = [{ name = orders, machine = kv, shards = 1 }]";
+        await using var cluster = new PartitionedCluster(host, host == Host.Akka ? $"{Space}\nakka.cluster.split-brain-resolver.stable-after = 10 m" : Space);
+        await cluster.StartAllAsync();
+        string[] keys = ["a", "b", "c", "d"];
+        await Task.WhenAll(keys.Select(key => SucceedsAsync("put", key, key, "--space", "orders")));
+        (int One, int Other) link = default;
+        await HostCluster.UntilAsync(async () =>
+        {
+            JsonArray groups = JsonNode.Parse((await cluster.RunAsync("status", "--json")).Output)!["groups"]!.AsArray();
+            int LeaderOf(Func<ulong, bool> isGroup) => (int?)groups.Single(group => isGroup((ulong)group!["group"]!))!["leader"] ?? 0;
+            int shard = LeaderOf(group => group > 2), config = LeaderOf(group => group == 2);
+            link = (shard, config != shard ? config : (shard % 3) + 1);
+            return shard != 0 && config != 0 && (config != shard || (await cluster.RunAsync("transfer-leadership", "2", $"{link.Other}")).ExitCode == 0);
+        });
+
+        cluster.Network.Cut(link);
+
+        await SucceedsAsync("split", "orders", "--into", "2");
+        Assert.Equal(keys, await Task.WhenAll(keys.Select(key => SucceedsAsync("get", key, "--space", "orders"))));
+        await UntilLoggedAsync("Requests to it take that detour");
+        cluster.Network.Heal();
+        await UntilLoggedAsync("answers over its link again");
+
+        Task UntilLoggedAsync(string text) => Eventually.HoldsAsync(() => Task.FromResult(cluster.Logs.Contains(text, StringComparison.Ordinal)), () => cluster.Logs);
+
+        async Task<string> SucceedsAsync(params string[] command)
+        {
+            CliResult result = await cluster.RunAsync([.. command, "--timeout", "60"]);
+            Assert.True(result.ExitCode == 0, $"{string.Join(' ', command)}: {result}\n{cluster.Logs}");
+            return result.Output.Trim();
+        }
     }
 }

@@ -82,7 +82,7 @@ internal sealed class Detours(NodeCore node) : ITimerTarget
 
         peer.NextProbe = node.Loop.Now + (Patience * 2);
         long answers = peer.Answers;
-        Send(peer.Id, peer, _ =>
+        Send(peer.Id, peer, Patience, _ =>
         {
             if (peer.Answers == answers)
             {
@@ -96,7 +96,7 @@ internal sealed class Detours(NodeCore node) : ITimerTarget
         if (peer.Via is var present && present != default)
         {
             // The peer may have died, or the neighbour's own link to it.
-            Send(present, peer, answer => peer.Via = answer.IsDone || peer.Via != present ? peer.Via : default);
+            Send(present, peer, Patience, answer => peer.Via = answer.IsDone || peer.Via != present ? peer.Via : default);
             return;
         }
 
@@ -104,20 +104,29 @@ internal sealed class Detours(NodeCore node) : ITimerTarget
         for (int asked = 0; asked < Math.Min(NeighboursAsked, neighbours.Length); asked++)
         {
             NodeId via = neighbours[peer.Turn++ % neighbours.Length];
-            Send(via, peer, answer =>
+            Send(via, peer, Patience, answer =>
             {
-                if (answer.IsDone && peer.Answers == answers && peer.Via == default)
+                if (answer.IsDone)
                 {
-                    peer.Via = via;
-                    NodeLog.DetourBegun(node.Logger, peer.Id.ToString(), via.ToString());
-                    node.Requests.OnLinkLost(peer.Id, "it answers only through another node");
+                    // A peer that wakes from a pause may answer its neighbour first, so its link gets a last chance.
+                    Send(peer.Id, peer, Patience / 2, _ => BeginUnlessHeard(peer, via, answers));
                 }
             });
         }
     }
 
-    private void Send(NodeId to, Peer peer, Action<PeerAnswer> answer) => node.Requests.AskDirectly(
-        to, default, RequestKind.Relay, ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(new RelayOperation { Origin = node.Id, Target = peer.Id }), Patience, answer);
+    private void BeginUnlessHeard(Peer peer, NodeId via, long answers)
+    {
+        if (peer.Answers == answers && peer.Via == default)
+        {
+            peer.Via = via;
+            NodeLog.DetourBegun(node.Logger, peer.Id.ToString(), via.ToString());
+            node.Requests.OnLinkLost(peer.Id, "it answers only through another node");
+        }
+    }
+
+    private void Send(NodeId to, Peer peer, TimeSpan patience, Action<PeerAnswer> answer) => node.Requests.AskDirectly(
+        to, default, RequestKind.Relay, ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(new RelayOperation { Origin = node.Id, Target = peer.Id }), patience, answer);
 
     private sealed class Peer(NodeId id)
     {

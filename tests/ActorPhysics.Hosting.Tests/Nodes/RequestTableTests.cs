@@ -79,7 +79,7 @@ public sealed class RequestTableTests
     [Fact]
     public void A_Byzantine_group_answers_only_status_and_signed_requests_and_prevents_backups()
     {
-        Assert.Equal([RequestKind.Status, RequestKind.Byzantine], KindsWhere(row => row.Refused == ByzantineRefusal.Never));
+        Assert.Equal([RequestKind.Status, RequestKind.Relay, RequestKind.Byzantine], KindsWhere(row => row.Refused == ByzantineRefusal.Never));
         Assert.Equal([RequestKind.Backup], KindsWhere(row => row.Refused == ByzantineRefusal.IfClusterHasByzantineGroups));
     }
 

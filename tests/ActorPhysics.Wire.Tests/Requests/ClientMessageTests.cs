@@ -56,6 +56,29 @@ public class ClientMessageTests
     }
 
     [Theory]
+    [InlineData(1, 2, 0)]
+    [InlineData(ulong.MaxValue, 300, 200)]
+    public void Relays_are_the_bytes_that_generated_code_writes(ulong origin, ulong target, int requestBytes)
+    {
+        byte[] inner = [.. Enumerable.Range(0, requestBytes).Select(each => (byte)each)];
+        var generated = new Protos.ClientRequest { Relay = new Protos.Relay { Origin = origin, Target = target, Request = ByteString.CopyFrom(inner) } };
+        byte[] operation = ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(new RelayOperation { Origin = new NodeId(origin), Target = new NodeId(target), Request = inner });
+
+        Assert.Equal(generated.ToByteArray(), ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(new ClientRequest { Kind = RequestKind.Relay, Operation = operation }));
+        Assert.True(RelayOperation.TryRead(generated.Relay.ToByteArray(), out RelayOperation back));
+        Assert.Equal((origin, target), (back.Origin.Value, back.Target.Value));
+        Assert.Equal(inner, back.Request.ToArray());
+    }
+
+    [Fact]
+    public void A_relay_that_lacks_an_end_or_is_cut_short_is_not_read()
+    {
+        Assert.False(RelayOperation.TryRead(new Protos.Relay { Origin = 1 }.ToByteArray(), out _));
+        Assert.False(RelayOperation.TryRead(new Protos.Relay { Target = 1 }.ToByteArray(), out _));
+        Assert.False(RelayOperation.TryRead(new Protos.Relay { Origin = 1, Target = 2, Request = ByteString.CopyFrom(1, 2) }.ToByteArray().AsSpan(..^1), out _));
+    }
+
+    [Theory]
     [MemberData(nameof(Seeds))]
     public void Responses_are_the_bytes_that_generated_code_writes_and_survive(ulong seed)
     {
