@@ -201,7 +201,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             Refusal.Overloaded => (OverloadedRetryMs, "too much is uncommitted"),
             Refusal.OutcomeUnknown => (NoLeaderRetryMs, "the leader was deposed before the command was committed; it may commit still"),
             Refusal.NoLease => (NoLeaderRetryMs, "the leader holds no lease"),
-            Refusal.TransferFailed => (0u, "leadership was not handed over: the target is no voter, or it did not take over in time"),
+            Refusal.TransferFailed => (0u, $"leadership was not handed over: {detail ?? "the target is no voter, or it did not take over in time"}"),
             Refusal.ConfigurationConflict => (0u, detail ?? "the group's configuration is another one"),
             Refusal.BadMembership => (0u, detail ?? "the group cannot be configured like that"),
             _ => (NoLeaderRetryMs, detail ?? "leadership could not be confirmed, or the replica is not in service"),

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Requests;
+using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
@@ -110,6 +111,19 @@ public sealed class NodeRequestTests
         // The late answers harm nobody.
         PeerAnswer after = await cluster[1].AskAsync(Second, default, RequestKind.Status, Status, Deadline.Long).Within();
         Assert.True(after.IsDone, after.Detail);
+    }
+
+    [Fact]
+    public async Task A_transfer_to_a_node_that_is_away_is_refused_with_the_reason()
+    {
+        await using TestCluster cluster = await new TestCluster(nodes: 3).StartAsync();
+        await cluster.KillAsync(3);
+        await TestCluster.UntilAsync(async () => !await cluster[1].OnLoopAsync(() => cluster[1].IsConnected(Node(3))) && !await cluster[2].OnLoopAsync(() => cluster[2].IsConnected(Node(3))));
+        ActorPhysicsClient client = await cluster.ConnectAsync(1, 2);
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => client.TransferLeadershipAsync(TestCluster.FirstGroup, Node(3)));
+
+        Assert.Contains("does not answer", refusal.Message, StringComparison.Ordinal);
     }
 
     private static NodeId Node(int number) => new((ulong)number);

@@ -122,6 +122,47 @@ public sealed class TransferTests
         Assert.Empty(leader.Effects.OfType<RefuseRequests>());
     }
 
+    [Theory]
+    [InlineData("disconnected")]
+    [InlineData("silent")]
+    [InlineData("not storing")]
+    public void A_transfer_to_a_member_that_does_not_answer_fails_at_once_and_holds_up_no_write(string fault)
+    {
+        ReplicaUnderTest leader = Committed();
+        if (fault == "disconnected")
+        {
+            leader.Step(new PeerDisconnected(leader.Now, new ReplicaId(2)));
+        }
+        else if (fault == "silent")
+        {
+            leader.Pass(leader.Options.ElectionTimeoutMaximum);
+        }
+        else
+        {
+            leader.Write("w");
+            leader.Pass(leader.Options.ElectionTimeoutMaximum);
+            leader.Hear(new HeartbeatAnswer(leader.From(2, 5), new(1)));
+        }
+
+        leader.Step(new TransferRequested(leader.Now, Request, new ReplicaId(2)));
+
+        Assert.Equal((Refusal.TransferFailed, Request), (leader.Single<RefuseRequests>().Refusal, leader.Single<RefuseRequests>().Requests[0]));
+        leader.Write("x");
+        Assert.Empty(leader.Effects.OfType<RefuseRequests>());
+    }
+
+    [Fact]
+    public void A_new_leader_hands_over_to_a_member_that_it_has_not_heard_yet()
+    {
+        ReplicaUnderTest leader = Leading(epoch: 5, []);
+
+        leader.Step(new TransferRequested(leader.Now, Request, new ReplicaId(3)));
+        Assert.Empty(leader.Effects.OfType<RefuseRequests>());
+
+        leader.Hear(new AppendAccepted(leader.From(3, 5), new LogIndex(1)));
+        Assert.All(OrdersOf(leader), order => Assert.Equal(new ReplicaId(3), order.Successor));
+    }
+
     [Fact]
     public void A_transfer_to_the_leader_itself_is_done_already()
     {
