@@ -57,7 +57,8 @@ internal sealed class GroupPursuit(ControlDesk desk)
             !desk.State.Groups.TryGetValue(missing.Group, out GroupRecord? group)
             || group.Stage != GroupStage.Serving
             || FounderOn(group, missing.Node) is not { } founder
-            || (desk.IsPresent(missing.Node) && desk.Order(missing.Node, new HostOrder(group.Charter, founder.Replica, group.Configuration.Incarnation))));
+            || IsLeftToLeader(group)
+            || (desk.IsPresent(missing.Node) && !MayHearOfLeader(group) && desk.Order(missing.Node, new HostOrder(group.Charter, founder.Replica, group.Configuration.Incarnation))));
         foreach (((GroupId group, NodeId node), GroupIncarnation incarnation) in _leftovers.ToArray())
         {
             bool isOver = !desk.State.Nodes.ContainsKey(node)
@@ -158,13 +159,22 @@ internal sealed class GroupPursuit(ControlDesk desk)
             return;
         }
 
-        // The node may have lost its disk. After a change of members, a founder that starts anew may know none of those that could show it that. A leader
-        // replaces it under a new id instead.
-        if (FounderOn(group, node) is not null && (group.Configuration.Epoch == ConfigEpoch.Founding || desk.SightOf(group.Group) is null))
+        if (FounderOn(group, node) is not null)
         {
             _missing.Add((group.Group, node));
         }
     }
+
+    /// <summary>
+    /// A missing founder's node may have lost its disk. After a change of members, a founder that starts anew may know none of those that could show it that.
+    /// A leader replaces it under a new id instead.
+    /// </summary>
+    private bool IsLeftToLeader(GroupRecord group) =>
+        desk.SightOf(group.Group) is { } sight && (group.Configuration.Epoch != ConfigEpoch.Founding || sight.Report.Configuration.Epoch != ConfigEpoch.Founding);
+
+    /// <summary>A new office knows of no leader until the nodes have reported.</summary>
+    private bool MayHearOfLeader(GroupRecord group) => group.Configuration.Epoch != ConfigEpoch.Founding
+        && group.Configuration.Members.Any(member => desk.IsPresent(member.Node) && desk.Sight.Nodes.GetValueOrDefault(member.Node) is not { IsWhole: true });
 
     /// <summary>
     /// The member of a group on a node that was there at the founding; null when there is none. A later replica is hosted before it becomes a member; only a

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
@@ -45,6 +46,44 @@ public sealed class MissingReplicaTests : ControllerBench
         Assert.Equal(new NodeId(1), order.To);
         End(order, OrderEnd.Unknown);
         Assert.Equal(order.Order, Assert.Single(OrdersAfter(TimeSpan.FromSeconds(3))).Order);
+    }
+
+    [Theory]
+    [InlineData(false, true, true)]
+    [InlineData(true, true, false)]
+    [InlineData(true, false, true)]
+    public void A_missing_founder_keeps_its_id_only_before_the_members_change_or_if_nobody_leads(bool hasChanged, bool isLed, bool isOrdered)
+    {
+        GroupRecord group = TakeOffice(hasChanged);
+        Report(new NodeId(1), isLed ? [Led(group, epoch: 1)] : []);
+        Report(new NodeId(2));
+        Report(new NodeId(3));
+
+        Assert.Equal(isOrdered, OrdersAfter(TimeSpan.FromSeconds(3)).Any(IsFounderOfThirdNode));
+    }
+
+    [Fact]
+    public void A_group_whose_leader_has_yet_to_report_does_not_count_as_one_that_nobody_leads()
+    {
+        GroupRecord group = TakeOffice(hasChanged: true);
+        Report(new NodeId(3));
+        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(2)), IsFounderOfThirdNode);
+
+        Report(new NodeId(1), Led(group, epoch: 1));
+        Report(new NodeId(2));
+
+        Assert.DoesNotContain(Sent(), IsFounderOfThirdNode);
+        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(2)), IsFounderOfThirdNode);
+    }
+
+    [Fact]
+    public void A_change_of_members_counts_before_the_config_group_has_noted_it()
+    {
+        GroupRecord group = TakeOffice(hasChanged: false);
+        Report(new NodeId(1), Led(group, epoch: 1) with { Configuration = Changed(group.Configuration) });
+        Report(new NodeId(3));
+
+        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(3)), IsFounderOfThirdNode);
     }
 
     [Fact]
@@ -160,5 +199,20 @@ public sealed class MissingReplicaTests : ControllerBench
         End(again, OrderEnd.Done);
         ChangeMembersOrder change = Assert.Single(Sent().Select(sent => sent.Order).OfType<ChangeMembersOrder>());
         Assert.Contains(change.Target.Members, member => member.Node == new NodeId(4) && member.Replica == ((HostOrder)hosted.Order).Replica);
+    }
+
+    private static bool IsFounderOfThirdNode(SendOrder sent) => sent is { To.Value: 3, Order: HostOrder };
+
+    private static GroupConfiguration Changed(GroupConfiguration former) =>
+        GroupConfiguration.Create(former.Group, former.Incarnation, former.Epoch.Next, former.Members, former.Quorums, former.FailureModel);
+
+    private GroupRecord TakeOffice(bool hasChanged)
+    {
+        ConfigState state = Founding();
+        GroupRecord group = state.Groups.Values.Single();
+        state = After(state, new NoteServing(group.Group));
+        state = hasChanged ? After(state, new NoteConfiguration(Changed(group.Configuration))) : state;
+        Controller.Step(new OfficeTaken(Now, state), Effects);
+        return state.Groups[group.Group];
     }
 }
