@@ -162,11 +162,14 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
         using var parcel = new MemoryStream(piece.ToArray());
         int needed = ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0;
-        ReplicaId[] lacking = [.. MembersWithState.Where(member => VersionOn(member) is var version && version < needed && (version != 0 || engine.State.IsVersioned)).Select(member => member.Replica)];
-        bool canDoWithout = !lacking.Any(replica => replica == self || _peers.ContainsKey(replica))
-            && IsQuorum([.. engine.Configurations.Newest.Members.Select(member => member.Replica).Except(lacking)]);
+        Member[] lacking = [.. MembersWithState.Where(member => VersionOn(member) is var version && version < needed && (version != 0 || engine.State.IsVersioned))];
+        bool canDoWithout = lacking.All(IsOutOfReach) && IsQuorum([.. engine.Configurations.Newest.Members.Except(lacking).Select(member => member.Replica)]);
         return needed <= engine.State.MachineVersion || lacking.Length == 0 || canDoWithout ? null : WaitFor(needed);
     }
+
+    /// <summary>A connected member that has not reported yet, as after an election, gets an election timeout to do so.</summary>
+    private bool IsOutOfReach(Member member) =>
+        member.Replica != self && !_peers.ContainsKey(member.Replica) && (!ports.Transport.IsConnected(member.Node) || engine.Stepper.SilentPeers.Contains(member.Replica));
 
     /// <summary>Release 0.1.0, whose messages report no version, halts on this kind of command.</summary>
     private Rejection? CheckTracking()

@@ -53,6 +53,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         Loop.RunUntilIdle();
     }
 
+    private readonly HashSet<NodeId> _disconnected = [];
     private TimeSpan _paused;
 
     public GroupConfiguration Configuration { get; }
@@ -140,7 +141,14 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
     public IEnumerable<HistoryEvent> RecordsOf(int append) => Journal.Appends[append].Records.Select(record =>
         HistoryEventCodec.TryDecode(record.Payload, out HistoryEvent? decoded, out string? refusal) ? decoded : throw new InvalidOperationException(refusal));
 
-    public bool IsConnected(NodeId node) => true;
+    public bool IsConnected(NodeId node) => !_disconnected.Contains(node);
+
+    public void Disconnect(NodeId node)
+    {
+        _disconnected.Add(node);
+        Actor.Signal(new PeerLinkMail(node, connected: false));
+        Loop.RunUntilIdle();
+    }
 
     public bool TrySend(NodeId node, LineMessage message)
     {

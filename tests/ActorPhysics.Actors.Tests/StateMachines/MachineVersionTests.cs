@@ -6,8 +6,11 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Identity;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Ownership;
+using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Space;
@@ -85,6 +88,73 @@ public sealed class MachineVersionTests
     }
 
     [Theory]
+    [InlineData(0, false, true)]
+    [InlineData(1, false, true)]
+    [InlineData(0, true, false)]
+    [InlineData(1, true, false)]
+    [InlineData(2, true, true)]
+    public void Frozen_keys_wait_for_a_third_member_without_their_version_only_while_it_is_connected(int reported, bool isConnected, bool moves)
+    {
+        (ReplicaWorld taker, byte[] takeIn) = Taker();
+        if (reported > 0)
+        {
+            taker.Receive(new AppendAccepted(taker.FromPeer(new HostReport { MachineVersion = reported }) with { From = new ReplicaId(3) }, new LogIndex(1)));
+        }
+
+        if (!isConnected)
+        {
+            taker.Disconnect(new NodeId(3));
+        }
+
+        Assert.Equal(moves, TakesIn(taker, takeIn));
+    }
+
+    [Fact]
+    public void Frozen_keys_wait_only_an_election_timeout_for_a_connected_member_that_says_nothing()
+    {
+        (ReplicaWorld taker, byte[] takeIn) = Taker();
+        var options = new LineOptions();
+        for (TimeSpan passed = default; passed <= options.ElectionTimeoutMaximum; passed += options.HeartbeatInterval)
+        {
+            taker.Loop.Advance(options.HeartbeatInterval);
+            taker.Receive(new HeartbeatAnswer(taker.FromPeer(new HostReport { MachineVersion = 2 }), taker.Sent.OfType<Heartbeat>().Last().Round));
+        }
+
+        Assert.True(TakesIn(taker, takeIn));
+    }
+
+    [Fact]
+    public void Frozen_keys_wait_while_no_quorum_has_their_version()
+    {
+        (ReplicaWorld taker, byte[] takeIn) = Taker();
+        taker.Disconnect(new NodeId(2));
+        taker.Disconnect(new NodeId(3));
+
+        Assert.False(TakesIn(taker, takeIn));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_that_missed_the_handoff_stops_at_it_until_it_is_upgraded(bool readsNewerKeys)
+    {
+        ShardReplica giver = Replica(version: 2, KeyRange.All), taker = Replica(version: 2, range: null);
+        Raise(giver, 2);
+        giver.Give(1, ShardReplica.Range("a", null), taker, version: 2);
+
+        string reason = Assert.Throws<InvariantViolationException>(() => CatchUp(Replica(version: 1, range: null, readsNewerKeys))).Message;
+
+        Assert.Contains("version 2 of state machine 'echo', and this node has version 1: upgrade it", reason, StringComparison.Ordinal);
+        Assert.Equal(taker.Snapshot(), CatchUp(Replica(version: 2, range: null)).Snapshot());
+
+        ShardReplica CatchUp(ShardReplica member)
+        {
+            taker.Log.ForEach(entry => member.State.ApplyCommands(entry.At, entry.Time, entry.Commands, new AppliedBatch()));
+            return member;
+        }
+    }
+
+    [Theory]
     [InlineData(0, false)]
     [InlineData(1, true)]
     public void Writes_are_not_tracked_while_a_member_runs_a_release_without_reports(int peerVersion, bool isAdmitted)
@@ -98,13 +168,32 @@ public sealed class MachineVersionTests
 
     private static void Raise(ShardReplica replica, byte version) => replica.Apply(CommandKind.RaiseVersion, [version, 0, 0, 0]);
 
-    private static ShardReplica Replica(int version, KeyRange? range)
+    /// <summary>The leader of three replicas, of version 2, that has heard replica 2 report the same, and the first piece of keys of that version.</summary>
+    private static (ReplicaWorld Taker, byte[] TakeIn) Taker()
     {
-        Assert.True(new StateMachineRegistry().Add("echo", () => new VersionEcho(), version: version).TryGet("echo", out StateMachineDefinition? definition));
+        ShardReplica giver = Replica(version: 2, KeyRange.All);
+        Raise(giver, 2);
+        HandOut order = giver.Order(1, ShardReplica.Range("a", null), Replica(version: 2, range: null), version: 2);
+        giver.HandOut(order);
+        var taker = new ReplicaWorld(voters: 3, giver.State.Definition, ShardReplica.Keys(null));
+        taker.ElectWithPeer(new HostReport { MachineVersion = 2 });
+        return (taker, HandoffCodec.Encode(giver.Carry(order), giver.Parcel(order)));
+    }
+
+    private static bool TakesIn(ReplicaWorld taker, byte[] piece)
+    {
+        bool isAdmitted = taker.Actor.TryOfferCommand(new RequestToken(1, 1), new CommandView { Kind = CommandKind.TakeIn, Payload = piece }, out Rejection? rejection);
+        Assert.True(isAdmitted ? taker.Actor.Role == LineRole.Leader : rejection is { IsTemporary: true });
+        return isAdmitted;
+    }
+
+    private static ShardReplica Replica(int version, KeyRange? range, bool readsKeys = true)
+    {
+        Assert.True(new StateMachineRegistry().Add("echo", () => new VersionEcho(readsKeys), version: version).TryGet("echo", out StateMachineDefinition? definition));
         return new ShardReplica(definition, new GroupId(range is null ? 2UL : 1UL), ShardReplica.Keys(range));
     }
 
-    private sealed class VersionEcho : StateMachine<int, int>, IVersioned<int, NoQuery>, IPartitioned<int, NoQuery>
+    private sealed class VersionEcho(bool readsKeys) : StateMachine<int, int>, IVersioned<int, NoQuery>, IPartitioned<int, NoQuery>
     {
         public override int Apply(in ApplyContext context, int command) => context.MachineVersion;
         public override IStateCapture Capture() => StateCapture.Json(0);
@@ -113,7 +202,7 @@ public sealed class MachineVersionTests
         public SpaceKey? KeyOfCommand(int command) => SpaceKey.OfText("k");
         public SpaceKey? KeyOfQuery(NoQuery query) => null;
         public IStateCapture Partition(KeyRange range, ShardingKind kind) => Capture();
-        public void Absorb(Stream part) => Restore(part);
+        public void Absorb(Stream part) => Restore(readsKeys ? part : throw new FormatException("an unknown member"));
         public SpaceKey? MiddleKey(KeyRange range) => null;
     }
 }

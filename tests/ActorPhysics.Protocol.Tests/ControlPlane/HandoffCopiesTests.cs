@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
@@ -78,6 +79,19 @@ public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
         BeginMove repair = Assert.Single(Effects.OfType<ProposeCommand>().Select(proposed => proposed.Command).OfType<BeginMove>());
         Assert.IsType<AddReplica>(After(_state, repair).Groups[Merge.Taker].Move!.Move);
         Assert.Equal(ConfigOutcome.Busy, _state.Apply(new BeginMove(repair.Move, ByOperator: false), default).Item2.Outcome);
+    }
+
+    [Fact]
+    public void A_lost_member_is_replaced_during_the_handoff_although_a_majority_is_left()
+    {
+        Begin(MajorityShape.Instance, replicas: 3);
+        NodeId lost = _state.Nodes.Keys.First(node => _state.Groups.Values.All(group => group.Configuration.Members[0].Node != node));
+        _state = After(After(_state, new RegisterNode(new NodeId(4), "n4", "n4:1", default, 1)), new NoteNode(lost, new LogTime(1)));
+        Run();
+        OrdersAfter(new PlacementPolicy().RepairAfter);
+
+        BeginMove repair = Assert.Single(Effects.OfType<ProposeCommand>().Select(proposed => proposed.Command).OfType<BeginMove>(), begun => begun.Move.Group == Merge.Taker);
+        Assert.Equal(new ReplaceReplica(Merge.Taker, lost, new NodeId(4), PlacementReason.LostReplica), After(_state, repair).Groups[Merge.Taker].Move!.Move);
     }
 
     private void Begin(QuorumShape quorums, int replicas)

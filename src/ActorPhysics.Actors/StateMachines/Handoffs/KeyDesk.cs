@@ -279,7 +279,7 @@ internal sealed class KeyDesk
         using Stream parcel = Incoming.OpenRead();
         using CaptureScope scope = _definition.Verifier.Enter(isPart: true);
         scope.Unread = new UnreadMembers(_definition);
-        SessionTable brought = ParcelFormat.Absorb(parcel, _machine!, _parts);
+        SessionTable brought = AbsorbWhole(parcel);
         string? loss = scope.Unread.Loss(StrictMark.OfUnknownWriter, restored: null);
         RequireNoLoss(isStrict ? loss : null);
         Unread ??= loss;
@@ -290,6 +290,26 @@ internal sealed class KeyDesk
         Incoming.Clear();
         Ownership = Ownership.Absorbed();
         return new HandoffAnswer(HandoffRefusal.None, "", seal, seal.LengthBytes, IsOwned: true);
+    }
+
+    /// <summary>A member that was away during the handoff may come back with an older build, which cannot read the keys.</summary>
+    private SessionTable AbsorbWhole(Stream parcel)
+    {
+        try
+        {
+            return ParcelFormat.Absorb(parcel, _machine!, _parts);
+        }
+        catch (Exception fault) when (IncomingVersion() is var version && version > _definition.Version)
+        {
+            throw new Core.InvariantViolationException(
+                "EntryDecodable", $"the keys come from version {version} of state machine '{_definition.Name}', and this node has version {_definition.Version}: upgrade it ({fault.Message})");
+        }
+    }
+
+    private int IncomingVersion()
+    {
+        using Stream parcel = Incoming.OpenRead();
+        return ParcelFormat.TryReadHeader(parcel, out ParcelHeader? header) ? header.MachineVersion : 0;
     }
 
     private void RequireNoLoss(string? loss)
