@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
+using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
@@ -52,6 +53,24 @@ public sealed class SpaceTests
         {
             Assert.Equal(3, (await cluster[number].GetStatusAsync().Within()).Groups.Length);
         }
+    }
+
+    [Fact]
+    public async Task A_scan_by_the_map_from_before_a_merge_succeeds_while_a_node_is_down()
+    {
+        await using var cluster = new TestCluster(nodes: 3, Settings);
+        await cluster.StartAsync();
+        ActorPhysicsClient admin = await cluster.ConnectAsync();
+        await CreateAsync(admin, nodes: 3);
+        var orders = new KvSpaceClient(await cluster.ConnectAsync(), "orders");
+        string[] keys = [.. Enumerable.Range(0, 10).Select(KeyOf)];
+        await Task.WhenAll(keys.Select(key => orders.PutAsync(key, new byte[1]).AsTask()));
+
+        await DecideAsync(admin, new MergeShards("orders", (await MapAsync(admin)).Shards[0].Id));
+        await TestCluster.UntilAsync(async () => (await Task.WhenAll(cluster.Running.Select(node => cluster[node].GetStatusAsync()))).All(status => status.Groups.Length == 2));
+        await cluster.KillAsync(3);
+
+        Assert.Equal(keys, (await orders.RangeAsync()).Items.Select(item => item.Key));
     }
 
     [Fact]
