@@ -10,7 +10,7 @@ using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Actors.Bft;
 
-/// <summary>Where a <see cref="BftDriver"/> runs: a node or the simulator.</summary>
+/// <summary>Where a <see cref="BftDriver"/> runs.</summary>
 internal interface IBftHost : IDriverHost
 {
     LogTime WallTime { get; }

@@ -8,7 +8,7 @@ using ActorPhysics.Wire.Causal;
 
 namespace ActorPhysics.Actors.Causal;
 
-/// <summary>Where a <see cref="CausalDriver"/> runs: a node or the simulator.</summary>
+/// <summary>Where a <see cref="CausalDriver"/> runs.</summary>
 internal interface ICausalHost : IDriverHost
 {
     /// <param name="answer">Called once, later, with null if the peer did not acknowledge.</param>

@@ -6,7 +6,6 @@ using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;

@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;

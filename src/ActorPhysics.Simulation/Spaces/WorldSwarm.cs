@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Bft;
 using ActorPhysics.Protocol.Line;
-using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;

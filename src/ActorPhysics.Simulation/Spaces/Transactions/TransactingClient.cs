@@ -1,12 +1,10 @@
 using System.Globalization;
 using System.Text;
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Plans;
