@@ -3,6 +3,8 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Requests;
 
@@ -39,6 +41,18 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
             default:
                 asker.Answer(ResponseOutcome.Unavailable, "the node has dropped this backup: it restarted, or the client was silent for too long");
                 break;
+        }
+    }
+
+    /// <summary>A primary-backup group cannot finish its writes, and so cannot be captured, while the config group holds its request up.</summary>
+    public void MakeWayFor(ConfigCommand command)
+    {
+        if (command is ClaimPrimary or ChangeInSync)
+        {
+            foreach ((NodeCut cut, _) in _cuts.Values)
+            {
+                cut.Resume(node.Options.Config.Group);
+            }
         }
     }
 

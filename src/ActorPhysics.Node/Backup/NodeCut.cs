@@ -149,11 +149,7 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
             captured.Export.Dispose();
         }
 
-        if (_paused.Remove(replica.Group))
-        {
-            replica.ResumeCommands();
-        }
-
+        Resume(replica.Group);
         _readsInFlight--;
         ConfirmNext();
     }
@@ -162,6 +158,14 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
     {
         Stage = stage;
         _waiting!.Answer(LedGroup.ManifestOf(node, [.. _captured.Values.Select(captured => captured.Group)]).Encode());
+    }
+
+    public void Resume(GroupId group)
+    {
+        if (_paused.Remove(group, out ReplicaActor? replica))
+        {
+            replica.ResumeCommands();
+        }
     }
 
     public void ResumeAll()

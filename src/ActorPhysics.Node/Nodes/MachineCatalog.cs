@@ -4,8 +4,6 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
-using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.ControlPlane;
 
 namespace ActorPhysics.Hosting.Nodes;
 
@@ -39,12 +37,10 @@ internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry m
     /// Why a command to the config group would create a space on disk that this node cannot host; null for any other command. A machine that this node
     /// does not know passes, as it does in memory: it may be deployed later.
     /// </summary>
-    public string? ObjectionTo(ReadOnlySpan<byte> configCommand)
+    public string? ObjectionTo(ConfigCommand order)
     {
         string? complaint = null;
-        if (options.Node.TakesReplicas && CommandView.TryRead(configCommand, out CommandView command, out _) && command.Kind == CommandKind.User
-            && ConfigCodec.TryRead(command.Payload, out ConfigCommand? order, out _)
-            && order is CreateSpace { Settings: { Storage: StateStorage.Disk } space } && machines.TryGet(space.Specification, out _))
+        if (options.Node.TakesReplicas && order is CreateSpace { Settings: { Storage: StateStorage.Disk } space } && machines.TryGet(space.Specification, out _))
         {
             Find(new MachineName(space.Specification, space.Storage).ToString(), keys: null, out complaint);
         }

@@ -7,9 +7,12 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
 
@@ -109,6 +112,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             row.Handle(node, requester, request, token);
         }
     }
+
+    private static ConfigCommand? ConfigCommandIn(ReadOnlySpan<byte> operation) =>
+        CommandView.TryRead(operation, out CommandView command, out _) && command.Kind == CommandKind.User && ConfigCodec.TryRead(command.Payload, out ConfigCommand? order, out _)
+            ? order
+            : null;
 
     private static bool NeedsOnlyReplica(in ClientRequest request) => request.Kind is RequestKind.Command or RequestKind.Read && LevelRequests.Ignores(request);
 
@@ -320,9 +328,14 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return new RequestRefusal(ResponseOutcome.NoSuchGroup, "no replica of that group lives here");
         }
 
-        if (request.Group == node.Options.Config.Group && request.Kind == RequestKind.Command && node.Catalog.ObjectionTo(request.Operation) is { } objection)
+        if (request.Group == node.Options.Config.Group && request.Kind == RequestKind.Command && ConfigCommandIn(request.Operation) is { } order)
         {
-            return new RequestRefusal(ResponseOutcome.BadRequest, objection) { Result = Encoding.UTF8.GetBytes(objection) };
+            if (node.Catalog.ObjectionTo(order) is { } objection)
+            {
+                return new RequestRefusal(ResponseOutcome.BadRequest, objection) { Result = Encoding.UTF8.GetBytes(objection) };
+            }
+
+            node.Backups.MakeWayFor(order);
         }
 
         if (group.Actor is not { IsStopped: false } replica)

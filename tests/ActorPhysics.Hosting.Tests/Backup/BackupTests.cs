@@ -19,7 +19,11 @@ using ActorPhysics.Hosting.Tests.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Transactions;
 
 namespace ActorPhysics.Hosting.Tests.Backup;
@@ -51,6 +55,36 @@ public sealed class BackupTests : IDisposable
 
         Assert.Null(await cut.ConfirmAsync());
         Assert.Equal("the leader or the state changed in group 1.", cut.Trouble);
+    }
+
+    [Fact]
+    public async Task The_config_groups_pause_ends_for_a_primarys_claim_and_for_no_other_command()
+    {
+        const string groups = "config { group = 9 }\ngroups = [ { id = 9, name = config, machine = config, members = [1] }, { id = 1, name = one, members = [1] } ]";
+        await using TestCluster cluster = await new TestCluster(nodes: 1, groups).StartAsync();
+        await cluster.LeaderAsync(group: 9);
+        await cluster.LeaderAsync(group: 1);
+        NodeCore node = cluster[1].Core;
+        var config = new GroupId(9);
+        void Ask(RequestKind kind, byte[] operation) => node.Requests.Ask(node.Id, config, kind, operation, TimeSpan.FromSeconds(30), _ => { });
+        (int Config, int Data) PausesAfter(byte[] command)
+        {
+            Ask(RequestKind.Command, ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(new CommandView { Kind = CommandKind.User, Payload = command }));
+            return (node.Replicas.ActorOf(config)!.Engine.Pauses, node.Replicas.ActorOf(TestCluster.FirstGroup)!.Engine.Pauses);
+        }
+
+        // All in one turn of the loop, so that the pause cannot end by itself.
+        (int, int)[] pauses = await cluster[1].OnLoopAsync(() =>
+        {
+            Ask(RequestKind.Backup, new BackupRequest(BackupStep.Capture, Cut: 1, PauseMs: 1000).Encode());
+            return new[]
+            {
+                PausesAfter(ConfigCodec.Encode(new DeleteSpace("none"))),
+                PausesAfter(Google.Protobuf.MessageExtensions.ToByteArray(new Wire.Protos.Config.ConfigCommand { ClaimPrimary = new() { Group = 77, Claimant = 1 } })),
+            };
+        });
+
+        Assert.Equal([(1, 1), (0, 1)], pauses);
     }
 
     [Fact]
