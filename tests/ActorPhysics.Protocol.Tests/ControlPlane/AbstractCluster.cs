@@ -438,6 +438,7 @@ internal sealed class AbstractCluster
                 group.Epoch = group.Epoch.Next;
             }
 
+            HostMissingFounders(group);
             if (now.Stage == MembershipStage.Learning && now.Members.All(member => member.Role != MemberRole.Learner || Lives(group, member)))
             {
                 group.Configuration = Reconfiguration.EnterJoint(now);
@@ -449,6 +450,18 @@ internal sealed class AbstractCluster
                 {
                     _nodes[gone.Node].Hosted.Remove(group.Charter.Group);
                 }
+            }
+        }
+    }
+
+    /// <summary>After a change of members that is the leader's job. No disk is lost here, so the founder may keep its id.</summary>
+    private void HostMissingFounders(AbstractGroup group)
+    {
+        foreach (Member member in group.Configuration.Epoch == ConfigEpoch.Founding ? [] : group.Configuration.Members)
+        {
+            if (_nodes[member.Node].IsUp && !Lives(group, member) && group.Charter.Founding.Find(member.Replica) is not null)
+            {
+                Host(_nodes[member.Node], new HostOrder(group.Charter, member.Replica, group.Configuration.Incarnation));
             }
         }
     }
