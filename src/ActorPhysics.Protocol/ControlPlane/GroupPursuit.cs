@@ -58,7 +58,7 @@ internal sealed class GroupPursuit(ControlDesk desk)
             || group.Stage != GroupStage.Serving
             || FounderOn(group, missing.Node) is not { } founder
             || IsLeftToLeader(group)
-            || (desk.IsPresent(missing.Node) && !MayHearOfLeader(group) && desk.Order(missing.Node, new HostOrder(group.Charter, founder.Replica, group.Configuration.Incarnation))));
+            || (desk.IsPresent(missing.Node) && MayKeepId(group) && desk.Order(missing.Node, new HostOrder(group.Charter, founder.Replica, group.Configuration.Incarnation))));
         foreach (((GroupId group, NodeId node), GroupIncarnation incarnation) in _leftovers.ToArray())
         {
             bool isOver = !desk.State.Nodes.ContainsKey(node)
@@ -172,9 +172,17 @@ internal sealed class GroupPursuit(ControlDesk desk)
     private bool IsLeftToLeader(GroupRecord group) =>
         desk.SightOf(group.Group) is { } sight && (group.Configuration.Epoch != ConfigEpoch.Founding || sight.Report.Configuration.Epoch != ConfigEpoch.Founding);
 
-    /// <summary>A new office knows of no leader until the nodes have reported.</summary>
-    private bool MayHearOfLeader(GroupRecord group) => group.Configuration.Epoch != ConfigEpoch.Founding
-        && group.Configuration.Members.Any(member => desk.IsPresent(member.Node) && desk.Sight.Nodes.GetValueOrDefault(member.Node) is not { IsWhole: true });
+    /// <summary>
+    /// After a change of members, only a group without a leader gets a founder back under its old id, and only if another founder runs, which it will ask
+    /// whether it lost its storage. A new office knows of no leader until the nodes have reported.
+    /// </summary>
+    private bool MayKeepId(GroupRecord group)
+    {
+        Member[] present = [.. group.Configuration.Members.Where(member => desk.IsPresent(member.Node))];
+        return group.Configuration.Epoch == ConfigEpoch.Founding
+            || (present.All(member => desk.Sight.Nodes.GetValueOrDefault(member.Node) is { IsWhole: true })
+                && present.Any(member => group.Charter.Founding.Find(member.Replica) is not null && desk.Sight.Nodes[member.Node].Hosted.ContainsKey(group.Group)));
+    }
 
     /// <summary>
     /// The member of a group on a node that was there at the founding; null when there is none. A later replica is hosted before it becomes a member; only a

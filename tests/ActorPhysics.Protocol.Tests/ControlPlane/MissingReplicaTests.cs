@@ -1,5 +1,6 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Placement;
@@ -56,21 +57,40 @@ public sealed class MissingReplicaTests : ControllerBench
     {
         GroupRecord group = TakeOffice(hasChanged);
         Report(new NodeId(1), isLed ? [Led(group, epoch: 1)] : []);
-        Report(new NodeId(2));
+        ReportHosted(node: 2, group, replica: 2);
         Report(new NodeId(3));
 
         Assert.Equal(isOrdered, OrdersAfter(TimeSpan.FromSeconds(3)).Any(IsFounderOfThirdNode));
     }
 
     [Fact]
+    public void A_missing_founder_that_knows_none_of_the_running_members_waits_for_a_leader()
+    {
+        ConfigState state = Founding();
+        GroupRecord group = state.Groups.Values.Single();
+        GroupConfiguration founding = group.Configuration;
+        Member[] members = [.. founding.Members.Select(member => member.Node.Value == 3 ? member : member with { Replica = new ReplicaId(member.Node.Value + 10) })];
+        var changed = GroupConfiguration.Create(
+            founding.Group, founding.Incarnation, founding.Epoch.Next, [.. members], QuorumSystem.Majority([.. members.Select(member => member.Replica)]), founding.FailureModel);
+        Controller.Step(new OfficeTaken(Now, After(After(state, new NoteServing(group.Group)), new NoteConfiguration(changed))), Effects);
+
+        ReportHosted(node: 1, group, replica: 11);
+        ReportHosted(node: 2, group, replica: 12);
+        Report(new NodeId(3));
+
+        Assert.DoesNotContain(Sent(), IsFounderOfThirdNode);
+        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(3)), IsFounderOfThirdNode);
+    }
+
+    [Fact]
     public void A_group_whose_leader_has_yet_to_report_does_not_count_as_one_that_nobody_leads()
     {
         GroupRecord group = TakeOffice(hasChanged: true);
+        ReportHosted(node: 2, group, replica: 2);
         Report(new NodeId(3));
         Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(2)), IsFounderOfThirdNode);
 
         Report(new NodeId(1), Led(group, epoch: 1));
-        Report(new NodeId(2));
 
         Assert.DoesNotContain(Sent(), IsFounderOfThirdNode);
         Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(2)), IsFounderOfThirdNode);
@@ -205,6 +225,12 @@ public sealed class MissingReplicaTests : ControllerBench
 
     private static GroupConfiguration Changed(GroupConfiguration former) =>
         GroupConfiguration.Create(former.Group, former.Incarnation, former.Epoch.Next, former.Members, former.Quorums, former.FailureModel);
+
+    private void ReportHosted(ulong node, GroupRecord group, ulong replica)
+    {
+        var hosted = new HostedReplica(group.Group, group.Charter.Incarnation, new ReplicaId(replica));
+        Controller.Step(new ReportArrived(Now, new NodeReport(new NodeId(node), $"n{node}", $"n{node}:1", default, 1, IsWhole: true, [], [hosted])), Effects);
+    }
 
     private GroupRecord TakeOffice(bool hasChanged)
     {
