@@ -173,15 +173,16 @@ internal sealed class GroupPursuit(ControlDesk desk)
         desk.SightOf(group.Group) is { } sight && (group.Configuration.Epoch != ConfigEpoch.Founding || sight.Report.Configuration.Epoch != ConfigEpoch.Founding);
 
     /// <summary>
-    /// After a change of members, only a group without a leader gets a founder back under its old id, and only if another founder runs, which it will ask
-    /// whether it lost its storage. A new office knows of no leader until the nodes have reported.
+    /// After a change of members or a restore, a group without a leader gets a founder back under its old id only if the founder knows every member, or one
+    /// that runs: it asks those whether it lost its storage. A new office knows of no leader until the nodes have reported.
     /// </summary>
     private bool MayKeepId(GroupRecord group)
     {
+        bool IsFounder(Member member) => group.Charter.Founding.Find(member.Replica) is not null;
         Member[] present = [.. group.Configuration.Members.Where(member => desk.IsPresent(member.Node))];
         return group.Configuration.Epoch == ConfigEpoch.Founding
             || (present.All(member => desk.Sight.Nodes.GetValueOrDefault(member.Node) is { IsWhole: true })
-                && present.Any(member => group.Charter.Founding.Find(member.Replica) is not null && desk.Sight.Nodes[member.Node].Hosted.ContainsKey(group.Group)));
+                && (group.Configuration.Members.All(IsFounder) || present.Any(member => IsFounder(member) && desk.Sight.Nodes[member.Node].Hosted.ContainsKey(group.Group))));
     }
 
     /// <summary>

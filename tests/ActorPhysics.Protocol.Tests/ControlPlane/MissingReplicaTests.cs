@@ -57,29 +57,30 @@ public sealed class MissingReplicaTests : ControllerBench
     {
         GroupRecord group = TakeOffice(hasChanged);
         Report(new NodeId(1), isLed ? [Led(group, epoch: 1)] : []);
-        ReportHosted(node: 2, group, replica: 2);
+        Report(new NodeId(2));
         Report(new NodeId(3));
 
         Assert.Equal(isOrdered, OrdersAfter(TimeSpan.FromSeconds(3)).Any(IsFounderOfThirdNode));
     }
 
-    [Fact]
-    public void A_missing_founder_that_knows_none_of_the_running_members_waits_for_a_leader()
+    [Theory]
+    [InlineData(12, false)]
+    [InlineData(2, true)]
+    public void A_missing_founder_among_later_members_keeps_its_id_only_if_it_knows_one_that_runs(ulong second, bool isOrdered)
     {
         ConfigState state = Founding();
         GroupRecord group = state.Groups.Values.Single();
         GroupConfiguration founding = group.Configuration;
-        Member[] members = [.. founding.Members.Select(member => member.Node.Value == 3 ? member : member with { Replica = new ReplicaId(member.Node.Value + 10) })];
+        Member[] members = [founding.Members[0] with { Replica = new ReplicaId(11) }, founding.Members[1] with { Replica = new ReplicaId(second) }, founding.Members[2]];
         var changed = GroupConfiguration.Create(
             founding.Group, founding.Incarnation, founding.Epoch.Next, [.. members], QuorumSystem.Majority([.. members.Select(member => member.Replica)]), founding.FailureModel);
         Controller.Step(new OfficeTaken(Now, After(After(state, new NoteServing(group.Group)), new NoteConfiguration(changed))), Effects);
 
         ReportHosted(node: 1, group, replica: 11);
-        ReportHosted(node: 2, group, replica: 12);
+        ReportHosted(node: 2, group, second);
         Report(new NodeId(3));
 
-        Assert.DoesNotContain(Sent(), IsFounderOfThirdNode);
-        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(3)), IsFounderOfThirdNode);
+        Assert.Equal(isOrdered, OrdersAfter(TimeSpan.FromSeconds(3)).Any(IsFounderOfThirdNode));
     }
 
     [Fact]
