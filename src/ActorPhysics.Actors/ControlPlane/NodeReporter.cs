@@ -73,6 +73,8 @@ public sealed class NodeReporter : ITimerTarget
     /// <summary>Where the config leader was last, for those who ask this node; <c>default</c> when nobody has said.</summary>
     public NodeId Leader => _leader.Node;
 
+    internal Func<NodeId, bool> IsConnected { get; init; } = _ => true;
+
     public void Start() => Wait(TimeSpan.Zero);
 
     /// <summary>Another one speaks for the node from now on.</summary>
@@ -122,7 +124,10 @@ public sealed class NodeReporter : ITimerTarget
         }
 
         LedGroups.Picture picture = _led.Take(toldTo: node, _loop.Now);
-        var report = new NodeReport(_self.Node, _self.Name, _self.Address, _self.Zone, _self.Weight, picture.IsWhole, picture.Led, picture.Hosted);
+        var report = new NodeReport(_self.Node, _self.Name, _self.Address, _self.Zone, _self.Weight, picture.IsWhole, picture.Led, picture.Hosted)
+        {
+            Unlinked = [.. _directory.Nodes.Select(peer => peer.Node).Where(peer => peer != _self.Node && !IsConnected(peer))],
+        };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;
     }

@@ -275,5 +275,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Directory,
         this,
         [.. config.Founding.Members.Select(member => member.Node)],
-        () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)));
+        () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
+    {
+        IsConnected = peer => Ports.Network.IsConnected(peer),
+    };
 }

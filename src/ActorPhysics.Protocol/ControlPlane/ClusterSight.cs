@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 
@@ -16,6 +17,9 @@ internal sealed class NodeSight
 
     /// <summary>Whether what it told was compared with what shall live there.</summary>
     public bool WasCompared { get; set; }
+
+    /// <summary>The nodes to which it had no connection at its last report.</summary>
+    public ImmutableArray<NodeId> Unlinked { get; set; } = [];
 
     /// <summary>The replicas that live there, by the last whole report, and by the reports and finished orders since.</summary>
     public SortedDictionary<GroupId, HostedReplica> Hosted { get; } = [];
@@ -60,6 +64,10 @@ internal sealed class ClusterSight
         }
     }
 
+    /// <summary>Whether either node has reported that it has no connection to the other.</summary>
+    public bool IsLinkDown(NodeId one, NodeId other) =>
+        _nodes.GetValueOrDefault(one)?.Unlinked.Contains(other) == true || _nodes.GetValueOrDefault(other)?.Unlinked.Contains(one) == true;
+
     public GroupSight? Find(GroupId group, GroupIncarnation incarnation) =>
         _groups.TryGetValue(group, out List<GroupSight>? sights) ? sights.Find(sight => sight.Report.Configuration.Incarnation == incarnation) : null;
 
@@ -70,7 +78,7 @@ internal sealed class ClusterSight
             _nodes.Add(report.Node, sight = new NodeSight());
         }
 
-        (sight.LastHeard, sight.IsDoubted) = (now, false);
+        (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.IsWhole |= report.IsWhole;
         if (report.IsWhole)
         {

@@ -81,6 +81,12 @@ internal sealed class MovePursuit(ControlDesk desk)
             return;
         }
 
+        if (BrokenLinkAfter(move.Move, now) is not null)
+        {
+            // A node that has just started may not have connected yet.
+            return;
+        }
+
         ReplicaId replica = default;
         if (MoveTarget.Newcomer(move.Move, now.Members) is { } newcomer)
         {
@@ -130,8 +136,23 @@ internal sealed class MovePursuit(ControlDesk desk)
         NodeId? to = MoveTarget.Newcomer(move.Move, now.Members)?.Node;
         return to is { } node && !desk.IsPresent(node) ? $"{node} is absent"
             : move.Move is ReplaceReplica replace && to is null && !now.Members.Any(member => member.Node == replace.From) ? $"{replace.From} holds no member of {group.Group} any more"
-            : isLate ? $"nothing came of it within {desk.Policy.GiveUpAfter.TotalSeconds:0} s"
+            : isLate ? BrokenLinkAfter(move.Move, now) ?? $"nothing came of it within {desk.Policy.GiveUpAfter.TotalSeconds:0} s"
             : null;
+    }
+
+    /// <summary>Names a broken link that would stop the group after the move, since its writes would need every voter; null if there is none.</summary>
+    private string? BrokenLinkAfter(PlacementMove move, GroupConfiguration now)
+    {
+        NodeId[] staying = [.. now.Members.Where(member => member.Votes && member.Node != (move as ReplaceReplica)?.From).Select(member => member.Node)];
+        int needed = now.Quorums.IsAssigned ? now.Quorums.MinInSync : CountCriterion.MajorityOf(staying.Length + 1);
+        if (MoveTarget.Newcomer(move, now.Members) is not { Role: not MemberRole.Learner } newcomer || needed <= staying.Length)
+        {
+            return null;
+        }
+
+        return staying.Where(node => desk.IsPresent(node) && desk.Sight.IsLinkDown(node, newcomer.Node))
+            .Select(node => $"the link between {node} and {newcomer.Node} is down, and the group's writes would need both")
+            .FirstOrDefault();
     }
 
     /// <summary>The newcomer cannot be reached, so the change would learn for ever.</summary>

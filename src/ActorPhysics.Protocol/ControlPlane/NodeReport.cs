@@ -24,7 +24,11 @@ public sealed record NodeReport(
     int Weight,
     bool IsWhole,
     ImmutableArray<GroupReport> Led,
-    ImmutableArray<HostedReplica> Hosted);
+    ImmutableArray<HostedReplica> Hosted)
+{
+    /// <summary>The known nodes to which it has no connection.</summary>
+    internal ImmutableArray<NodeId> Unlinked { get; init; } = [];
+}
 
 /// <summary>A replica that lives on a node.</summary>
 public readonly record struct HostedReplica(GroupId Group, GroupIncarnation Incarnation, ReplicaId Replica);

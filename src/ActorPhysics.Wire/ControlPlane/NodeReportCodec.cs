@@ -33,6 +33,7 @@ public static class NodeReportCodec
             Whole = report.IsWhole,
             KnownNodes = knownNodes,
         };
+        message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
         message.Led.Add(report.Led.Select(ToMessage));
         message.Hosted.Add(report.Hosted.Select(hosted => new Protos.HostedReplica
         {
@@ -73,7 +74,10 @@ public static class NodeReportCodec
             (int)message.Weight,
             message.Whole,
             led.ToImmutable(),
-            [.. message.Hosted.Select(hosted => new HostedReplica(new GroupId(hosted.Group), new GroupIncarnation(hosted.Incarnation), new ReplicaId(hosted.Replica)))]);
+            [.. message.Hosted.Select(hosted => new HostedReplica(new GroupId(hosted.Group), new GroupIncarnation(hosted.Incarnation), new ReplicaId(hosted.Replica)))])
+        {
+            Unlinked = [.. message.Unlinked.Select(node => new NodeId(node))],
+        };
         return true;
     }
 

@@ -36,7 +36,10 @@ public sealed class NodeReportCodecTests
             new GroupReport(new LeaderEpoch(1), Configuration, IsCommitted: false, new KeysReport(new ShardMapVersion(1), null, default, new HandoffId(9), Divides: false), default, 1),
             new GroupReport(new LeaderEpoch(1), Configuration, IsCommitted: false, Keys: null, default, 1),
         ],
-        [new HostedReplica(new GroupId(7), new GroupIncarnation(77), new ReplicaId(1))]);
+        [new HostedReplica(new GroupId(7), new GroupIncarnation(77), new ReplicaId(1))])
+    {
+        Unlinked = [new NodeId(2)],
+    };
 
     [Fact]
     public void A_report_comes_back_as_it_was()
@@ -46,6 +49,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal(55UL, knownNodes);
         Assert.Equal((Report.Node, Report.Name, Report.Address, Report.Zone, Report.Weight, Report.IsWhole), (read.Node, read.Name, read.Address, read.Zone, read.Weight, read.IsWhole));
         Assert.Equal(Report.Hosted.AsEnumerable(), read.Hosted);
+        Assert.Equal(new NodeId(2), Assert.Single(read.Unlinked));
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));
