@@ -79,6 +79,10 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
             Replace(_left.Dequeue(), Next);
             _turn++;
         }
+        else if (run.Cluster.Network.IsHealed && driver.Mover.IsIdle && LostMember is null && Living.Any(group => HoldsStray(Next, group)))
+        {
+            _turn++;
+        }
 
         if (_leaving is not null || _left.Count > 0)
         {
@@ -105,6 +109,11 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
             && members.All(member => member.Actor is { NeverBegan: false } actor && !member.Subject.IsHidden && actor.Configurations.Newest.Epoch == configuration.Epoch)
             && (own is null || (members.Contains(own) ? IsRemembered(own, members) : own.Actor is not { NeverBegan: true }));
     }
+
+    /// <summary>A replica that waits to join stays for good if its move was given up. Its node's turn is skipped.</summary>
+    private static bool HoldsStray(SimulatedNode node, SimulatedGroup group) =>
+        ConfigurationOf(group) is { Stage: MembershipStage.Settled } configuration
+        && node.Find(configuration.Group) is { Actor.NeverBegan: true } own && configuration.Find(own.Subject.Id) is null;
 
     /// <summary>Only a peer that has heard a replica can show it what it lost. One is enough while all can reach each other.</summary>
     private bool IsRemembered(SimulatedReplica replica, SimulatedReplica[] members)
