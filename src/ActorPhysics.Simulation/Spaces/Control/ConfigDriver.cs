@@ -101,7 +101,9 @@ internal sealed class ConfigDriver : ISpaceDriver
 
                 if (change.Wish == ControlWish.MoveConfigMember)
                 {
-                    Mover.Begin(SpaceRun.ConfigGroup);
+                    // The one free node may be needed for the place of a node that leaves.
+                    bool isLeaving = _run.Find(SpaceRun.ConfigGroup)!.Observatory.Book.NewestOnTrunk.Configuration.Members.Any(member => member.Node == Leaving);
+                    Mover.Begin(SpaceRun.ConfigGroup, isLeaving ? Leaving : default);
                 }
                 else if (CommandFor(change) is { } command)
                 {

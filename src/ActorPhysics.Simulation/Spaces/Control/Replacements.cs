@@ -134,7 +134,7 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
             return;
         }
 
-        _leaving = node;
+        (_leaving, driver.Leaving) = (node, node.Node);
         run.Join(run.Nodes.First(spare => spare.Run == 0));
         if (what == Replacement.DeadNode)
         {
@@ -160,7 +160,6 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
             driver.AskIfIdle(new DrainNode(node.Node, Drain: true));
         }
 
-        driver.Leaving = node.Node;
         if (Array.Exists(groups, group => group.Founding.Group == SpaceRun.ConfigGroup))
         {
             driver.Mover.Begin(SpaceRun.ConfigGroup, node.Node);
