@@ -47,14 +47,14 @@ public sealed class MutantFilesTests
     public void Each_failure_class_has_at_least_two_mutants(FailureClass failure) =>
         Assert.True(_checkout.Mutants().Count(mutant => mutant.Class == failure) >= 2);
 
-    /// <summary>Binds only the changed files, which takes a fraction of the time of a compilation.</summary>
+    /// <summary>Binds only the changed files, which takes a fraction of the time of a compilation. No generator runs, so a logging method lacks its body (CS8795).</summary>
     private IEnumerable<string> ErrorsOf(Mutant mutant) => _checkout.Apply(mutant).GroupBy(file => Checkout.ProjectOf(file.Key), StringComparer.Ordinal).SelectMany(files =>
     {
         SyntaxTree[] changed = [.. files.Select(file => CSharpSyntaxTree.ParseText(file.Value, path: file.Key))];
         CSharpCompilation project = changed.Aggregate(
             Load(files.Key), (before, tree) => before.ReplaceSyntaxTree(before.SyntaxTrees.Single(old => old.FilePath == tree.FilePath), tree));
         return changed.SelectMany(tree => project.GetSemanticModel(tree).GetDiagnostics())
-            .Where(found => found.Severity == DiagnosticSeverity.Error)
+            .Where(found => found is { Severity: DiagnosticSeverity.Error, Id: not "CS8795" })
             .Select(found => found.ToString());
     });
 
