@@ -205,6 +205,7 @@ internal static class SimulateCommand
         ({ } one, null, null) => SeedRange.Of(SeedRange.Parse(one).Single),
         (null, { } many, _) => SeedRange.Parse(many),
         (null, null, not null) => SeedRange.From((ulong)Random.Shared.NextInt64(1L << 40)),
+        (not null, _, _) => throw new ArgumentException("--seed runs one seed, and does not go with --seeds or --minutes"),
         _ => throw new ArgumentException("specify what to run: --seed 7, --seeds 1..1000, --minutes 5 or --scenario FILE"),
     };
 
