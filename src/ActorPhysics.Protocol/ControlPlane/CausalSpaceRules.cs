@@ -55,6 +55,8 @@ internal static class CausalSpaceRules
         (ConfigState, ConfigResult) Done(CausalSpaceRecord changed) => (state.WithNextVersion(changed), ConfigResult.Done);
     }
 
+    public static bool CanReplaceDraining(ConfigState state) => ReplaceDraining((state, ConfigResult.Unchanged)) is var (next, _) && !ReferenceEquals(next, state);
+
     /// <summary>Replaces the members on draining nodes, as far as other nodes are free. A node in the same zone comes first.</summary>
     public static (ConfigState, ConfigResult) ReplaceDraining((ConfigState State, ConfigResult Result) decided)
     {

@@ -42,7 +42,8 @@ internal sealed class PlacementPursuit(ControlDesk desk)
             desk.Propose(new RegisterNode(report.Node, report.Name, isBlocked ? $"{report.Node}.invalid:0" : report.Address, report.Zone, report.Weight), report.Node.Value);
         }
 
-        if (known?.AbsentSince is not null)
+        // Members of causal spaces are replaced only by commands about nodes, but one may also become free by leaving a space.
+        if (known?.AbsentSince is not null || (known is { Draining: true } && CausalSpaceRules.CanReplaceDraining(desk.State)))
         {
             desk.Propose(new NoteNode(report.Node, AbsentSince: null), report.Node.Value, detail: 1);
         }
