@@ -46,7 +46,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public override ReplicaFitness Fitness =>
         StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
-        : Node.Loop.Now < RejoinsUntil && (RetiredBecause is not null || Actor is null or { NeverBegan: true }) ? ReplicaFitness.Rejoining
+        : Node.Loop.Now < RejoinsUntil && Actor is null or { IsLost: true } or { NeverBegan: true } ? ReplicaFitness.Rejoining
         : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
         : IsResident && Actor is not ({ HasCaughtUp: true } or { NeverBegan: true }) ? ReplicaFitness.CatchingUp
         : ReplicaFitness.Fit;

@@ -62,6 +62,25 @@ public sealed class JoiningReplicaTests
         Assert.NotEqual(LeaderEpoch.None, (await cluster.GroupAsync(wiped)).LeaderEpoch);
     }
 
+    [Fact]
+    public async Task A_wiped_node_stays_ready_when_its_new_replica_is_removed_soon_after_it_joined()
+    {
+        await using TestCluster cluster = await new TestCluster(nodes: 3).StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await client.PutAsync("k", "v");
+        await cluster.SettledStatesAsync();
+        int wiped = (await cluster.LeaderAsync() % 3) + 1;
+        await cluster.KillAsync(wiped);
+        Directory.Delete(cluster.FolderOf(wiped), recursive: true);
+        await cluster.StartAsync(wiped);
+        await TestCluster.UntilAsync(async () => await cluster.GroupAsync(wiped) is { IsConfigurationCommitted: true, Configuration: { Epoch.Value: > 1, Target: null } });
+
+        Assert.Equal(MembershipOutcome.Done, (await new MembershipClient(client, TestCluster.FirstGroup).RemoveAsync(new NodeId((ulong)wiped), timeout: Deadline.Long)).Outcome);
+
+        await TestCluster.UntilAsync(async () => (await cluster.GroupAsync(wiped)).Replicas.All(replica => replica.Role == ReplicaRole.Retired));
+        Assert.DoesNotContain(Health.OfNode(await cluster[wiped].GetStatusAsync()).Problems, problem => problem.Description.Contains("has not rejoined yet", StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
