@@ -74,7 +74,10 @@ internal sealed class ConfigBook(SimulatedGroup group)
             _results[(at.Index, reader.Ordinal)] = result;
             if (result.Outcome is ConfigOutcome.Refused or ConfigOutcome.Busy or ConfigOutcome.Unchanged)
             {
-                Require(ReferenceEquals(before, State), $"{asked} ended as {result.Outcome} at {place} and changed the state");
+                // Whatever its outcome, a command about a node replaces the draining members of causal spaces.
+                bool onlyReplaced = asked is RegisterNode or DrainNode or NoteNode
+                    && ReferenceEquals(before.Nodes, State.Nodes) && ReferenceEquals(before.Groups, State.Groups) && before.Nodes.Values.Any(node => node.Draining);
+                Require(ReferenceEquals(before, State) || onlyReplaced, $"{asked} ended as {result.Outcome} at {place} and changed the state");
             }
             else
             {
