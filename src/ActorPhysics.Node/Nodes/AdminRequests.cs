@@ -4,10 +4,13 @@ using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Membership;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Journal;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -67,6 +70,13 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         {
             reply.Answer(ResponseOutcome.Refused, $"duplicate node id: {report.Node} runs at {node.Directory.TextOf(report.Node)}");
             return;
+        }
+
+        // A node reports to a follower only if it has lost the leader, whose silence a quiescent follower would notice late. A command wakes it.
+        if (node.Replicas.ActorOf(node.Options.Config.Group) is { IsQuiescent: true, Role: LineRole.Follower } follower)
+        {
+            byte[] note = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(new CommandView { Kind = CommandKind.NoteTime });
+            node.Requests.Ask(node.Id, follower.Group, RequestKind.Command, note, node.Options.Config.ReportInterval, static _ => { });
         }
 
         TakeOrder(node, reply, request);
