@@ -11,6 +11,7 @@ using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Testing;
+using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
 using NodeReport = ActorPhysics.Protocol.ControlPlane.NodeReport;
 
@@ -49,6 +50,20 @@ public sealed class NodeReportTests
         await cluster.KillAsync(leader);
         int next = await cluster.LeaderAsync(Config.Value);
         await TestCluster.UntilAsync(() => Task.FromResult(sinks[next].Whole.Distinct().Count() == 2));
+    }
+
+    [Fact]
+    public async Task A_report_wakes_a_quiescent_follower_of_the_config_group()
+    {
+        await using TestCluster cluster = await new TestCluster(nodes: 3, Settings).StartAsync();
+        int number = (await cluster.LeaderAsync(Config.Value) % 3) + 1;
+        Node follower = cluster[number];
+        Task<bool> IsQuiescentAsync() => follower.OnLoopAsync(() => follower.Core.Replicas.ActorOf(Config)!.IsQuiescent);
+        byte[] report = NodeReportCodec.Encode(new NodeReport(follower.Id, $"n{number}", $"127.0.0.1:{cluster.PortOf(number)}", default, 1, IsWhole: false, [], []), knownNodes: 0);
+
+        // It may fall asleep again before it is seen awake.
+        await TestCluster.UntilAsync(async () =>
+            await IsQuiescentAsync() && (await follower.AskAsync(follower.Id, Config, RequestKind.NodeReport, report, Deadline.Long)).Outcome == ResponseOutcome.NotLeader && !await IsQuiescentAsync());
     }
 
     [Fact]
