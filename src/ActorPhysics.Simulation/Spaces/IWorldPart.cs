@@ -1,6 +1,6 @@
 using ActorPhysics.Checking.Diagnosis;
-using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
 

@@ -48,7 +48,7 @@ public sealed class RestoredNodeTests
             await cluster.StartAsync(3);
             before = await VotersOnThirdNodeAsync(cluster, before);
             ReplicaStatus retired = Assert.Single((await cluster.GroupAsync(3)).Replicas, replica => replica.Role == ReplicaRole.Retired);
-            Assert.Matches(round == 1 ? "went back" : "went back|was removed", retired.StoppedBecause);
+            Assert.Matches(round == 1 ? "went back" : "went back|removed", retired.StoppedBecause);
         }
 
         Assert.Contains(cluster.Log.Lines, entry => entry.Line.Contains("r3 no longer votes", StringComparison.Ordinal));

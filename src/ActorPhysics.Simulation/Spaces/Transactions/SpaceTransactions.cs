@@ -1,9 +1,9 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
