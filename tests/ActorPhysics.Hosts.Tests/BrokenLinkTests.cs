@@ -42,6 +42,9 @@ public sealed class BrokenLinkTests
         const string Space = "actorphysics.spaces = [{ name = orders, machine = kv, shards = 1 }]";
         await using var cluster = new PartitionedCluster(host, host == Host.Akka ? $"{Space}\nakka.cluster.split-brain-resolver.stable-after = 10 m" : Space);
         await cluster.StartAllAsync();
+
+        // The config group creates the space once all nodes have registered.
+        await HostCluster.UntilAsync(async () => (await cluster.RunAsync("put", "a", "a", "--space", "orders")).ExitCode == 0);
         string[] keys = ["a", "b", "c", "d"];
         await Task.WhenAll(keys.Select(key => SucceedsAsync("put", key, key, "--space", "orders")));
         (int One, int Other) link = default;
