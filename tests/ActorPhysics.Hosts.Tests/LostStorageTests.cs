@@ -144,7 +144,8 @@ public sealed class LostStorageTests
         await QueryAsync(cluster, 1, $"CREATE TRIGGER outage BEFORE INSERT ON actorphysics_journal WHEN NEW.persistence_id LIKE '{SalesStream}' BEGIN SELECT RAISE(ABORT, 'down'); END; SELECT 1");
 
         await Assert.ThrowsAnyAsync<RequestException>(() => sales.UpdateAsync(CrdtUpdate.Increment("sold", 100)).AsTask());
-        Assert.Contains(Health.OfNode(await cluster.StatusAsync(1)).Problems, problem => problem is { Level: HealthLevel.Unhealthy, Description: var text } && text.StartsWith("space 'sales'", StringComparison.Ordinal));
+        await UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Problems
+            .Any(problem => problem is { Level: HealthLevel.Unhealthy, Description: var text } && text.StartsWith("space 'sales'", StringComparison.Ordinal)));
 
         await QueryAsync(cluster, 1, "DROP TRIGGER outage; SELECT 1");
         await UntilAsync(async () => Health.OfNode(await cluster.StatusAsync(1)).Level == HealthLevel.Healthy);
