@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -115,11 +116,14 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
         ConfigurationOf(group) is { Stage: MembershipStage.Settled } configuration
         && node.Find(configuration.Group) is { Actor.NeverBegan: true } own && configuration.Find(own.Subject.Id) is null;
 
-    /// <summary>Only a peer that has heard a replica can show it what it lost. One is enough while all can reach each other.</summary>
+    /// <summary>Only a peer that has heard a replica can show it what it lost. The leader is enough while all follow it, since nobody then asks for votes.</summary>
     private bool IsRemembered(SimulatedReplica replica, SimulatedReplica[] members)
     {
-        int peers = members.Count(member => member != replica && member.Subject.HasHeard(replica.Subject));
-        return peers == members.Length - 1 || (peers > 0 && run.Cluster.Network.IsHealed);
+        SimulatedReplica[] peers = Array.FindAll(members, member => member != replica);
+        return Array.TrueForAll(peers, peer => peer.Subject.HasHeard(replica.Subject))
+            || (run.Cluster.Network.IsHealed
+                && Array.Find(peers, peer => peer.Subject.Role == LineRole.Leader) is { } leader && leader.Subject.HasHeard(replica.Subject)
+                && Array.TrueForAll(members, member => member.Actor!.LeaderNode == leader.Node.Node && member.Actor.Epoch == leader.Actor!.Epoch));
     }
 
     private void Replace(Replacement what, SimulatedNode node)
