@@ -156,7 +156,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>
     /// Why a message is not for this replica, or not from whom it says; null when it may be handed in. Whoever was removed, or was ordered twice, may speak
-    /// under an id that lives elsewhere, or to one that lives here no more: nobody's fault. A former member's question to such a one is handed in.
+    /// under an id that lives elsewhere, or to one that lives here no more: nobody's fault. A question of a present or former member to such a one is handed in.
     /// </summary>
     /// <param name="message">As it was decoded.</param>
     /// <param name="from">The node that was proved to have sent it.</param>
@@ -164,7 +164,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     {
         ArgumentNullException.ThrowIfNull(message);
         Envelope envelope = message.Envelope;
-        if (envelope.To != Replica && !(Gateway.SeeksMembers(message) && Configurations.Newest.HasRemoved(envelope.From)))
+        if (envelope.To != Replica && !(Gateway.SeeksMembers(message) && (Configurations.Newest.HasRemoved(envelope.From) || Configurations.Newest.Find(envelope.From) is not null)))
         {
             return $"{envelope.To} of {envelope.Group} does not live here";
         }

@@ -229,6 +229,19 @@ public sealed class IdentityTests
     [Theory]
     [InlineData(2, true)]
     [InlineData(3, false)]
+    public void A_member_that_asks_a_predecessor_is_shown_that_its_storage_went_back(ulong run, bool isShown)
+    {
+        ReplicaUnderTest replica = Start(Ours);
+        replica.Hear(new MembershipInquiry(replica.From(2, 4, run: 3) with { Stamp = Peer }));
+
+        replica.Hear(new MembershipInquiry(replica.From(2, 0, run) with { To = new ReplicaId(8), Stamp = Peer }));
+
+        Assert.Equal(isShown ? 1 : 0, replica.Sent.OfType<RollbackSuspected>().Count(suspicion => suspicion.Envelope.To == new ReplicaId(2)));
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
     [InlineData(9, false)]
     public void A_vote_request_for_a_predecessor_gets_no_vote_and_a_former_member_gets_the_proof(ulong sender, bool isRemoved)
     {

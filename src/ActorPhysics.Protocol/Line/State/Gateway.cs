@@ -56,14 +56,24 @@ internal sealed class Gateway(ReplicaState state)
         return mustHold && state.Log.EpochAt(acknowledged.Index) != acknowledged.Epoch ? $"it lacks entry {acknowledged}, which it acknowledged to {peer}" : null;
     }
 
-    /// <summary>A former member that starts on an empty or old disk may know only replicas that have been replaced too. Their successors answer it.</summary>
+    /// <summary>A replica that starts on an empty or old disk may know only replicas that have been replaced too. Their successors answer it.</summary>
     private void AnswerForPredecessor(LineMessage message)
     {
         Envelope envelope = message.Envelope;
         bool isOfThisGroup = envelope.Group == state.Configuration.Group && envelope.Incarnation == state.Configuration.Incarnation;
-        if (isOfThisGroup && SeeksMembers(message) && state.FarewellTo(envelope.From) is { } farewell)
+        if (!isOfThisGroup || !SeeksMembers(message))
+        {
+            return;
+        }
+
+        if (state.FarewellTo(envelope.From) is { } farewell)
         {
             state.SendNow(farewell);
+        }
+        else if (envelope.Stamp.IsPresent && ReplicaMap.Get(_marks, envelope.From) is var seen && seen.IsAheadOf(envelope.FromRun, envelope.Stamp))
+        {
+            // It is still a member, and its leader may never have heard what it lost.
+            state.SendNow(new RollbackSuspected(state.EnvelopeTo(envelope.From), seen, acknowledged: default));
         }
     }
 
