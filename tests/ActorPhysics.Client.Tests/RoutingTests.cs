@@ -155,7 +155,7 @@ public class RoutingTests
         await using var cluster = new FakeCluster();
         var clock = new ManualClock();
         ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { Clock = clock, AttemptTimeout = TimeSpan.FromMilliseconds(500) });
-        await client.WriteText("a").Soon();
+        await FindLeaderAsync(client, cluster);
         cluster.Nodes[0].IsPaused = true;
         Task<Reply<ReadOnlyMemory<byte>>> waiting = client.WriteText("b").AsTask();
         cluster.Elect(cluster.Nodes[1]);
@@ -213,10 +213,18 @@ public class RoutingTests
         Assert.Equal(0, asked);
     }
 
+    /// <summary>A search ends at the leader's answer. A jump of the clock would make a node seem silent whose answer is still under way.</summary>
+    private static async Task FindLeaderAsync(ActorPhysicsClient client, FakeCluster cluster)
+    {
+        await client.WriteText("a").Soon();
+        await Waiting.Until(() => cluster.Nodes.TrueForAll(node => cluster.Calls.Exists(call => call.Node == node && call.Kind == RequestKind.Status)));
+        await client.StatusAsync().Soon();
+    }
+
     /// <summary>The leader is paused, and a write waits for it; the first round of a search has found no other.</summary>
     private static async Task<Task<Reply<ReadOnlyMemory<byte>>>> DoubtAsync(ActorPhysicsClient client, FakeCluster cluster, ManualClock clock)
     {
-        await client.WriteText("a").Soon();
+        await FindLeaderAsync(client, cluster);
         FakeNode paused = cluster.Nodes[0];
         paused.IsPaused = true;
         cluster.Elect(null);
