@@ -102,9 +102,9 @@ public sealed class ChangedResultsTests : IAsyncLifetime
         _builds[3] = TillBuild.WithNote;
         await _cluster.StartAsync(3);
 
-        foreach (ulong leader in (ulong[])[1, 3, 2])
+        foreach (int leader in (int[])[1, 3, 2])
         {
-            await _client.TransferLeadershipAsync(TestCluster.FirstGroup, new NodeId(leader));
+            await TestCluster.MakeLeaderAsync(_client, leader);
             await Till.ApplyAsync(new PayIn(1));
             await _client.Transactions.ExecuteAsync([Step(new PayIn(2)), Step(new PayIn(-2))]);
         }
@@ -128,7 +128,7 @@ public sealed class ChangedResultsTests : IAsyncLifetime
 
         await AssertAllHoldAsync(500);
         await _cluster.Log.SeesAsync("than the log records");
-        await _client.TransferLeadershipAsync(TestCluster.FirstGroup, new NodeId((ulong)follower));
+        await TestCluster.MakeLeaderAsync(_client, follower);
         await CrashIntoAsync(TillBuild.First, "", [.. _cluster.Running.Where(node => node != follower)]);
         await AssertAllHoldAsync(500);
         Assert.Empty(_payouts);
@@ -153,7 +153,7 @@ public sealed class ChangedResultsTests : IAsyncLifetime
     public async Task A_rolling_deployment_under_load_in_which_every_result_differs_loses_nothing()
     {
         await StartAsync(3);
-        await _client.TransferLeadershipAsync(TestCluster.FirstGroup, new NodeId(1));
+        await TestCluster.MakeLeaderAsync(_client, 1);
         using var done = new CancellationTokenSource();
         long paid = 0;
         Task load = Task.Run(async () =>

@@ -156,6 +156,20 @@ internal sealed class TestCluster : IAsyncDisposable
         return leader;
     }
 
+    /// <summary>A leader refuses to hand over to a member that it has not heard yet, as just after a start.</summary>
+    public static Task MakeLeaderAsync(ActorPhysicsClient client, int number) => UntilAsync(async () =>
+    {
+        try
+        {
+            await client.TransferLeadershipAsync(FirstGroup, new NodeId((ulong)number));
+            return true;
+        }
+        catch (RequestRefusedException refusal) when (refusal.Message.Contains("leadership was not handed over", StringComparison.Ordinal))
+        {
+            return false;
+        }
+    });
+
     private static bool Leads(GroupStatus status) => status.Replicas.Any(replica => replica is { IsLocal: true, Role: ReplicaRole.Leader });
 
     /// <summary>Polls a condition until it holds or the deadline has passed.</summary>
