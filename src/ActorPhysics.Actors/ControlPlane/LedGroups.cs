@@ -79,6 +79,15 @@ internal sealed class LedGroups(Func<IEnumerable<ReportedReplica>> replicas)
         _toldTo = sendEverything ? default : receiver;
     }
 
+    /// <summary>The picture may have arrived, or may yet. Its groups are told again, even if they are back at what was told before.</summary>
+    public void MayHaveBeenTold(Picture picture)
+    {
+        foreach (GroupReport report in picture.Led)
+        {
+            _told.Remove(report.Group);
+        }
+    }
+
     private static bool IsNews(GroupReport before, GroupReport now) =>
         before.Epoch != now.Epoch
         || !ReferenceEquals(before.Configuration, now.Configuration)

@@ -52,6 +52,7 @@ public sealed class NodeReporter : ITimerTarget
     private readonly LedGroups _led;
     private (NodeId Node, string Address) _leader;
     private ulong _knownNodes;
+    private ulong _sequence;
     private int _nextCandidate;
     private bool _isUnderWay;
     private bool _isNews;
@@ -127,6 +128,7 @@ public sealed class NodeReporter : ITimerTarget
         var report = new NodeReport(_self.Node, _self.Name, _self.Address, _self.Zone, _self.Weight, picture.IsWhole, picture.Led, picture.Hosted)
         {
             Unlinked = [.. _directory.Nodes.Select(peer => peer.Node).Where(peer => peer != _self.Node && !IsConnected(peer))],
+            Sequence = ++_sequence,
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;
@@ -149,6 +151,8 @@ public sealed class NodeReporter : ITimerTarget
             Trouble("");
             return;
         }
+
+        _led.MayHaveBeenTold(picture);
 
         // A hint may be as wrong as what this node believed; after a few of them it looks for itself again.
         bool isHint = answer.Outcome == ResponseOutcome.NotLeader && answer.Leader.Node != default && answer.Leader.Node != from;

@@ -26,7 +26,7 @@ internal sealed class NodeSight
 }
 
 /// <summary>What was heard of an incarnation of a group: its newest leader's last word.</summary>
-internal sealed record GroupSight(NodeId Leader, GroupReport Report);
+internal sealed record GroupSight(NodeId Leader, GroupReport Report, ulong Sequence);
 
 /// <summary>What the reports of nodes amount to. Soft: it is lost with the office and heard again.</summary>
 internal sealed class ClusterSight
@@ -93,7 +93,7 @@ internal sealed class ClusterSight
 
         foreach (GroupReport group in report.Led)
         {
-            Learn(new GroupSight(report.Node, group));
+            Learn(new GroupSight(report.Node, group, report.Sequence));
         }
     }
 
@@ -113,13 +113,13 @@ internal sealed class ClusterSight
             _groups.Add(report.Group, sights = []);
         }
 
-        // Two nodes may both believe that they lead; the later epoch is right, and of one epoch there is one leader.
+        // Two nodes may both believe that they lead; the later epoch is right. An epoch is led by one process, so its reports can be ordered.
         int place = sights.FindIndex(sight => sight.Report.Configuration.Incarnation == report.Configuration.Incarnation);
         if (place < 0)
         {
             sights.Add(news);
         }
-        else if (report.Epoch >= sights[place].Report.Epoch)
+        else if (report.Epoch > sights[place].Report.Epoch || (report.Epoch == sights[place].Report.Epoch && news.Sequence >= sights[place].Sequence))
         {
             sights[place] = news;
         }

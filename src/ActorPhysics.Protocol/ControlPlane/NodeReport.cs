@@ -28,6 +28,9 @@ public sealed record NodeReport(
 {
     /// <summary>The known nodes to which it has no connection.</summary>
     internal ImmutableArray<NodeId> Unlinked { get; init; } = [];
+
+    /// <summary>Counts the reports of the node's process. One that timed out may arrive after its successors.</summary>
+    internal ulong Sequence { get; init; }
 }
 
 /// <summary>A replica that lives on a node.</summary>

@@ -32,6 +32,7 @@ public static class NodeReportCodec
             Weight = (uint)report.Weight,
             Whole = report.IsWhole,
             KnownNodes = knownNodes,
+            Sequence = report.Sequence,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
         message.Led.Add(report.Led.Select(ToMessage));
@@ -77,6 +78,7 @@ public static class NodeReportCodec
             [.. message.Hosted.Select(hosted => new HostedReplica(new GroupId(hosted.Group), new GroupIncarnation(hosted.Incarnation), new ReplicaId(hosted.Replica)))])
         {
             Unlinked = [.. message.Unlinked.Select(node => new NodeId(node))],
+            Sequence = message.Sequence,
         };
         return true;
     }

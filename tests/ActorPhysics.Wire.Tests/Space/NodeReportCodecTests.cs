@@ -39,6 +39,7 @@ public sealed class NodeReportCodecTests
         [new HostedReplica(new GroupId(7), new GroupIncarnation(77), new ReplicaId(1))])
     {
         Unlinked = [new NodeId(2)],
+        Sequence = 9,
     };
 
     [Fact]
@@ -50,6 +51,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal((Report.Node, Report.Name, Report.Address, Report.Zone, Report.Weight, Report.IsWhole), (read.Node, read.Name, read.Address, read.Zone, read.Weight, read.IsWhole));
         Assert.Equal(Report.Hosted.AsEnumerable(), read.Hosted);
         Assert.Equal(new NodeId(2), Assert.Single(read.Unlinked));
+        Assert.Equal(9UL, read.Sequence);
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));
