@@ -35,7 +35,7 @@ internal sealed class HandoffPursuit(ControlDesk desk)
             case HandoffStage.Founding:
                 // The taker is founded like any group; when it serves the stage is over.
                 break;
-            case HandoffStage.Freezing when !IsTakerDurable(handoff):
+            case HandoffStage.Freezing when !IsTakerDurable(handoff) || AwaitsFirstCommit(desk.State.Groups[handoff.Taker]):
                 // The giver goes on serving the keys until the taker can accept them.
                 break;
             case HandoffStage.Freezing:
@@ -57,6 +57,10 @@ internal sealed class HandoffPursuit(ControlDesk desk)
     private bool IsKnownNotToDivide(GroupId group) => desk.SightOf(group)?.Report.Keys is { Divides: false };
 
     private bool IsTakerDurable(Handoff handoff) => desk.State.HasPromisedCopies(desk.State.Groups[handoff.Taker]);
+
+    /// <summary>A first primary waits long for a silent founder, and commits nothing until the floor is set.</summary>
+    private bool AwaitsFirstCommit(GroupRecord group) =>
+        group.Configuration.Quorums.IsAssigned && desk.State.AssignmentOf(group.Group, group.Configuration.Incarnation).Floor == default;
 
     /// <summary>Has the giver hand out, and notes what proves that it did.</summary>
     private void Freeze(Handoff handoff)

@@ -18,12 +18,13 @@ public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
     private GroupRecord Taker => _state.Groups[Merge.Taker];
 
     [Theory]
-    [InlineData(1, false)]
-    [InlineData(2, true)]
-    public void The_giver_stops_serving_only_if_the_taker_can_take_writes(int inSync, bool handsOut)
+    [InlineData(1, true, false)]
+    [InlineData(2, false, false)]
+    [InlineData(2, true, true)]
+    public void The_giver_stops_serving_only_if_the_taker_can_take_writes(int inSync, bool hasCommitted, bool handsOut)
     {
         Begin(new AssignedShape(MinInSync: 2), replicas: 2);
-        SetInSync(inSync);
+        SetInSync(inSync, hasCommitted);
         Run();
 
         Assert.Equal(handsOut, Sent().Any(sent => sent.Order is HandOutOrder));
@@ -116,10 +117,11 @@ public sealed class HandoffCopiesTests() : ControllerBench(plans: true)
     private void Recover(int members) =>
         _state = After(_state, new NoteConfiguration(Anew(Taker, incarnation: 5, [.. Taker.Configuration.Members.Take(members).Select(member => member.Node)])));
 
-    private void SetInSync(int count)
+    private void SetInSync(int count, bool hasCommitted = true)
     {
         var voters = Taker.Configuration.Quorums.Members;
-        _state = _state.With(new Assignment(Taker.Group, Taker.Configuration.Incarnation, 3, new LeaderEpoch(1), voters[0], voters[..count], default));
+        LogPosition floor = hasCommitted ? new LogPosition(new LeaderEpoch(1), new LogIndex(1)) : default;
+        _state = _state.With(new Assignment(Taker.Group, Taker.Configuration.Incarnation, 3, new LeaderEpoch(1), voters[0], voters[..count], floor));
     }
 
     private void Run()
