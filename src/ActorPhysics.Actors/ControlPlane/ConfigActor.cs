@@ -22,7 +22,11 @@ namespace ActorPhysics.Actors.ControlPlane;
 /// <param name="Directory">Told of every node that the config group decided.</param>
 /// <param name="Clock">The wall clock tells since when nodes are absent.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ConfigHost(NodeId Self, INodeRequests Requests, INodeDirectory Directory, IReplicaClock Clock);
+public sealed record ConfigHost(NodeId Self, INodeRequests Requests, INodeDirectory Directory, IReplicaClock Clock)
+{
+    /// <summary>Told of a move that this node, as the config leader, proposes to give up, and why.</summary>
+    internal Action<GroupMove, string>? MoveGivenUp { get; init; }
+}
 
 /// <summary>
 /// The shell of <see cref="ConfigController"/>: it lives beside a replica of the config group, is in office while that replica leads and has applied an entry of
@@ -201,6 +205,11 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
     /// <summary>Nobody waits for the outcome: it shows in the state, or the controller proposes again.</summary>
     private void Propose(ConfigCommand command)
     {
+        if (command is FinishMove { GivenUp: { } reason } finish && _seen.Groups.GetValueOrDefault(finish.Group)?.Move is { } move)
+        {
+            _host.MoveGivenUp?.Invoke(move, reason);
+        }
+
         var wrapped = new CommandView { Kind = CommandKind.User, Payload = ConfigCodec.Encode(command) };
         byte[] operation = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(wrapped);
         _host.Requests.Ask(_host.Self, _replica.Group, RequestKind.Command, operation, OrderPatience, static _ => { });

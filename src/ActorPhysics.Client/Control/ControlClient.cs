@@ -168,7 +168,8 @@ public sealed class ControlClient(ActorPhysicsClient client)
 
             return MoveEnd.IsReached(move, group.Configuration) ?? true
                 ? new ControlResult(ControlOutcome.Done, $"{move.Group} is settled in {group.Configuration.Epoch}")
-                : new ControlResult(ControlOutcome.Conflict, $"the move was abandoned: {move.Group} has another placement in {group.Configuration.Epoch}");
+                : new ControlResult(ControlOutcome.Conflict,
+                    $"the move was abandoned: the members of {move.Group} in {group.Configuration.Epoch} are not those asked for. The config leader's log says why");
         }).ConfigureAwait(false);
     }
 

@@ -91,7 +91,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
                 options.ConfigPolicy ?? options.Config.ToPolicy(options.Spaces),
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
-                new ConfigHost(Id, Requests, Directory, Clock));
+                new ConfigHost(Id, Requests, Directory, Clock)
+                {
+                    MoveGivenUp = (move, reason) => NodeLog.MoveGivenUp(Logger, move.Id.ToString(), move.Move.Group.ToString(), reason),
+                });
         }
 
         Catalog.ClaimStore();

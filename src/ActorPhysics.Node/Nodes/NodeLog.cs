@@ -115,4 +115,7 @@ internal static partial class NodeLog
 
     [LoggerMessage(1021, LogLevel.Information, "{Peer} answers over its link again")]
     public static partial void DetourEnded(ILogger logger, string peer);
+
+    [LoggerMessage(1022, LogLevel.Information, "Move {Change} of {Group} is given up: {Reason}")]
+    public static partial void MoveGivenUp(ILogger logger, string change, string group, string reason);
 }
