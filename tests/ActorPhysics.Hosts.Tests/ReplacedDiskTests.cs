@@ -58,6 +58,23 @@ public sealed class ReplacedDiskTests
         async Task<GroupConfiguration?> ConfigurationAsync(int node) => (await cluster.StatusAsync(node)).Groups.FirstOrDefault(group => group.Group.Value == 1)?.Configuration;
     }
 
+    [Theory]
+    [BothHosts]
+    public async Task A_wiped_founder_learns_of_its_removal_when_its_group_has_left_all_founders(Host host)
+    {
+        const string Groups = "groups = [{ id = 1, name = main, members = [1, 2] }, { id = 2, name = config, machine = config, members = [3] }]";
+        await using HostCluster cluster = await new HostCluster(host, nodes: 4, Groups).StartAsync();
+        await cluster.SucceedsAsync("put", "key", "value");
+        await cluster.SucceedsAsync("members", "1", "replace", "1", "--with", "3");
+        await cluster.SucceedsAsync("members", "1", "replace", "2", "--with", "4");
+
+        await cluster.WipeAsync(1);
+        await cluster.StartAsync(1);
+
+        await HostCluster.UntilAsync(async () => (await cluster.StatusAsync(1)).Groups.Any(group => group.Replicas.Any(replica => replica is { IsLocal: true, Role: ReplicaRole.Retired })));
+        Assert.Equal("value\n", await cluster.SucceedsAsync("get", "key"));
+    }
+
     /// <summary>Waits until each node runs a voter of the configured group, the config group and the shard, and none of the former replicas is a member.</summary>
     private static Task UntilHealedAsync(HostCluster cluster, (GroupId, ReplicaId)[] former) => HostCluster.UntilAsync(async () =>
         (await Task.WhenAll(Enumerable.Range(1, 3).Select(cluster.StatusAsync))).All(node => node.Groups.Count(group =>

@@ -46,6 +46,9 @@ public sealed record ReplicaHost(
 {
     /// <summary>Times each append until it is durable.</summary>
     internal JournalLatency? Latency { get; init; }
+
+    /// <summary>For a <see cref="MemberSearch"/>; null for none. Called on the replica's loop.</summary>
+    internal Func<IEnumerable<NodeId>>? KnownNodes { get; init; }
 }
 
 /// <summary>
@@ -94,7 +97,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _lockTimer = new WakeTimer(this, settings.Loop);
         Snapshots = new SnapshotDesk(this, host.Snapshots, host.Worker, settings.Loop, replica.Machine, stream, replica.KeptSnapshots, host.Observer);
         _checkedSnapshots = replica.ResultCheck is { Halts: true } ? new CheckedSnapshots(this, Snapshots, new WakeTimer(this, settings.Loop)) : null;
-        var ports = new ReplicaPorts(_log, (IReplicaSnapshots?)_checkedSnapshots ?? Snapshots, host.Transport, _timers, host.Replies, host.Observer, host.Clock)
+        ITransport<LineMessage> transport = host.KnownNodes is { } known ? new MemberSearch(host.Transport, known, () => Configurations.Newest) : host.Transport;
+        var ports = new ReplicaPorts(_log, (IReplicaSnapshots?)_checkedSnapshots ?? Snapshots, transport, _timers, host.Replies, host.Observer, host.Clock)
         {
             Capacity = replica.Capacity,
             ResultCheck = replica.ResultCheck,

@@ -140,7 +140,13 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         {
             Mailbox = new MailboxBounds(Node.Options.Limits.MailboxCapacity, PeerReserve: 4096, SignalReserve: 1024),
         };
-        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, queued ?? (IReplicaObserver)observer, Node.Clock) { Latency = Node.Evidence.Journal };
+        var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, queued ?? (IReplicaObserver)observer, Node.Clock)
+        {
+            Latency = Node.Evidence.Journal,
+
+            // The config group finds the stray replicas of spaces.
+            KnownNodes = Origin.Charter is null ? () => Node.Directory.Others : null,
+        };
         (Replies, Fault) = (replies, null);
         Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
         Digests = Node.Audit.Watch(Actor);
