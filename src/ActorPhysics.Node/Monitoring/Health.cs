@@ -103,6 +103,7 @@ public sealed class Health
             .. missing.Select(group => new HealthProblem(HealthLevel.Unhealthy, $"group {group} has no quorum: none of its replicas answers") { Kind = ProblemKind.SilentGroup, Group = group }),
             .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name} at {node.Address} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
             .. groups.SelectMany(OfGroup),
+            .. groups.SelectMany(group => MissingMembers(group, answers)),
             .. answers.SelectMany(Shortages),
             .. answers.SelectMany(Splits),
             .. Divergences(replicas),
@@ -130,6 +131,13 @@ public sealed class Health
             ? problems
             : problems.Append(new(HealthLevel.Unhealthy, $"group '{group.Name}' has no quorum with free disk space") { Kind = ProblemKind.NoRoomOnQuorum });
     }
+
+    /// <summary>A node on an empty disk does not know what it lacks. Only the group's leader does.</summary>
+    private static IEnumerable<HealthProblem> MissingMembers(GroupView view, IReadOnlyCollection<NodeStatus> answers) =>
+        from member in view.Leader?.Group.Configuration?.Members ?? []
+        where member.Votes && view.Replicas.All(replica => replica.Status.Replica != member.Replica)
+            && answers.Any(status => status.Node == member.Node && status.GroupsStarted >= status.GroupsToStart)
+        select new HealthProblem(HealthLevel.Degraded, $"group '{view.Name}' lacks a voter: {member.Node} does not run {member.Replica}") { Node = member.Node, Group = view.Id };
 
     // Reads and deletes still work, so the node stays ready.
     private static IEnumerable<HealthProblem> Shortages(NodeStatus status) => status.DiskShortage.Length > 0

@@ -25,6 +25,9 @@ public sealed class HealthTests
 
         Assert.All(all, status => Assert.Equal("healthy", Health.OfNode(status).ToString()));
         Assert.Equal(HealthLevel.Degraded, Health.OfCluster([leader, followers[0]]).Level);
+        Assert.Equal(
+            $"degraded\ngroup '{leader.Groups[0].Name}' lacks a voter: {followers[1].Node} does not run r{followers[1].Node.Value}",
+            Health.OfCluster([leader, followers[0], followers[1] with { Groups = [] }]).ToString());
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster([leader]).Level);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(followers).Level);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(all, [new GroupId(9)]).Level);
