@@ -44,8 +44,6 @@ internal sealed class BftPart : IWorldPart
 
     public IEnumerable<KeyValuePair<string, int>> Counts => [new("ByzantineCall", _completed), new("ByzantineViewChange", (int)_sites.Max(site => site.DurableView) - 1)];
 
-    public bool MustServeInOutage => true;
-
     public (Symptom Symptom, string What)? Unfinished =>
         _call is not null ? (Symptom.Unanswered, $"the Byzantine group's client waits: {_judge.Describe()}")
         : !_sites.All(site => site.Driver?.Boundaries.Applied.Value >= (ulong)_judge.Committed) ? (Symptom.LeftBehind, $"a Byzantine member stays behind: {_judge.Describe()}")

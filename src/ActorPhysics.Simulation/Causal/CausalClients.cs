@@ -31,6 +31,9 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
     private int _sessions;
     private int _time;
 
+    // Only an update counts as service, so after the healing no two calls go by without an attempt at one.
+    private bool _wasUpdated;
+
     public required Func<bool> MayBegin { get; init; }
 
     /// <summary>The node for a session's next call: <c>default</c> lets the client choose, and null makes it wait.</summary>
@@ -65,8 +68,11 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
         }
     }
 
+    /// <summary>Bounded, so that a stretch without an answer is never the client's own idleness.</summary>
+    private TimeSpan Pause() => random.OneIn(2) ? random.Exponential(TimeSpan.FromMilliseconds(2)) : random.Between(TimeSpan.Zero, plan.ThinkTime * 2);
+
     private void Continue(ClientProcess process, int number, CausalSession session) =>
-        network.Events.Plan(network.Events.Now + random.Exponential(random.OneIn(2) ? TimeSpan.FromMilliseconds(2) : plan.ThinkTime), () =>
+        network.Events.Plan(network.Events.Now + Pause(), () =>
         {
             if (!MayBegin())
             {
@@ -86,7 +92,8 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
     {
         (int begun, WorldTime invoked) = (++_time, network.Events.Now);
         int? register = random.Below(100) < _registersPercent ? random.Below(Registers) : null;
-        CrdtUpdate? update = random.OneIn(register is null ? 3 : 2) ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
+        bool isRead = random.OneIn(register is null ? 3 : 2) && (IsTroubled || _wasUpdated);
+        CrdtUpdate? update = isRead ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
         CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
         int replicas = update is null ? 0 : IsTroubled && random.OneIn(6) ? random.Between(2, 3) : 1;
         (TransactionOutcome outcome, CrdtValue? read) = (TransactionOutcome.Committed, null);
@@ -114,6 +121,7 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
         }
 
         Pending--;
+        _wasUpdated = update is not null && outcome == TransactionOutcome.Committed;
         _ = outcome == TransactionOutcome.Committed ? Ok++ : outcome == TransactionOutcome.Aborted ? Failed++ : Unknown++;
         if (register is { } key && (update is not null || read is not null))
         {

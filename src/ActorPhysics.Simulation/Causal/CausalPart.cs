@@ -18,7 +18,7 @@ internal sealed class CausalPart : IWorldPart
     private const string Name = CausalClients.SpaceName;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly Tally _tally = new();
     private readonly SpaceRun _run;
     private readonly CausalWatcher _watcher;
     private readonly CausalClients _clients;
@@ -27,7 +27,7 @@ internal sealed class CausalPart : IWorldPart
     {
         _run = run;
         Spaces = [SpaceSettings.Causal(Name, random.Between(2, 3))];
-        run.Cluster.Watchers.Add(_watcher = new CausalWatcher(run.Cluster, random, (symptom, detail) => run.Report(symptom, CausalJudge.Invariant, detail), Count));
+        run.Cluster.Watchers.Add(_watcher = new CausalWatcher(run.Cluster, random, (symptom, detail) => run.Report(symptom, CausalJudge.Invariant, detail), what => _tally.Add(what)));
         TimeSpan timeout = run.Plan.World.Options.ElectionTimeoutMaximum;
         ClientPlan plan = run.Plan.World.Clients with { ThinkTime = timeout, AttemptTimeout = timeout / 2, OperationDeadline = timeout };
         _clients = new CausalClients(new ClientNetwork(run.Cluster, random) { IsReliable = true }, plan, random, _watcher.Judge) { MayBegin = () => run.MayBegin };
@@ -35,9 +35,7 @@ internal sealed class CausalPart : IWorldPart
 
     public IEnumerable<SpaceSettings> Spaces { get; }
 
-    public IEnumerable<KeyValuePair<string, int>> Counts => _counts.Append(KeyValuePair.Create("CausalCall", _clients.Ok));
-
-    public bool MustServeInOutage => true;
+    public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts.Append(KeyValuePair.Create("CausalCall", _clients.Ok));
 
     public (Symptom Symptom, string What)? Unfinished =>
         Space is not { } space ? (Symptom.ChangeUnfinished, "the causal space is missing")
@@ -62,7 +60,7 @@ internal sealed class CausalPart : IWorldPart
         CausalSite[] members = _watcher.MembersOf(Space!);
         _watcher.Judge.Converged(members);
         _clients.Check();
-        _counts["CausalMembersChanged"] = (int)Space!.Version - 1;
+        _tally.Add("CausalMembersChanged", (int)Space!.Version - 1);
 
         // An update is lost only with all the disks that it asked for. A member that leaves may hand it to a node that has it already.
         int losses = _run.Plan.Replacements.Count(each => each != Replacement.DrainedNode);
@@ -73,8 +71,6 @@ internal sealed class CausalPart : IWorldPart
 
         bool IsLost((CrdtUpdate, Dot Id, int Replicas) each) => (losses == 0 || (each.Replicas > losses && Space.Version == 1)) && !members[0].Replica!.Durable.Covers(each.Id);
     }
-
-    private void Count(string what) => _counts[what] = _counts.GetValueOrDefault(what) + 1;
 
     /// <summary>As the manual says for a dead node: adds another member, and removes it by force.</summary>
     private void Tend()

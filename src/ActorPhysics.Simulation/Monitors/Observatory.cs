@@ -26,6 +26,7 @@ internal sealed class Observatory
     private readonly EventQueue _events;
     private readonly List<Evidence> _evidence = [];
     private readonly Monitor[] _monitors;
+    private readonly VouchMonitor _vouches;
     private readonly MembershipMonitor _membership;
     private readonly List<Subject> _subjects = [];
     private TraceHash _hash;
@@ -44,7 +45,7 @@ internal sealed class Observatory
             new ElectionMonitor(this),
             new FencingMonitor(this),
             new AcknowledgementMonitor(this),
-            new VouchMonitor(this),
+            _vouches = new VouchMonitor(this),
             new CommitMonitor(this),
             new LogMatchingMonitor(this),
             Trunk,
@@ -173,7 +174,8 @@ internal sealed class Observatory
             _subjects.Find(other => other.Id == message.Envelope.To)?.IsFed();
         }
 
-        foreach (Monitor monitor in MonitorsOf(subject))
+        // A replica whose disk went back is held to nothing, but its leader is still held to what it says.
+        foreach (Monitor monitor in subject.IsRolledBack && HasMonitors ? [_vouches] : MonitorsOf(subject))
         {
             monitor.Sent(subject, message);
         }

@@ -54,9 +54,7 @@ internal sealed class VouchMonitor(Observatory observatory) : Monitor(observator
         LogIndex believed = leader.Actor!.Status.Peers.FirstOrDefault(each => each.Replica == peer)?.Match ?? LogIndex.Zero;
         Word word = WordOf(peer);
         LogIndex said = word.Epoch == epoch ? word.Said : LogIndex.Zero;
-
-        // What a replica says after its disk went back is not watched. It answers until a peer shows it the loss.
-        if (word.Epoch <= epoch && believed > said && !Observatory.Subjects.Any(each => each.Id == peer && each.IsRolledBack))
+        if (word.Epoch <= epoch && believed > said)
         {
             Report(Symptom.FalseAcknowledgement, InvariantNames.CertificateValidity,
                 $"{leader.Id} takes {peer} to hold its log through {believed}; all that {peer} vouched for in {epoch} is {said}");

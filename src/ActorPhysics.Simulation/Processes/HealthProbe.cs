@@ -21,6 +21,13 @@ internal sealed class HealthProbe(SimulatedNode node)
     private WorldTime _fullSince = WorldTime.Never;
     private WorldTime _next;
 
+    /// <summary>What the shipped health check holds against one of the nodes; null if nothing.</summary>
+    public static string? ProblemOf(IEnumerable<SimulatedNode> nodes) => nodes
+        .Select(node => node.Process is not { } process ? $"{node.Node} is down"
+            : Health.OfNode(process.Core.Status.Read()) is { Level: not HealthLevel.Healthy } health ? $"{node.Node} is {health}"
+            : null)
+        .FirstOrDefault(problem => problem is not null);
+
     /// <param name="pausedUntil">A paused node measures nothing.</param>
     public void TurnEnded(WorldTime pausedUntil)
     {

@@ -18,7 +18,7 @@ internal sealed class BareCluster : IClusterRun
 {
     private static readonly TimeSpan MeanDownTime = TimeSpan.FromMilliseconds(200);
 
-    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly Tally _tally = new();
     private readonly List<Evidence> _evidence = [];
     private readonly string _invariant;
     private readonly SeededRandom _random;
@@ -45,7 +45,7 @@ internal sealed class BareCluster : IClusterRun
 
     public void After(TimeSpan delay, Action happen) => Events.Plan(Events.Now + delay, happen);
 
-    public void Count(string what) => _counts[what] = _counts.GetValueOrDefault(what) + 1;
+    public void Count(string what) => _tally.Add(what);
 
     public void Report(Symptom symptom, string detail) => _evidence.Add(new Evidence(symptom, _invariant, detail, Events.Now.SinceBeginning));
 
@@ -136,7 +136,7 @@ internal sealed class BareCluster : IClusterRun
         Marks = new CoverageMarks(),
         History = new ClientHistory([]),
         Counts = new SimulationCounts(
-            Events.Happened, messages, Cluster.Network.Dropped, MessagesDuplicated: 0, committed, elections, calls.Ok, calls.Failed, calls.Unknown, _counts.ToImmutableSortedDictionary(StringComparer.Ordinal)),
+            Events.Happened, messages, Cluster.Network.Dropped, MessagesDuplicated: 0, committed, elections, calls.Ok, calls.Failed, calls.Unknown, _tally.Counts),
     };
 
     NodeOptions IClusterRun.SettingsOf(SimulatedNode node) => _configure(SimulatedSettings.Of(Cluster.Plan, node.Node, Cluster.Nodes.Select(each => each.Node).Distinct()));

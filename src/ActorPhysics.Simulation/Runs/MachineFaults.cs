@@ -9,11 +9,11 @@ namespace ActorPhysics.Simulation.Runs;
 /// <summary>Applies the faults that every kind of run survives unconditionally, and mends them. Faults that destroy something are the run's own.</summary>
 internal sealed class MachineFaults(SimulatedCluster cluster)
 {
-    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly Tally _tally = new();
 
     public bool IsHealed { get; private set; }
 
-    public ImmutableSortedDictionary<string, int> Counts => _counts.ToImmutableSortedDictionary(StringComparer.Ordinal);
+    public ImmutableSortedDictionary<string, int> Counts => _tally.Counts;
 
     /// <summary>How long a node stays down after its journal failed.</summary>
     public TimeSpan DownAfterGivingUp { get; private set; } = TimeSpan.FromMilliseconds(100);
@@ -37,7 +37,7 @@ internal sealed class MachineFaults(SimulatedCluster cluster)
         }
     }
 
-    public void Count(string fault) => _counts[fault] = _counts.GetValueOrDefault(fault) + 1;
+    public void Count(string fault) => _tally.Add(fault);
 
     /// <summary>Mends the network and the disks. The run starts the nodes that must live, and then calls <see cref="Network.NodeLinks.Healed"/>.</summary>
     public void Heal()

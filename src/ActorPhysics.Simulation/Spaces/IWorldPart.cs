@@ -18,9 +18,6 @@ internal interface IWorldPart
     /// <summary>What it still waits for; null if nothing. After the healing and <see cref="SpaceRun.MayBegin"/>, it must become null.</summary>
     (Symptom Symptom, string What)? Unfinished { get; }
 
-    /// <summary>Whether <see cref="IsServedSince"/> must also come true while the lasting fault goes on.</summary>
-    bool MustServeInOutage => false;
-
     /// <summary>Adds to a node's settings, at each start of the node.</summary>
     NodeOptions Configure(NodeOptions options) => options;
 
@@ -29,6 +26,9 @@ internal interface IWorldPart
 
     /// <summary>Whether its clients have had an answer to something that they asked after this moment.</summary>
     bool IsServedSince(WorldTime since) => true;
+
+    /// <summary>What must come true while the lasting fault goes on.</summary>
+    bool IsServedInOutage(WorldTime since) => IsServedSince(since);
 
     /// <summary>Called once, if all has settled and nothing has gone wrong.</summary>
     void Finish()

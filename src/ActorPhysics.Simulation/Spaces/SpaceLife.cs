@@ -1,14 +1,11 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Membership;
-using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.World;
-using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Simulation.Spaces;
 
@@ -18,23 +15,17 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
     /// <summary>Every client has had an answer to something that it asked for since.</summary>
     public bool IsServed => AreServed(run, clients, healedAt) && run.Parts.All(part => part.IsServedSince(healedAt));
 
-    /// <summary>Nothing is under way any more, every member of every group has applied the whole of its trunk, and the nodes say so too.</summary>
+    /// <summary>Nothing is under way any more, and every member of every group has applied the whole of its trunk.</summary>
     public bool IsSettled =>
-        clients.All(client => client.Current is null) && driver.IsIdle && run.Living.All(IsSettledIn) && UnfinishedPart is null && HealthProblem is null;
+        clients.All(client => client.Current is null) && driver.IsIdle && run.Living.All(IsSettledIn) && UnfinishedPart is null;
 
     private (Symptom Symptom, string What)? UnfinishedPart => run.Parts.Select(part => part.Unfinished).FirstOrDefault(unfinished => unfinished is not null);
 
-    /// <summary>What the shipped health check holds against a node.</summary>
-    private string? HealthProblem => run.InService
-        .Select(node => node.Process is null ? "down" : Health.OfNode(StatusOf(node.Process.Core)) is { Level: not HealthLevel.Healthy } health ? health.ToString() : null)
-        .FirstOrDefault(problem => problem is not null);
+    /// <summary>Whether a node holds a lost replica that got no successor there. The manual lets that keep the node unready for a minute.</summary>
+    public bool HasLostReplica => run.InService.SelectMany(node => node.Replicas).Any(replica => replica.Actor is { IsLost: true });
 
-    /// <summary>A lost replica that gets no successor on its node keeps that unready for a minute, which on a slow clock outlasts the run.</summary>
-    private static NodeStatus StatusOf(NodeCore node)
-    {
-        NodeStatus status = node.Status.Read();
-        return status with { Groups = [.. status.Groups.Select(group => node.Replicas.ActorOf(group.Group) is { IsLost: true } ? group with { Fitness = ReplicaFitness.Fit } : group)] };
-    }
+    /// <summary>What the shipped health check holds against a node.</summary>
+    public string? HealthProblem => HealthProbe.ProblemOf(run.InService);
 
     public static bool AreServed(SpaceRun run, IReadOnlyList<SimulatedClient> clients, WorldTime since)
     {
@@ -72,7 +63,7 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
         }
         else if (clients.All(client => client.Current is null) && HealthProblem is { } problem)
         {
-            Report(run.Groups.First(), Symptom.LeftBehind, $"{waited} all is settled, and a node says that it is {problem}");
+            Report(run.Groups.First(), Symptom.LeftBehind, $"{waited} all is settled, and {problem}");
         }
         else
         {

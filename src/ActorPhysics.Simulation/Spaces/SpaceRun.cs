@@ -41,6 +41,10 @@ namespace ActorPhysics.Simulation.Spaces;
 public sealed class SpaceRun : IClusterRun, IClientWorld
 {
     private const long MostEvents = 5_000_000;
+
+    // On a clock that drifts as far as a plan lets it.
+    private static readonly TimeSpan SlowestMinute = TimeSpan.FromSeconds(90);
+
     private readonly SimulatedClient[] _clients;
     private readonly NodeId[] _configSeats = [];
     private readonly StateMachineRegistry _machines;
@@ -356,6 +360,12 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         var life = new SpaceLife(this, _clients, Driver, Events.Now);
         _draining = Await(() => life.IsServed, life, deadline);
         if (!Await(() => life.IsSettled && _levels is not { IsIdle: false }, life, deadline))
+        {
+            return;
+        }
+
+        WorldTime healthDeadline = life.HasLostReplica ? WorldTime.Max(deadline, Events.Now + SlowestMinute) : deadline;
+        if (!Await(() => life.HealthProblem is null && life.IsSettled, life, healthDeadline))
         {
             return;
         }

@@ -23,13 +23,13 @@ internal sealed class BackupOperator(SpaceRun run, ConfigDriver driver, SeededRa
     private const int MaxDelayMs = 2000;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
-    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly Tally _tally = new();
     private readonly List<TakenBackup> _taken = [];
     private readonly List<BackupLoad> _loads = [];
     private TakenBackup? _afterHealing;
     private string _trouble = "the first attempt has not ended";
 
-    public IEnumerable<KeyValuePair<string, int>> Counts => _counts;
+    public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts;
 
     public (Symptom Symptom, string What)? Unfinished => _afterHealing is null ? (Symptom.Unanswered, $"no backup has succeeded: {_trouble}")
         : _loads.Find(load => load.Current is not null) is { } waiting ? (Symptom.Unanswered, $"{waiting.Current} waits")
@@ -87,7 +87,7 @@ internal sealed class BackupOperator(SpaceRun run, ConfigDriver driver, SeededRa
     private int WritesDuring(TakenBackup backup) =>
         run.History.Operations.Count(operation => operation is { Drawn.IsQuery: false, Outcome: OperationOutcome.Ok } && operation.Invoked > backup.Began && operation.Completed < backup.Ended);
 
-    private void Count(string what, bool hasHappened = true) => _counts[what] = _counts.GetValueOrDefault(what) + (hasHappened ? 1 : 0);
+    private void Count(string what, bool hasHappened = true) => _tally.Add(what, hasHappened ? 1 : 0);
 
     private ClientProcess NewProcess(bool isDelayed) => new(
         "the backup operator",

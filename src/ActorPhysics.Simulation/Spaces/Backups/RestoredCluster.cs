@@ -3,7 +3,6 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Monitors;
@@ -65,12 +64,7 @@ internal sealed class RestoredCluster : IClusterRun, IDisposable
     /// <summary>What the nodes found wrong themselves. An import that the simulated disk failed is no fault of theirs.</summary>
     public IEnumerable<Evidence> Evidence => _groups.Values.SelectMany(group => group.Observatory.Evidence).Where(evidence => evidence.Invariant != nameof(SimulatedStorageException));
 
-    /// <summary>What the shipped health check holds against a node; null if nothing.</summary>
-    private string? HealthProblem => _cluster.Nodes
-        .Select(node => node.Process is not { } process ? $"{node.Node} is down"
-            : Health.OfNode(process.Core.Status.Read()) is { Level: not HealthLevel.Healthy } health ? $"{node.Node} is {health}"
-            : null)
-        .FirstOrDefault(problem => problem is not null);
+    private string? HealthProblem => HealthProbe.ProblemOf(_cluster.Nodes);
 
     /// <summary>Starts the nodes and a client, and runs until the client has finished and every node is healthy.</summary>
     /// <returns>What is missing at the plan's liveness limit; null if nothing.</returns>

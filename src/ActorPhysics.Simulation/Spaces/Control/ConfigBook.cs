@@ -74,10 +74,8 @@ internal sealed class ConfigBook(SimulatedGroup group)
             _results[(at.Index, reader.Ordinal)] = result;
             if (result.Outcome is ConfigOutcome.Refused or ConfigOutcome.Busy or ConfigOutcome.Unchanged)
             {
-                // Whatever its outcome, a command about a node replaces the draining members of causal spaces.
-                bool onlyReplaced = asked is RegisterNode or DrainNode or NoteNode
-                    && ReferenceEquals(before.Nodes, State.Nodes) && ReferenceEquals(before.Groups, State.Groups) && before.Nodes.Values.Any(node => node.Draining);
-                Require(ReferenceEquals(before, State) || onlyReplaced, $"{asked} ended as {result.Outcome} at {place} and changed the state");
+                Require(ReferenceEquals(before, State) || (asked is RegisterNode or DrainNode or NoteNode && OnlyReplacesDrainingMembers(before)),
+                    $"{asked} ended as {result.Outcome} at {place} and changed the state");
             }
             else
             {
@@ -100,6 +98,21 @@ internal sealed class ConfigBook(SimulatedGroup group)
         CommandSequence completed = _completed.GetValueOrDefault(command.Session);
         _completed[command.Session] = completed = command.CompletedThrough > completed ? command.CompletedThrough : completed;
         return command.Sequence > completed && _executed.Add((command.Session, command.Sequence));
+    }
+
+    /// <summary>Whatever its outcome, a command about a node replaces the draining members of causal spaces.</summary>
+    private bool OnlyReplacesDrainingMembers(ConfigState before) =>
+        ReferenceEquals(before.Nodes, State.Nodes) && ReferenceEquals(before.Spaces, State.Spaces) && ReferenceEquals(before.Groups, State.Groups)
+        && ReferenceEquals(before.Handoffs, State.Handoffs) && ReferenceEquals(before.Assignments, State.Assignments) && ReferenceEquals(before.InMotion, State.InMotion)
+        && (before.LastSpace, before.LastGroup, before.LastChange, before.LastHandoff) == (State.LastSpace, State.LastGroup, State.LastChange, State.LastHandoff)
+        && before.CausalSpaces.Keys.SequenceEqual(State.CausalSpaces.Keys)
+        && before.CausalSpaces.Values.Zip(State.CausalSpaces.Values).All(space => ReferenceEquals(space.First, space.Second) || IsReplacement(space.First, space.Second));
+
+    private bool IsReplacement(CausalSpaceRecord before, CausalSpaceRecord after)
+    {
+        NodeId[] leaving = [.. after.Leaving.Except(before.Leaving)], joining = [.. after.Members.Except(before.Members)];
+        return leaving.Length > 0 && leaving.Length == joining.Length && !before.Members.Except(after.Members).Any() && !before.Leaving.Except(after.Leaving).Any()
+            && Array.TrueForAll(leaving, node => State.Nodes[node].Draining) && Array.TrueForAll(joining, node => State.Nodes[node].TakesReplicas);
     }
 
     private void Count(ConfigState before, ConfigCommand asked)

@@ -92,7 +92,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         run.Trace?.Note("== the fault ends");
         mend();
 
-        IWorldPart? Unserved() => run.Parts.FirstOrDefault(each => each.MustServeInOutage && !each.IsServedSince(since));
+        IWorldPart? Unserved() => run.Parts.FirstOrDefault(each => !each.IsServedInOutage(since));
     }
 
     private (string Fault, Action Mend) Begin(SpaceRun run, TimeSpan longest)

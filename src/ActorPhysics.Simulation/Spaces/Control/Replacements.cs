@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Storage;
+using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces.Control;
 
@@ -29,11 +29,11 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private readonly Queue<Replacement> _left = new(run.Plan.Replacements);
-    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly Tally _tally = new();
     private SimulatedNode? _leaving;
     private int _turn = random.Below(run.Plan.Nodes);
 
-    public IEnumerable<KeyValuePair<string, int>> Counts => _counts;
+    public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts;
 
     /// <summary>While set, no further replacement begins.</summary>
     public bool IsHeld { get; set; }
@@ -94,6 +94,8 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
     /// <summary>Why the cluster is not sound enough to lose the node's data; null if it is.</summary>
     private string? ObstacleTo(SimulatedNode node) =>
         run.InService.FirstOrDefault(each => !each.IsRunning || each.Condition.FailsNextSync) is { } down ? $"{down.Node} is down"
+        : driver.State.Nodes.Values.FirstOrDefault(each => each.TakesReplicas && !run.InService.Contains(run.Cluster[each.Node])) is { } dead ? $"{dead.Node} is dead and still takes replicas"
+        : driver.State.Groups.Values.FirstOrDefault(group => group.Stage == GroupStage.Founding) is { } young ? $"{young.Group} is being founded"
         : driver.Map is null || !driver.AreAllInSync || !driver.Mover.IsIdle ? driver.Describe()
         : Living.FirstOrDefault(group => !IsSound(group, node)) is { } unsound ? $"{unsound.Founding.Group} is not sound: {ConfigurationOf(unsound)}"
         : null;
@@ -116,20 +118,17 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
         ConfigurationOf(group) is { Stage: MembershipStage.Settled } configuration
         && node.Find(configuration.Group) is { Actor.NeverBegan: true } own && configuration.Find(own.Subject.Id) is null;
 
-    /// <summary>Only a peer that has heard a replica can show it what it lost. The leader is enough while all follow it, since nobody then asks for votes.</summary>
+    /// <summary>Only a peer that has heard a replica can show it what it lost. One is enough while all can reach each other.</summary>
     private bool IsRemembered(SimulatedReplica replica, SimulatedReplica[] members)
     {
-        SimulatedReplica[] peers = Array.FindAll(members, member => member != replica);
-        return Array.TrueForAll(peers, peer => peer.Subject.HasHeard(replica.Subject))
-            || (run.Cluster.Network.IsHealed
-                && Array.Find(peers, peer => peer.Subject.Role == LineRole.Leader) is { } leader && leader.Subject.HasHeard(replica.Subject)
-                && Array.TrueForAll(members, member => member.Actor!.LeaderNode == leader.Node.Node && member.Actor.Epoch == leader.Actor!.Epoch));
+        int peers = members.Count(member => member != replica && member.Subject.HasHeard(replica.Subject));
+        return peers == members.Length - 1 || (peers > 0 && run.Cluster.Network.IsHealed);
     }
 
     private void Replace(Replacement what, SimulatedNode node)
     {
         run.Trace?.Note($"-- the operator replaces {node.Node}: {what}");
-        _counts[$"Replaced{what}"] = _counts.GetValueOrDefault($"Replaced{what}") + 1;
+        _tally.Add($"Replaced{what}");
         if (what == Replacement.Disk)
         {
             node.Crash();

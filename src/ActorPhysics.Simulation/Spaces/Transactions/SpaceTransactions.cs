@@ -6,6 +6,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
@@ -21,7 +22,7 @@ internal sealed class SpaceTransactions : IWorldPart
     private readonly TransactingClient[] _clients;
     private readonly TransactionMonitor _monitor;
     private readonly SeededRandom _random;
-    private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly Tally _tally = new();
     private readonly Dictionary<(string Key, LogTime Moment), string> _moments = [];
 
     public SpaceTransactions(SpaceRun run, TransactionPlan plan, SeededRandom random)
@@ -44,7 +45,7 @@ internal sealed class SpaceTransactions : IWorldPart
     public List<TransactionRecord> Records { get; } = [];
 
     /// <summary>How often each thing happened that a search should meet.</summary>
-    public IEnumerable<KeyValuePair<string, int>> Counts => _counts
+    public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts
         .Append(KeyValuePair.Create("TransactionCommitted", Records.Count(record => record.Outcome == OperationOutcome.Ok && record.Tries.Count > 0)))
         .Append(KeyValuePair.Create("TransactionOverGroups", Records.Count(record => record.Outcome == OperationOutcome.Ok && record.Tries.Count > 0 && record.Tries[^1].Parts > 1)));
 
@@ -52,7 +53,7 @@ internal sealed class SpaceTransactions : IWorldPart
 
     public (Symptom Symptom, string What)? Unfinished => Open(_run.Living.Select(group => group.Founding.Group)) is { } open ? (Symptom.TransactionUnfinished, open) : null;
 
-    public void Count(string what, bool isNew = true) => _counts[what] = _counts.GetValueOrDefault(what) + (isNew ? 1 : 0);
+    public void Count(string what, bool isNew = true) => _tally.Add(what, isNew ? 1 : 0);
 
     public void Start()
     {
@@ -90,6 +91,9 @@ internal sealed class SpaceTransactions : IWorldPart
 
     /// <summary>Every client has committed something since.</summary>
     public bool IsServedSince(WorldTime since) => Array.TrueForAll(_clients, client => client.LastCommit >= since);
+
+    /// <summary>A snapshot read waits for the slowest wall clock, with or without the fault.</summary>
+    public bool IsServedInOutage(WorldTime since) => IsServedSince(since) || _run.Plan.World.Faults.Any(fault => fault is WallJump);
 
     /// <summary>What is still under way or locked, for people; null when nothing is.</summary>
     private string? Open(IEnumerable<GroupId> groups)
