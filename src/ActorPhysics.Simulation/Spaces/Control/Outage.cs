@@ -103,6 +103,8 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         SimulatedNode other = others[Choice / 256 % others.Length];
         if (Kind == OutageKind.SilentNode)
         {
+            // Clients are configured with the founders alone, and need one that answers.
+            one = run.InService.Any(node => node != one && node.Index < run.Plan.Nodes) ? one : other;
             one.Pause(longest);
             return ($"{one.Node} is silent", () => run.Faults.Restart(one, TimeSpan.Zero, ProcessVersion.Same));
         }

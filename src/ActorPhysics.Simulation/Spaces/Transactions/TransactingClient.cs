@@ -48,6 +48,9 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     /// <summary>When it last heard that a transaction had committed.</summary>
     public WorldTime LastCommit { get; private set; }
 
+    /// <summary>When anything that it asked for last succeeded, be it a read.</summary>
+    public WorldTime LastServed { get; private set; }
+
     /// <summary>What it waits for, for people.</summary>
     public string Describe() => string.Join("; ", _doubtful.Append(_current!).Where(record => record is not null));
 
@@ -311,6 +314,7 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
         (ended.Outcome, ended.Ended) = (outcome, run.Events.Now);
         run.Trace?.Note($"-- {Name}: {ended}");
         _unknown += outcome == OperationOutcome.Unknown ? 1 : 0;
+        LastServed = outcome == OperationOutcome.Ok ? run.Events.Now : LastServed;
         LastCommit = outcome == OperationOutcome.Ok && ended.Tries.Count > 0 ? run.Events.Now : LastCommit;
         _current = null;
         run.After(random.Exponential(plan.ThinkTime), Begin);
