@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Checking.Diagnosis;
