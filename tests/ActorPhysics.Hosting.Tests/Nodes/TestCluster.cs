@@ -164,7 +164,7 @@ internal sealed class TestCluster : IAsyncDisposable
             await client.TransferLeadershipAsync(FirstGroup, new NodeId((ulong)number));
             return true;
         }
-        catch (RequestRefusedException refusal) when (refusal.Message.Contains("leadership was not handed over", StringComparison.Ordinal))
+        catch (RequestRefusedException refusal) when (refusal.Message.Contains("does not answer", StringComparison.Ordinal))
         {
             return false;
         }
