@@ -46,6 +46,7 @@ public sealed class NodeReportTests
         sinks[leader].Reports.Clear();
         await TestCluster.UntilAsync(() => Task.FromResult(sinks[leader].Reports.Count > 6));
         Assert.DoesNotContain(sinks[leader].Reports, report => report.IsWhole);
+        Assert.Contains(sinks[leader].Reports.GroupBy(report => report.Node), ofNode => SequenceOf(ofNode.Last()) > SequenceOf(ofNode.First()));
 
         await cluster.KillAsync(leader);
         int next = await cluster.LeaderAsync(Config.Value);
@@ -182,6 +183,8 @@ public sealed class NodeReportTests
 
         return sinks;
     }
+
+    private static ulong SequenceOf(NodeReport report) => Wire.Protos.NodeReport.Parser.ParseFrom(NodeReportCodec.Encode(report, knownNodes: 0)).Sequence;
 
     /// <summary>Takes reports as a config actor does, as long as the replica beside it leads.</summary>
     private sealed class Sink(Func<bool> leads, ConcurrentDictionary<NodeId, ClusterNodeStatus> nodes) : INodeReportSink
