@@ -9,13 +9,13 @@ namespace ActorPhysics.Client.Streams;
 /// Reads one feed of all shards. Each pass notes the shards' clocks, then merges their entries up to those clocks by position.
 /// docs/design/streams.md says why this skips nothing while shards change.
 /// </summary>
-internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset after, bool isLive)
+internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset after, bool isLive)
 {
-    private readonly Poller _poller = new(streams.Client, isLive);
+    private readonly Poller _poller = new(source.Client, isLive);
     private ShardingKind _kind;
 
     // Invariant: in order, and together they cover the key space.
-    private Cursor[] _cursors = [.. after.Segments().Select(each => new Cursor(each.Range, each.Position, each.Position, End: 0))];
+    private Cursor[] _cursors = [.. after.Segments().Select(each => new Cursor(each.Range, each.Position, each.Position, End: null))];
     private KeyRange[]? _ranges;
 
     /// <summary>Resumes the feed after the entry that was returned last.</summary>
@@ -24,7 +24,7 @@ internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset
     public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
     {
         await BeginPassAsync(cancellation).ConfigureAwait(false);
-        return new FeedOffset([.. _cursors.Select(cursor => cursor.Range)], [.. _cursors.Select(cursor => After(cursor.End))]);
+        return new FeedOffset([.. _cursors.Select(cursor => cursor.Range)], [.. _cursors.Select(cursor => cursor.End is { } end ? After(end) : cursor.Position)]);
     }
 
     public async IAsyncEnumerable<FeedEntry> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -54,19 +54,25 @@ internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset
 
     private async Task BeginPassAsync(CancellationToken cancellation)
     {
-        (KeyRange Range, StreamReply Reply)[] clocks = await AskAsync(KeyRange.All, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
-        _kind = (await streams.Space.KnownMapAsync(streams.Timeout, cancellation).ConfigureAwait(false)).Kind;
+        (KeyRange Range, StreamReply Reply)[] clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        _kind = (await source.Space.KnownMapAsync(source.Timeout, cancellation).ConfigureAwait(false)).Kind;
         if (!_cursors[0].Range.Fits(_kind))
         {
-            throw new ArgumentException($"The offset is not of space '{streams.Space.Space}', which is sharded differently.");
+            throw new ArgumentException($"The offset is not of space '{source.Space.Space}', which is sharded differently.");
         }
 
+        (KeyRange? Range, ulong? End)[] parts =
+        [
+            (source.Range.From is { } first ? KeyRange.TryCreate(null, first) : null, null),
+            .. clocks.Select(shard => ((KeyRange?)shard.Range, (ulong?)shard.Reply.Clock)),
+            (source.Range.To is { } last ? KeyRange.TryCreate(last, null) : null, null),
+        ];
         Replace(
             from segment in Offset.Segments()
-            from shard in clocks
-            let shared = segment.Range.Intersect(shard.Range)
+            from part in parts
+            let shared = part.Range?.Intersect(segment.Range)
             where shared is not null
-            select new Cursor(shared.Value, segment.Position, segment.Position, shard.Reply.Clock));
+            select new Cursor(shared.Value, segment.Position, segment.Position, part.End));
     }
 
     private async ValueTask<FeedEntry?> NextAsync(CancellationToken cancellation)
@@ -89,21 +95,21 @@ internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset
             return [cursor];
         }
 
-        var query = new ReadFeed(feed) { AfterClock = (ulong)(cursor.Fetched >> 64), AfterGroup = (ulong)cursor.Fetched, ThroughClock = cursor.End, Limit = streams.PageSize };
+        var query = new ReadFeed(feed) { AfterClock = (ulong)(cursor.Fetched >> 64), AfterGroup = (ulong)cursor.Fetched, ThroughClock = cursor.End!.Value, Limit = source.PageSize };
         (KeyRange Range, StreamReply Reply)[] pages = await AskAsync(cursor.Range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
         return Array.ConvertAll(pages, page =>
             new Cursor(page.Range, cursor.Fetched, page.Reply.HasMore ? PositionOf(page.Reply.Entries[^1]) : After(page.Reply.Clock), page.Reply.Clock)
             {
-                // After a merge the shard also answers for the ranges of other cursors.
-                Page = new(page.Reply.Entries.Where(entry => page.Range.Contains(_kind, entry.Stream.Span))),
+                // After a merge the shard also answers for the ranges of other cursors. An entry without a stream is about the whole shard.
+                Page = new(page.Reply.Entries.Where(entry => entry.Stream.IsEmpty || page.Range.Contains(_kind, entry.Stream.Span))),
             });
     }
 
     private async Task<(KeyRange Range, StreamReply Reply)[]> AskAsync(KeyRange range, StreamRequest request, CancellationToken cancellation)
     {
-        byte[] query = StreamMapping.Encode(request);
+        byte[] query = source.Encode(request);
         IReadOnlyList<ShardAnswer> answers =
-            await _poller.AskAsync(() => streams.Space.ReadShardsAsync(range, query, ReadLevel.Strong, streams.Timeout, cancellation), cancellation).ConfigureAwait(false);
+            await _poller.AskAsync(() => source.Space.ReadShardsAsync(range, query, ReadLevel.Strong, source.Timeout, cancellation), cancellation).ConfigureAwait(false);
         return [.. answers.Select(answer => (answer.Range, StreamMapping.Decode(request, answer.Reply)))];
     }
 
@@ -112,8 +118,8 @@ internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset
     /// <summary>The progress of a pass in one key range.</summary>
     /// <param name="Taken">The position through which entries were returned.</param>
     /// <param name="Fetched">The position through which entries were returned or are in the page.</param>
-    /// <param name="End">The clock at which the pass ends.</param>
-    private sealed record Cursor(KeyRange Range, UInt128 Taken, UInt128 Fetched, ulong End)
+    /// <param name="End">The clock at which the pass ends; null outside the source's range.</param>
+    private sealed record Cursor(KeyRange Range, UInt128 Taken, UInt128 Fetched, ulong? End)
     {
         public UInt128 Taken { get; private set; } = Taken;
 
@@ -121,7 +127,7 @@ internal sealed class FeedReader(StreamClient streams, ReadFeed feed, FeedOffset
 
         public UInt128 Position => Page.Count == 0 ? Fetched : Taken;
 
-        public bool NeedsPage => Page.Count == 0 && Fetched < After(End);
+        public bool NeedsPage => Page.Count == 0 && End is { } end && Fetched < After(end);
 
         public FeedEntry Take()
         {

@@ -23,6 +23,8 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
 
     internal ActorPhysicsClient Client { get; } = client;
 
+    private FeedSource Feeds => new(Client, Space, Timeout, PageSize);
+
     /// <summary>Returns the limit that an append would break, or null.</summary>
     public static string? ValidateAppend(string stream, IReadOnlyList<NewEvent> events)
     {
@@ -162,7 +164,7 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
         EnumerateFeedAsync(tag, after, onCliff, isLive: true, cancellation);
 
     /// <summary>Returns the offset after all events appended so far, for any feed.</summary>
-    public Task<FeedOffset> FeedEndAsync(CancellationToken cancellation = default) => new FeedReader(this, new ReadFeed(), FeedOffset.Start, isLive: false).FindEndAsync(cancellation);
+    public Task<FeedOffset> FeedEndAsync(CancellationToken cancellation = default) => new FeedReader(Feeds, new ReadFeed(), FeedOffset.Start, isLive: false).FindEndAsync(cancellation);
 
     /// <summary>Stores bytes beside a stream, such as a part of a snapshot. Blobs move with their stream; feeds and retention ignore them.</summary>
     public async Task PutBlobAsync(string stream, string key, ReadOnlyMemory<byte> data, CancellationToken cancellation = default) =>
@@ -240,7 +242,7 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
 
     private async IAsyncEnumerable<string> EnumerateNamesAsync(bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (FeedEntry entry in new FeedReader(this, new ReadFeed { Names = true }, FeedOffset.Start, isLive).ReadAsync(cancellation).ConfigureAwait(false))
+        await foreach (FeedEntry entry in new FeedReader(Feeds, new ReadFeed { Names = true }, FeedOffset.Start, isLive).ReadAsync(cancellation).ConfigureAwait(false))
         {
             yield return entry.Stream.ToStringUtf8();
         }
@@ -249,7 +251,7 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     private async IAsyncEnumerable<FeedEvent> EnumerateFeedAsync(
         string? tag, FeedOffset? after, Action<StreamCliffException>? onCliff, bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var reader = new FeedReader(this, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, after ?? FeedOffset.Start, isLive);
+        var reader = new FeedReader(Feeds, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, after ?? FeedOffset.Start, isLive);
         onCliff ??= cliff => throw cliff;
         await foreach (FeedEntry entry in reader.ReadAsync(cancellation).ConfigureAwait(false))
         {
