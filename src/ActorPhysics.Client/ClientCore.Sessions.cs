@@ -215,5 +215,15 @@ internal sealed partial class ClientCore
             connection.InFlight.Remove(request);
             Send(request);
         }
+
+        // A former leader may be silent. Its long polls time out now, and their readers go to the new one.
+        for (PendingRequest? poll = route.Kind == RouteKind.Leader ? connection.LongPolls.First : null; poll is not null; poll = poll.Next)
+        {
+            if (poll.Group == route.Group)
+            {
+                poll.Deadline = Now;
+                WakeBy(poll.Deadline);
+            }
+        }
     }
 }

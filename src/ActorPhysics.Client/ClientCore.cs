@@ -384,7 +384,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
                 route.Lost(connection.Link);
             }
 
-            while (connection.InFlight.Take() is { } request)
+            while ((connection.InFlight.Take() ?? connection.LongPolls.Take()) is { } request)
             {
                 request.LastTrouble = reason;
                 if (request.Route is not null)

@@ -10,7 +10,7 @@ namespace ActorPhysics.Client;
 
 /// <summary>
 /// What happens because time passes: deadlines, postponed requests, doubts about a silent node, sessions kept alive. It wakes when
-/// something is due, at least ten times a second while requests are open, and not at all when there is nothing to watch.
+/// something is due, at least ten times a second while requests other than long polls are open, and not at all when there is nothing to watch.
 /// </summary>
 internal sealed class RequestClock : IAsyncDisposable
 {
@@ -36,9 +36,9 @@ internal sealed class RequestClock : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
-    private void WakeBy(MonotonicTime due, MonotonicTime now)
+    private void WakeBy(MonotonicTime due, MonotonicTime now, bool isLongPoll = false)
     {
-        due = MonotonicTime.Min(due, now + LongestSleep);
+        due = isLongPoll ? due : MonotonicTime.Min(due, now + LongestSleep);
         if (due < _wakesAt)
         {
             _wakesAt = due;
@@ -83,7 +83,7 @@ internal sealed class RequestClock : IAsyncDisposable
 
             if (request.Deadline > now)
             {
-                WakeBy(request.Deadline, now);
+                WakeBy(request.Deadline, now, request.IsLongPoll);
                 continue;
             }
 

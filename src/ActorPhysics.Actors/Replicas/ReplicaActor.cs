@@ -74,6 +74,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly ITransport<LineMessage> _transport;
     private readonly PeerLinks _links;
     private FinalSnapshot? _final;
+    private ChangeWaiters? _waiters;
     private bool _doorOpen;
     private bool _waitsToApply;
 
@@ -135,6 +136,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     internal LogPager? Pager { get; }
 
     internal SnapshotDesk Snapshots { get; }
+
+    internal ChangeWaiters Waiters => _waiters ??= new ChangeWaiters(this, Loop);
 
     internal bool HasCaughtUp => _catchUp.HasCaughtUp;
 
@@ -403,6 +406,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _final?.Review();
         Pager?.Review();
         _engine.LocalReads?.Retry();
+        _waiters?.Review();
         _load?.SetActive(!IsQuiescent && ConsensusRole is not (LineRole.Starting or LineRole.Retired));
         if (_engine.Locks.HasWaiters || !_engine.BlockedReads.IsEmpty)
         {
@@ -426,6 +430,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _compactor?.Stop();
         Pager?.Stop();
         _checkedSnapshots?.Drop();
+        _waiters?.ReleaseAll();
         if (fault is null)
         {
             // After a fault nobody knows what the stepper's own books are worth; who waits then finds out by himself.

@@ -48,6 +48,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             _ when replica.IsHalted => new RequestRefusal(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica waits for the decision on a quarantine"),
             RequestKind.Command => OfferCommand(replica, request.Operation, token, isNode),
             RequestKind.Read => OfferRead(replica, request.Operation, token),
+            RequestKind.AwaitChange when AwaitChangeOperation.TryRead(request.Operation, out AwaitChangeOperation? wait) => Answer(replica, replica.Waiters.TryAdd(token, wait)),
             RequestKind.ReadPosition when ReplicaPosition.IsCertified(request.Operation) =>
                 Answer(replica, replica.TryOfferRead(token, [], ReadLevel.Strong, LevelRequests.CertificateOnly)),
             RequestKind.ReadPosition => QuorumPoll.Answer(replica, token),

@@ -26,6 +26,9 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
     /// <summary>Requests sent and not answered, oldest first.</summary>
     public RequestList InFlight { get; } = new();
 
+    /// <summary>Requests that the node holds on purpose. They are not in <see cref="InFlight"/>.</summary>
+    public RequestList LongPolls { get; } = new();
+
     /// <summary>When the node last said anything.</summary>
     public MonotonicTime LastHeard { get; protected set; } = core.Now;
 
@@ -47,7 +50,7 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
         {
             (_lastLarge, LastWait) = ((LastHeard, request.SentAt), TimeSpan.Zero);
         }
-        else
+        else if (!request.IsLongPoll)
         {
             LastWait = LastHeard - request.SentAt;
         }
@@ -94,7 +97,7 @@ internal abstract class NodeConnection(ClientCore core, NodeLink link)
         Core.Pending.BeginAttempt(request);
         request.Connection = this;
         request.SentAt = now;
-        InFlight.Add(request);
+        (request.IsLongPoll ? LongPolls : InFlight).Add(request);
         Transmit(request, now);
         return true;
     }

@@ -79,7 +79,11 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
                 break;
         }
 
-        _silence.Asked();
+        if (!request.IsLongPoll)
+        {
+            _silence.Asked();
+        }
+
         if (!_isSending)
         {
             _isSending = true;

@@ -86,6 +86,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
 
     public bool IsLarge => Payload.Length >= LargeBytes;
 
+    /// <summary>Whether the node delays its response on purpose, so that the delay says nothing about its health.</summary>
+    public bool IsLongPoll => Kind == RequestKind.AwaitChange;
+
     // Where it is.
     public int Slot = -1;
     public RequestId AttemptId;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
 
 namespace ActorPhysics.Client.Streams;
 
@@ -11,7 +12,7 @@ namespace ActorPhysics.Client.Streams;
 /// </summary>
 internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset after, bool isLive)
 {
-    private readonly Poller _poller = new(source.Client, isLive);
+    private readonly ChangeWatch _watch = new(source.Client, isLive);
     private ShardingKind _kind;
 
     // Invariant: in order, and together they cover the key space.
@@ -31,7 +32,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     {
         while (true)
         {
-            await BeginPassAsync(cancellation).ConfigureAwait(false);
+            ShardReply[] clocks = await BeginPassAsync(cancellation).ConfigureAwait(false);
             bool hadNews = false;
             while (await NextAsync(cancellation).ConfigureAwait(false) is { } entry)
             {
@@ -44,7 +45,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
                 yield break;
             }
 
-            await _poller.PauseAsync(hadNews, cancellation).ConfigureAwait(false);
+            await _watch.WaitAsync(clocks.Select(shard => shard.Known), hadNews, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -52,9 +53,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
 
     private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
 
-    private async Task BeginPassAsync(CancellationToken cancellation)
+    private async Task<ShardReply[]> BeginPassAsync(CancellationToken cancellation)
     {
-        (KeyRange Range, StreamReply Reply)[] clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        ShardReply[] clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
         _kind = (await source.Space.KnownMapAsync(source.Timeout, cancellation).ConfigureAwait(false)).Kind;
         if (!_cursors[0].Range.Fits(_kind))
         {
@@ -73,6 +74,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             let shared = part.Range?.Intersect(segment.Range)
             where shared is not null
             select new Cursor(shared.Value, segment.Position, segment.Position, part.End));
+        return clocks;
     }
 
     private async ValueTask<FeedEntry?> NextAsync(CancellationToken cancellation)
@@ -96,7 +98,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         }
 
         var query = new ReadFeed(feed) { AfterClock = (ulong)(cursor.Fetched >> 64), AfterGroup = (ulong)cursor.Fetched, ThroughClock = cursor.End!.Value, Limit = source.PageSize };
-        (KeyRange Range, StreamReply Reply)[] pages = await AskAsync(cursor.Range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
+        ShardReply[] pages = await AskAsync(cursor.Range, new StreamRequest { ReadFeed = query }, cancellation).ConfigureAwait(false);
         return Array.ConvertAll(pages, page =>
             new Cursor(page.Range, cursor.Fetched, page.Reply.HasMore ? PositionOf(page.Reply.Entries[^1]) : After(page.Reply.Clock), page.Reply.Clock)
             {
@@ -105,15 +107,22 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             });
     }
 
-    private async Task<(KeyRange Range, StreamReply Reply)[]> AskAsync(KeyRange range, StreamRequest request, CancellationToken cancellation)
+    private async Task<ShardReply[]> AskAsync(KeyRange range, StreamRequest request, CancellationToken cancellation)
     {
         byte[] query = source.Encode(request);
         IReadOnlyList<ShardAnswer> answers =
-            await _poller.AskAsync(() => source.Space.ReadShardsAsync(range, query, ReadLevel.Strong, source.Timeout, cancellation), cancellation).ConfigureAwait(false);
-        return [.. answers.Select(answer => (answer.Range, StreamMapping.Decode(request, answer.Reply)))];
+            await _watch.AskAsync(() => source.Space.ReadShardsAsync(range, query, ReadLevel.Strong, source.Timeout, cancellation), cancellation).ConfigureAwait(false);
+        return [.. answers.Select(answer => new ShardReply(answer, query, StreamMapping.Decode(request, answer.Reply)))];
     }
 
     private void Replace(IEnumerable<Cursor> cursors) => (_cursors, _ranges) = (cursors.ToArray(), null);
+
+    private sealed record ShardReply(ShardAnswer Answer, byte[] Query, StreamReply Reply)
+    {
+        public KeyRange Range => Answer.Range;
+
+        public KnownAnswer Known => new(Answer.Shard.Group, Answer.Shard.Range, ByteString.CopyFrom(Query), ByteString.CopyFrom(Answer.Reply.Result.Span));
+    }
 
     /// <summary>The progress of a pass in one key range.</summary>
     /// <param name="Taken">The position through which entries were returned.</param>

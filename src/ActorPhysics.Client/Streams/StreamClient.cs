@@ -213,10 +213,11 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     {
         ReadEvents read = first.Clone();
         var request = new StreamRequest { Stream = Utf8(stream), Read = read };
-        var poller = new Poller(Client, isLive);
+        var watch = new ChangeWatch(Client, isLive);
         while (true)
         {
-            StreamReply page = await poller.AskAsync(() => QueryAsync(request, cancellation), cancellation).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> reply = await watch.AskAsync(() => SendQueryAsync(request, cancellation).AsTask(), cancellation).ConfigureAwait(false);
+            StreamReply page = Decode(request, reply);
             foreach (EventRecord each in page.Events)
             {
                 cancellation.ThrowIfCancellationRequested();
@@ -232,13 +233,20 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
 
             if (!page.HasMore)
             {
-                await poller.PauseAsync(hadNews: page.Events.Count > 0, cancellation).ConfigureAwait(false);
+                // Until the stream changes, the next page is this one without its events. One event is enough for the leader to see a difference.
+                bool hadNews = page.Events.Count > 0;
+                page.Events.Clear();
+                var next = new StreamRequest(request) { Read = { Limit = 1 } };
+                await watch.WaitAsync([new KnownAnswer(reply.Frontier.Group, Scope: null, next.ToByteString(), page.ToByteString())], hadNews, cancellation).ConfigureAwait(false);
             }
         }
     }
 
     private async Task<StreamReply> QueryAsync(StreamRequest request, CancellationToken cancellation) =>
-        Decode(request, await Space.ReadAsync(request.Stream.Memory, Encode(request), ReadLevel.Strong, Timeout, cancellation).ConfigureAwait(false));
+        Decode(request, await SendQueryAsync(request, cancellation).ConfigureAwait(false));
+
+    private ValueTask<Reply<ReadOnlyMemory<byte>>> SendQueryAsync(StreamRequest request, CancellationToken cancellation) =>
+        Space.ReadAsync(request.Stream.Memory, Encode(request), ReadLevel.Strong, Timeout, cancellation);
 
     private async IAsyncEnumerable<string> EnumerateNamesAsync(bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -50,7 +50,10 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public void Accept(Requester requester, in ClientRequest request)
     {
         var token = new RequestToken(requester.Id, request.RequestId.Value);
-        if (++requester.Pending - (requester.Flow?.WaitingCount ?? 0) > _maxPending)
+
+        // Requests that wait for a change must leave room for those that make one.
+        int maxPending = request.Kind == RequestKind.AwaitChange ? _maxPending / 2 : _maxPending;
+        if (++requester.Pending - (requester.Flow?.WaitingCount ?? 0) > maxPending)
         {
             RefuseAsOverloaded(token, "too many requests of this connection are under way");
         }
@@ -118,7 +121,8 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             ? order
             : null;
 
-    private static bool NeedsOnlyReplica(in ClientRequest request) => request.Kind is RequestKind.Command or RequestKind.Read && LevelRequests.Ignores(request);
+    private static bool NeedsOnlyReplica(in ClientRequest request) =>
+        request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.AwaitChange && LevelRequests.Ignores(request);
 
     /// <summary>Has the replica's own loop offer it the request.</summary>
     private void Forward(HostedGroup group, GroupLoop loop, in ClientRequest request, RequestToken token, bool isNode)
@@ -128,7 +132,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         {
             node.Writes.Begin(token, request, group.Traffic);
         }
-        else
+        else if (kind == RequestKind.Read)
         {
             group.Traffic.Reads++;
         }

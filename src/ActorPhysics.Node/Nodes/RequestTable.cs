@@ -15,6 +15,7 @@ internal static class RequestTable
         new(RequestKind.Unknown, InCluster(Admin), ToReplica(Offer)),
         new(RequestKind.Command, ByCommand, ToReplica(Offer), WaitsIfLarge: true),
         new(RequestKind.Read, ReadsGroup, ToReplica(Offer), IsRead: _ => true),
+        new(RequestKind.AwaitChange, ReadsGroup, ToReplica(Offer)),
         new(RequestKind.ReadPosition, InCluster(Admin), ToReplica(Offer)),
         new(RequestKind.WeakWrite, InGroup(Write), ToReplica(Offer)),
         new(RequestKind.WeakWriteQuery, Anywhere(Write), (node, _, in request, token) => node.Levels.QueryWeakWrite(request.Operation, token)),

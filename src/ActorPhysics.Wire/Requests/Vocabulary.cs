@@ -39,6 +39,7 @@ public enum RequestKind
     ReplaceLostReplica = 24,
     Relay = 25,
     Backup = 31,
+    AwaitChange = 32,
     History = 40,
     Causal = 50,
     Byzantine = 60,

@@ -24,6 +24,14 @@ internal sealed class ManualClock : TimeProvider
         return timer;
     }
 
+    public bool HasTimerIn(TimeSpan time)
+    {
+        lock (_gate)
+        {
+            return _timers.Exists(timer => timer.Due == _now + time.Ticks);
+        }
+    }
+
     public void Advance(TimeSpan by)
     {
         List<ManualTimer> due;

@@ -34,6 +34,7 @@ public sealed class RequestTableTests
         [RequestKind.Unknown] = ClusterAdmin,
         [RequestKind.Command] = GroupWriter,
         [RequestKind.Read] = GroupReader,
+        [RequestKind.AwaitChange] = GroupReader,
         [RequestKind.Status] = AnyReader,
         [RequestKind.TransferLeadership] = GroupAdmin,
         [RequestKind.ChangeMembership] = ClusterAdmin,
