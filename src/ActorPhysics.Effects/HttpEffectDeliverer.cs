@@ -35,6 +35,8 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
             // A client that follows a 301, 302 or 303 changes the method, even if the target is the same URL.
             return response.RequestMessage is { } answered && answered.Method != HttpMethod.Post
                 ? DeliveryResult.Failed(RedirectTo(answered.RequestUri))
+                : response.IsSuccessStatusCode && delivery.WantsAnswer
+                ? DeliveryResult.Delivered with { Answer = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false) }
                 : await ResultOfAsync(response, request.RequestUri, cancellation).ConfigureAwait(false) with { RetryAfter = RetryAfterOf(response) };
         }
         catch (HttpRequestException) when (request.Method != HttpMethod.Post)

@@ -17,6 +17,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
 
     /// <summary>A receiver rejects the attempt if it has seen a newer token from this group.</summary>
     public FencingToken Token => Certificate.Token;
+
+    /// <summary>Whether anybody reads <see cref="DeliveryResult.Answer"/>.</summary>
+    internal bool WantsAnswer { get; init; }
 }
 
 /// <summary>Brings effects to the outside world. Used on the loop only.</summary>

@@ -11,7 +11,7 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
 {
     private const ulong ShortestWaitMs = 50;
 
-    // A running timer cannot be brought forward, and the wall clock may jump.
+    // The wall clock may jump.
     private const ulong LongestWaitMs = 1000;
 
     private (LeaderEpoch Epoch, LogIndex Index) _proposed;
@@ -25,8 +25,8 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
         }
 
         ulong waitMs = due.MillisecondsSince(LogTime.Max(clock.WallTime, engine.State.Time));
-        timer.Start(TimeSpan.FromMilliseconds((long)Math.Clamp(waitMs, ShortestWaitMs, LongestWaitMs)));
-        if (waitMs == 0 && (_proposed.Epoch != engine.Epoch || _proposed.Index <= engine.State.Applied.Index))
+        timer.FireWithin(TimeSpan.FromMilliseconds((long)Math.Clamp(waitMs, ShortestWaitMs, LongestWaitMs)));
+        if (waitMs == 0 && engine.State.Outbox.TakesTimers && (_proposed.Epoch != engine.Epoch || _proposed.Index <= engine.State.Applied.Index))
         {
             engine.Propose(CommandKind.NoteTime, []);
             _proposed = (engine.Epoch, engine.Boundaries.Appended);

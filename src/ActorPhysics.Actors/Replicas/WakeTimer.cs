@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.Replicas;
 
@@ -6,14 +7,26 @@ namespace ActorPhysics.Actors.Replicas;
 internal sealed class WakeTimer(ReplicaActor replica, IEventLoop loop) : ITimerTarget
 {
     private TimerHandle _pending = TimerHandle.None;
+    private MonotonicTime _due;
 
     /// <summary>Does nothing while the timer runs.</summary>
     public void Start(TimeSpan delay)
     {
         if (_pending.IsNone)
         {
-            _pending = loop.SetTimer(loop.Now + delay, this, tag: 0);
+            _pending = loop.SetTimer(_due = loop.Now + delay, this, tag: 0);
         }
+    }
+
+    /// <summary>Starts the timer, or brings it forward.</summary>
+    public void FireWithin(TimeSpan delay)
+    {
+        if (!_pending.IsNone && loop.Now + delay < _due && loop.CancelTimer(_pending))
+        {
+            _pending = TimerHandle.None;
+        }
+
+        Start(delay);
     }
 
     public void TimerFired(TimerHandle timer, ulong tag)

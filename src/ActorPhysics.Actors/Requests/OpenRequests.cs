@@ -31,10 +31,17 @@ public sealed class OpenRequests(IEventLoop loop) : ITimerTarget, IRunnable
             return false;
         }
 
-        request = _last = _last.Next;
-        _open.Add(request, new Open(node, answer, loop.SetTimer(loop.Now + patience, this, request.Value)));
+        request = Begin(node, patience, answer, isCounted: true);
         _underWay[node] = _underWay.GetValueOrDefault(node) + 1;
         return true;
+    }
+
+    /// <param name="isCounted">False if the caller bounds its requests itself, and must not use up the room for the node's own.</param>
+    internal RequestId Begin(NodeId node, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted)
+    {
+        _last = _last.Next;
+        _open.Add(_last, new Open(node, answer, loop.SetTimer(loop.Now + patience, this, _last.Value), isCounted));
+        return _last;
     }
 
     /// <summary>It is answered. Nothing happens when it has ended, or was never asked of this node.</summary>
@@ -43,7 +50,11 @@ public sealed class OpenRequests(IEventLoop loop) : ITimerTarget, IRunnable
         if (_open.TryGetValue(request, out Open? open) && open.Node == node)
         {
             _open.Remove(request);
-            _underWay[node]--;
+            if (open.IsCounted)
+            {
+                _underWay[node]--;
+            }
+
             loop.CancelTimer(open.Deadline);
             Tell(open.Answer, answer);
         }
@@ -90,5 +101,5 @@ public sealed class OpenRequests(IEventLoop loop) : ITimerTarget, IRunnable
         }
     }
 
-    private sealed record Open(NodeId Node, Action<PeerAnswer> Answer, TimerHandle Deadline);
+    private sealed record Open(NodeId Node, Action<PeerAnswer> Answer, TimerHandle Deadline, bool IsCounted);
 }

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -10,4 +11,7 @@ internal interface ITimedMachine
 
     /// <summary>Does a bounded part of the work that is due.</summary>
     void OnTime(LogTime now);
+
+    /// <summary>Hands a bounded number of effects that are due to the outbox, each with the key that it moves with.</summary>
+    IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now) => [];
 }

@@ -21,6 +21,21 @@ public sealed partial class ReplicatedState
         return CommandStatus.Applied;
     }
 
+    private void RunDueWork(in ApplyContext context)
+    {
+        if (_machine is not ITimedMachine timed)
+        {
+            return;
+        }
+
+        timed.OnTime(context.Time);
+        foreach ((SpaceKey owner, EmittedEffect effect) in Outbox.TakesTimers ? timed.TakeDueEffects(context.Time) : [])
+        {
+            _parts.Outbox.Emitted.Add(effect);
+            _parts.Outbox.TakeEmitted(context, _keys is null ? null : owner);
+        }
+    }
+
     /// <summary>What a command that took effect asked of the outside world is owed from now on, and belongs to the command's key.</summary>
     private void TakeEffects(in ApplyContext context, ReadOnlySpan<byte> command)
     {

@@ -281,7 +281,7 @@ public sealed partial class ReplicatedState
                 results.Add(CarryOut(context, command, results), place, repeated: false, start);
                 break;
             case CommandKind.NoteTime or CommandKind.Quarantine:
-                (_machine as ITimedMachine)?.OnTime(context.Time);
+                RunDueWork(context);
                 results.Add(CommandStatus.Applied, place, repeated: false, start);
                 break;
             case CommandKind.TrackWrites:

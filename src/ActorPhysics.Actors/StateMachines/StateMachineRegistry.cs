@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Ownership;
@@ -16,9 +17,9 @@ public sealed class StateMachineRegistry
     private readonly SortedDictionary<string, StateMachineDefinition> _byName = new(StringComparer.Ordinal);
 
     internal static StateMachineDefinition[] BuiltIns { get; } =
-        [KvMachine.Definition, RegisterMachine.Definition, StreamMachine.Definition, EscrowMachine.Definition, ControlPlane.ConfigMachine.Definition];
+        [KvMachine.Definition, RegisterMachine.Definition, StreamMachine.Definition, EscrowMachine.Definition, EntityMachine.Definition, ControlPlane.ConfigMachine.Definition];
 
-    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, <c>escrow</c>, and that of the config group.</summary>
+    /// <summary>A registry with the built-in machines: <c>kv</c>, <c>register</c>, <c>stream</c>, <c>escrow</c>, <c>entities</c>, and that of the config group.</summary>
     public static StateMachineRegistry WithBuiltIns() => BuiltIns.Aggregate(new StateMachineRegistry(), static (registry, definition) => registry.Add(definition));
 
     /// <summary>In ordinal order.</summary>
@@ -31,7 +32,7 @@ public sealed class StateMachineRegistry
     public StateMachineRegistry Add(StateMachineDefinition definition)
     {
         // Programs that are older than a built-in machine may use its name for their own.
-        if (_byName.GetValueOrDefault(definition.Name) is { } taken && (ReferenceEquals(taken, StreamMachine.Definition) || ReferenceEquals(taken, EscrowMachine.Definition)))
+        if (_byName.GetValueOrDefault(definition.Name) is { } taken && (taken == StreamMachine.Definition || taken == EscrowMachine.Definition || taken == EntityMachine.Definition))
         {
             _byName.Remove(definition.Name);
         }

@@ -13,6 +13,9 @@ namespace ActorPhysics.Protocol.Outbox;
 public sealed record OutboundEffect(
     EffectId Id, string Destination, string OrderingKey, ReadOnlyMemory<byte> Payload, LogTime EmittedAt, SpaceKey? Owner)
 {
+    /// <summary>The destination of timers and of messages between entities, which every node delivers.</summary>
+    internal const string EntityDestination = "$entity";
+
     private const int OverheadBytes = 256;
 
     /// <summary>What it counts for in the bounds of an outbox.</summary>

@@ -44,6 +44,9 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     /// <summary>The least pause before the next attempt, if the receiver asked for one; at most <see cref="OutboxPolicy.MaxRetryAfter"/> counts.</summary>
     public TimeSpan RetryAfter { get; init; }
 
+    /// <summary>The receiver's answer as JSON, for an entity that waits for it. State machines are not told.</summary>
+    public ReadOnlyMemory<byte> Answer { get; init; }
+
     public static DeliveryResult Delivered => new(DeliveryOutcome.Delivered, "");
 
     public static DeliveryResult Failed(string reason) => new(DeliveryOutcome.Failed, reason);

@@ -60,6 +60,9 @@ public sealed record OutboxState
 
     public bool IsFull => Pending.Count >= MostPending || PendingBytes >= MostPendingBytes;
 
+    /// <summary>Timers wait while the outbox is a third full, which leaves room for what their handlers emit.</summary>
+    internal bool TakesTimers => Pending.Count < MostPending / 3 && PendingBytes < MostPendingBytes / 3;
+
     /// <summary>What was written down before.</summary>
     /// <exception cref="ArgumentException">The parts contradict each other.</exception>
     public static OutboxState Restore(
@@ -121,7 +124,9 @@ public sealed record OutboxState
         {
             if (state.Dead.TryGetValue(id, out DeadEffect? dead))
             {
-                state = (state with { Dead = state.Dead.Remove(id) }).With(dead.Effect, at);
+                // An entity refuses a message that is older than its receipts. To requeue one is to vouch for it.
+                OutboundEffect effect = dead.Effect.Destination == OutboundEffect.EntityDestination ? dead.Effect with { EmittedAt = time } : dead.Effect;
+                state = (state with { Dead = state.Dead.Remove(id) }).With(effect, at);
                 changed++;
             }
         }

@@ -43,6 +43,7 @@ public enum RequestKind
     History = 40,
     Causal = 50,
     Byzantine = 60,
+    Entity = 70,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

@@ -64,6 +64,8 @@ internal sealed class Layout
 
     public RedundantNotes RedundantNotes => field ??= new(this);
 
+    public Layout WithFields => _contract.LayoutOf(Shape.Type, JsonForm.Fields);
+
     public Layout Of(Type type) => _contract.LayoutOf(type, Form);
 
     private Layout[] FindReach()

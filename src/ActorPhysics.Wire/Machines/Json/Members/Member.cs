@@ -55,6 +55,10 @@ internal sealed class Member
     /// <summary>The JSON of the value that it has when a document lacks it; null if it must be there, or that value is not known.</summary>
     public byte[]? Default => _default.Value;
 
+    public MemberInfo? Declaration => _property.AttributeProvider as MemberInfo;
+
+    public Type Type => _property.PropertyType;
+
     public bool MayBeNull => _property.IsSetNullable;
 
     /// <summary>The property or field, and the constructor parameters of its name: an attribute in a positional record lands there.</summary>
@@ -91,7 +95,7 @@ internal sealed class Member
 
     private static object? Zero(Type type) => type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
-    private byte[] Serialize(object? value)
+    public byte[] Serialize(object? value)
     {
         JsonSerializerOptions options = _owner.Options;
         if (_property.CustomConverter is not null || _property.NumberHandling is not null)

@@ -1,0 +1,129 @@
+using ActorPhysics.Actors.StateMachines.Streams;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Actors.StateMachines.Entities;
+
+/// <summary>Applies the valid commands of the <c>entities</c> machine.</summary>
+internal static class EntityCommands
+{
+    // Each outcome adds at most one row to sweep.
+    private const int SweptPerOutcome = 4;
+
+    /// <summary>Safety rests on this check alone, however many activations an entity has.</summary>
+    public static Verdict Check(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Commit commit)
+    {
+        for (int i = 0; i < commit.Outcomes.Count; i++)
+        {
+            Origin? origin = commit.Outcomes[i].Origin;
+            if (origin is { TimerToken: not 0 } && !TimerRows.IsAwaited(tables, entity, origin))
+            {
+                return Verdict.TimerGone;
+            }
+
+            if (origin is not null && Receipts.FirstReply(tables, entity, row, origin, out _) is not null)
+            {
+                return Verdict.Conflict;
+            }
+        }
+
+        return row.Version == commit.ExpectedVersion ? Verdict.Done : Verdict.Conflict;
+    }
+
+    public static Verdict Commit(EntityTables tables, in ApplyContext context, ByteString key, Commit commit)
+    {
+        ReadOnlySpan<byte> entity = key.Span;
+        EntityRow row = tables.RowOf(entity);
+
+        // A commit without outcomes only declares indexes.
+        if (commit.Outcomes.Count > 0 && Check(tables, entity, row, commit) is var verdict and not Verdict.Done)
+        {
+            return verdict;
+        }
+
+        tables.AdvanceHorizon(context.Time);
+        for (int i = 0; i < commit.Indexes.Count; i++)
+        {
+            IndexRows.Declare(tables, entity, commit.Indexes[i]);
+        }
+
+        ByteString before = row.State;
+        for (int i = 0; i < commit.Outcomes.Count; i++)
+        {
+            Apply(tables, context, key, row, commit.Outcomes[i], commit.Version);
+        }
+
+        if (before.IsEmpty != row.State.IsEmpty)
+        {
+            tables.ChangeType(entity).Entities += before.IsEmpty ? 1 : -1;
+        }
+
+        IndexRows.Update(tables, entity, before.Span, row.State.Span);
+        Receipts.SaveRow(tables, entity, row);
+        Receipts.Sweep(tables, SweptPerOutcome * commit.Outcomes.Count);
+        ChangeFeed.Trim(tables);
+        tables.Save();
+        return Verdict.Done;
+    }
+
+    /// <summary>Turns the first answer of another system into a message to the entity that asked.</summary>
+    public static Verdict Answer(EntityTables tables, in ApplyContext context, ByteString key, EntityCall answer)
+    {
+        if (tables.Store.Delete(AwaitedAnswer(key, answer.AnswerToken)))
+        {
+            Emit(tables, context, key, new Send { Entity = key, Message = answer.Message });
+        }
+
+        return Verdict.Done;
+    }
+
+    private static void Apply(EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Outcome outcome, ulong version)
+    {
+        ReadOnlySpan<byte> entity = key.Span;
+        if (outcome is { Origin: { } origin, Reply: { } reply })
+        {
+            Receipts.Record(tables, entity, row, origin, reply, context.Time);
+            if (origin.TimerToken != 0)
+            {
+                TimerRows.Complete(tables, entity, origin.Timer, context.Time);
+            }
+        }
+
+        if (outcome.HasState || (outcome.Deleted && row.Version != 0))
+        {
+            (row.State, row.Version) = (outcome.State, outcome.Deleted ? 0 : version);
+            row.ChangedAt = ChangeFeed.Add(tables, context, entity, row.State.Span);
+        }
+
+        if (outcome.Deleted)
+        {
+            TimerRows.CancelAll(tables, entity);
+        }
+
+        for (int i = 0; i < outcome.Timers.Count; i++)
+        {
+            TimerRows.Set(tables, entity, outcome.Timers[i], context.Time);
+        }
+
+        for (int i = 0; i < outcome.Sends.Count; i++)
+        {
+            Emit(tables, context, key, outcome.Sends[i]);
+        }
+    }
+
+    private static void Emit(EntityTables tables, in ApplyContext context, ByteString sender, Send send)
+    {
+        var call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message };
+        if (send.WantsAnswer)
+        {
+            call.AnswerToken = tables.Tick(context.Time);
+            tables.Store.Put(AwaitedAnswer(sender, call.AnswerToken), []);
+        }
+
+        string pair = $"{sender.ToStringUtf8()} > {(send.HasEntity ? send.Entity.ToStringUtf8() : send.Destination)}";
+        context.Emit(send.HasEntity ? OutboundEffect.EntityDestination : send.Destination, pair, call.ToByteArray());
+    }
+
+    private static byte[] AwaitedAnswer(ByteString entity, ulong token) => EntityKeys.Owned(EntityTable.AwaitedAnswers, entity.Span, StreamKeys.Number((long)token));
+}

@@ -1,0 +1,161 @@
+using System.Buffers;
+using System.Text;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Actors.StateMachines.Entities;
+
+/// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
+internal sealed class EntityMachine(StateStore store)
+    : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState
+{
+    private const int TimersPerEntry = 256;
+
+    // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
+    private EntityTables? _tables;
+
+    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore(EntityRequests.Name, version: 1, store => new EntityMachine(store));
+
+    public EntityTables Tables => _tables ??= new EntityTables(store);
+
+    public long? SizeBytes => store.SizeBytes;
+
+    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null ? new LogTime(Tables.DueTimers.Earliest) : default;
+
+    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+        !EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) ? Refused(result)
+        : Done(request.Commit is { } commit ? EntityCommands.Commit(Tables, context, request.Key, commit) : EntityCommands.Answer(Tables, context, request.Key, request.Answer), result);
+
+    public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
+    {
+        if (!EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request))
+        {
+            return Refused(answer);
+        }
+
+        if (request.Check is { } commit)
+        {
+            return Done(EntityCommands.Check(Tables, request.Key.Span, Tables.RowOf(request.Key.Span), commit), answer);
+        }
+
+        EntityQueries.Answer(Tables, request).WriteTo(answer);
+        return MachineOutcome.Done;
+    }
+
+    public void OnTime(LogTime now)
+    {
+        if (IndexRows.NextToBuild(Tables) is { } index)
+        {
+            IndexRows.BuildStep(Tables, index);
+            Tables.Save();
+        }
+    }
+
+    public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now)
+    {
+        List<(SpaceKey, EmittedEffect)> fired = TimerRows.FireDue(Tables, now, TimersPerEntry);
+        Tables.Save();
+        return fired;
+    }
+
+    public string? ValidateCommand(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out _) ? null : EntityRequests.Malformed;
+
+    public string? ValidateQuery(ReadOnlySpan<byte> query) => EntityRequests.TryRead(query, isQuery: true, out _) ? null : EntityRequests.Malformed;
+
+    public bool TryGetKey(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(command, out key);
+
+    public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(query, out key);
+
+    /// <summary>Under a quota, entities can still shrink, expire and be deleted.</summary>
+    public bool MayGrow(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
+        && commit.Outcomes.Any(outcome => !outcome.Deleted && (outcome.State.Length > Tables.RowOf(request.Key.Span).State.Length
+            || outcome is { Sends.Count: > 0 } or { Origin.Receipt.IsEmpty: false, Reply: not null } || outcome.Timers.Any(timer => timer.Message is not null)));
+
+    public IReplicatedStateMachine Fork()
+    {
+        StateStore fork = store.Fork();
+        return new EntityMachine(fork) { _tables = new EntityTables(fork, Tables) };
+    }
+
+    public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) => result is [(byte)Verdict.Done] ? null : "The entity has changed.";
+
+    public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) =>
+        EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request) && request.Scan is { PassesLocks: false } scan && key.StartsWith(scan.Prefix.Span);
+
+    public IStateCapture Capture() => store.Capture();
+
+    public void Restore(Stream snapshot)
+    {
+        store.Restore(snapshot);
+        _tables = null;
+    }
+
+    public IStateCapture Partition(KeyRange range, ShardingKind kind)
+    {
+        var part = new Part(Tables.EncodeClocks(), Tables.Catalog.ToByteArray(), store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [(byte)EntityTable.AwaitedAnswers]));
+        Tables.Recount();
+        Tables.Save();
+        return part;
+    }
+
+    public void Absorb(Stream part)
+    {
+        using var reader = new BinaryReader(part, Encoding.UTF8, leaveOpen: true);
+        Tables.RaiseClocks(reader.ReadBytes(EntityTables.ClocksBytes));
+        foreach (TypeRow arriving in Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32())).Rows)
+        {
+            TypeRow own = Tables.ChangeType(IndexRows.PrefixOf(arriving).Span);
+            own.TrimmedThrough = Math.Max(own.TrimmedThrough, arriving.TrimmedThrough);
+            IndexRows.Merge(own, arriving);
+        }
+
+        store.Absorb(part);
+        Tables.Recount();
+        Tables.Save();
+        _tables = null;
+    }
+
+    public SpaceKey? MiddleKey(KeyRange range)
+    {
+        StoreCursor cursor = Tables.Scan(EntityTable.Entities);
+        long before = Tables.Catalog.Rows.Sum(type => type.Entities) / 2;
+        for (long passed = 0; before > 0 && cursor.MoveNext(); passed++)
+        {
+            if (passed == before)
+            {
+                return new SpaceKey([.. EntityKeys.EntityOf(cursor.Key)]);
+            }
+        }
+
+        return null;
+    }
+
+    private static MachineOutcome Done(Verdict verdict, IBufferWriter<byte> output)
+    {
+        output.Write([(byte)verdict]);
+        return MachineOutcome.Done;
+    }
+
+    private static MachineOutcome Refused(IBufferWriter<byte> output)
+    {
+        Encoding.UTF8.GetBytes(EntityRequests.Malformed, output);
+        return MachineOutcome.Refused;
+    }
+
+    private sealed class Part(byte[] clocks, byte[] catalog, IStateCapture keys) : IStateCapture
+    {
+        public void WriteTo(Stream output)
+        {
+            using var writer = new BinaryWriter(output, Encoding.UTF8, leaveOpen: true);
+            writer.Write(clocks);
+            writer.Write(catalog.Length);
+            writer.Write(catalog);
+            keys.WriteTo(output);
+        }
+
+        public void Dispose() => keys.Dispose();
+    }
+}

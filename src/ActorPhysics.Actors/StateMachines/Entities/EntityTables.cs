@@ -1,0 +1,149 @@
+using System.Buffers.Binary;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Actors.StateMachines.Entities;
+
+/// <summary>One shard's store, with its clocks and its catalog of types. <see cref="Save"/> ends each change.</summary>
+internal sealed class EntityTables
+{
+    public const int ClocksBytes = 4 * sizeof(ulong);
+
+    private const ulong MaxCountedPauseMs = 60_000;
+
+    private ulong _lastTime;
+    private bool _isCatalogChanged;
+
+    /// <param name="origin">The tables of which the store is a fork; null if it is none.</param>
+    public EntityTables(StateStore store, EntityTables? origin = null)
+    {
+        Store = store;
+        DueTimers = new TimedTable(store, EntityTable.DueTimers, origin?.DueTimers);
+        Sweeps = new TimedTable(store, EntityTable.Sweeps, origin?.Sweeps);
+        Feed = new TimedTable(store, EntityTable.Feed, origin?.Feed);
+        Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
+        if (store.TryGet([(byte)EntityTable.Clocks], out ReadOnlyMemory<byte> clocks))
+        {
+            RaiseClocks(clocks.Span);
+            FeedBytes = BinaryPrimitives.ReadInt64BigEndian(clocks.Span[24..]);
+        }
+    }
+
+    public StateStore Store { get; }
+    public TimedTable DueTimers { get; }
+    public TimedTable Sweeps { get; }
+    public TimedTable Feed { get; }
+
+    /// <summary>Changed only through <see cref="ChangeType"/>.</summary>
+    public Catalog Catalog { get; }
+
+    /// <summary>Invariant: at least every clock that any shard has shown while it owned one of this shard's keys.</summary>
+    public ulong Clock { get; private set; }
+
+    /// <summary>
+    /// The time by which receipts expire. It follows the log's time, but not through an outage or a jump of the clock, after which it catches up at double
+    /// speed. Invariant: it never goes back for any key.
+    /// </summary>
+    public ulong Horizon { get; private set; }
+
+    public long FeedBytes { get; set; }
+
+    public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+
+    public void AdvanceHorizon(LogTime now)
+    {
+        ulong pause = Math.Min(now.MillisecondsSince(new LogTime(_lastTime)), MaxCountedPauseMs);
+        _lastTime = Math.Max(_lastTime, now.UnixMilliseconds);
+        Horizon = Horizon == 0 ? _lastTime : Math.Min(_lastTime, Horizon + (2 * pause));
+    }
+
+    public byte[] EncodeClocks()
+    {
+        byte[] clocks = new byte[ClocksBytes];
+        BinaryPrimitives.WriteUInt128BigEndian(clocks, new UInt128(Clock, Horizon));
+        BinaryPrimitives.WriteUInt128BigEndian(clocks.AsSpan(16), new UInt128(_lastTime, (ulong)FeedBytes));
+        return clocks;
+    }
+
+    public void RaiseClocks(ReadOnlySpan<byte> clocks)
+    {
+        Clock = Math.Max(Clock, BinaryPrimitives.ReadUInt64BigEndian(clocks));
+        Horizon = Math.Max(Horizon, BinaryPrimitives.ReadUInt64BigEndian(clocks[8..]));
+        _lastTime = Math.Max(_lastTime, BinaryPrimitives.ReadUInt64BigEndian(clocks[16..]));
+    }
+
+    public void Save()
+    {
+        Store.PutOwned([(byte)EntityTable.Clocks], EncodeClocks());
+        if (_isCatalogChanged)
+        {
+            _isCatalogChanged = false;
+            Put([(byte)EntityTable.Catalog], Catalog);
+        }
+    }
+
+    public TypeRow? FindType(ReadOnlySpan<byte> entity)
+    {
+        for (int i = 0; i < Catalog.Rows.Count; i++)
+        {
+            if (Catalog.Rows[i].Name.Span.SequenceEqual(EntityRequests.TypeOf(entity)))
+            {
+                return Catalog.Rows[i];
+            }
+        }
+
+        return null;
+    }
+
+    public TypeRow ChangeType(ReadOnlySpan<byte> entity)
+    {
+        _isCatalogChanged = true;
+        if (FindType(entity) is not { } type)
+        {
+            Catalog.Rows.Add(type = new TypeRow { Name = ByteString.CopyFrom(EntityRequests.TypeOf(entity)) });
+        }
+
+        return type;
+    }
+
+    public EntityRow RowOf(ReadOnlySpan<byte> entity) => Find(EntityKeys.Row(entity), EntityRow.Parser) ?? new EntityRow();
+
+    public T? Find<T>(ReadOnlySpan<byte> key, MessageParser<T> parser)
+        where T : class, IMessage<T> => Store.TryGet(key, out ReadOnlyMemory<byte> value) ? parser.ParseFrom(value.Span) : null;
+
+    public void Put(ReadOnlySpan<byte> key, IMessage value) => Store.PutOwned(key, EntityRequests.Encode(value));
+
+    public StoreCursor Scan(EntityTable table) => Store.Scan([(byte)table], [(byte)(table + 1)]);
+
+    /// <summary>Counts again, after keys have arrived or left.</summary>
+    public void Recount()
+    {
+        (FeedBytes, _isCatalogChanged) = (0, true);
+        foreach (TypeRow type in Catalog.Rows)
+        {
+            (type.Entities, type.Timers, type.FiredTimers) = (0, 0, 0);
+        }
+
+        for (StoreCursor row = Scan(EntityTable.Entities); row.MoveNext();)
+        {
+            if (EntityRow.Parser.ParseFrom(row.Value).Version != 0)
+            {
+                ChangeType(EntityKeys.EntityOf(row.Key)).Entities++;
+            }
+        }
+
+        for (StoreCursor row = Scan(EntityTable.Timers); row.MoveNext();)
+        {
+            TypeRow type = ChangeType(EntityKeys.EntityOf(row.Key));
+            type.Timers++;
+            type.FiredTimers += TimerRow.Parser.ParseFrom(row.Value).IsFired ? 1 : 0;
+        }
+
+        for (StoreCursor row = Scan(EntityTable.Feed); row.MoveNext();)
+        {
+            FeedBytes += ChangeFeed.CostOf(row.Key, row.Value);
+        }
+    }
+}

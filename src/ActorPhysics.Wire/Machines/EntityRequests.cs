@@ -1,0 +1,109 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Unicode;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+using Operation = ActorPhysics.Wire.Protos.Entities.EntityRequest.OperationOneofCase;
+
+namespace ActorPhysics.Wire.Machines;
+
+/// <summary>Reads and checks the requests of the <c>entities</c> machine. Its limits decide replicated state, so they cannot shrink.</summary>
+internal static class EntityRequests
+{
+    /// <summary>The name of the machine, and of its space.</summary>
+    public const string Name = "entities";
+
+    public const string Malformed = "The payload is no request of the entities machine.";
+
+    /// <summary>Of an id, an idempotency key or a timer's name.</summary>
+    public const int MaxNameBytes = 512;
+
+    /// <summary>Of a state, a message or a reply.</summary>
+    public const int MaxValueBytes = 256 * 1024;
+
+    public const int MaxPageRows = 1000;
+
+    /// <summary>The end of the year 9999.</summary>
+    public const ulong MaxTime = 253_402_300_800_000;
+
+    private const int MaxKeyBytes = 2 * MaxNameBytes;
+
+    private static readonly MessageParser<EntityRequest> Requests = EntityRequest.Parser.WithDiscardUnknownFields(discardUnknownFields: true);
+    private static readonly MessageParser<EntityCall> Calls = EntityCall.Parser.WithDiscardUnknownFields(discardUnknownFields: true);
+
+    public static byte[] Encode(IMessage message)
+    {
+        byte[] encoded = new byte[message.CalculateSize()];
+        message.WriteTo(encoded.AsSpan());
+        return encoded;
+    }
+
+    public static bool TryGetKey(ReadOnlySpan<byte> encoded, out ReadOnlySpan<byte> key)
+    {
+        var reader = new ProtoReader(encoded);
+        key = reader.Next(out int field) && field == EntityRequest.KeyFieldNumber ? reader.Bytes() : default;
+        return !key.IsEmpty;
+    }
+
+    /// <summary>The type in a key or a prefix, without the slash.</summary>
+    public static ReadOnlySpan<byte> TypeOf(ReadOnlySpan<byte> key) => key[..key.IndexOf((byte)'/')];
+
+    public static bool TryRead(ReadOnlySpan<byte> encoded, bool isQuery, [NotNullWhen(true)] out EntityRequest? request)
+    {
+        request = Parse(Requests, encoded);
+        bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
+        return request is not null && isQuery != (request.OperationCase is Operation.Commit or Operation.Answer) && request.OperationCase switch
+        {
+            Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
+            Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
+            Operation.Load or Operation.Receipt => hasKey,
+            Operation.Scan => request is { Key.IsEmpty: true, Scan: { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } } && IsKey(request.Scan.Prefix.Span),
+            Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
+            Operation.Feed => request.Key.IsEmpty && (request.Feed.OperationCase == StreamRequest.OperationOneofCase.ReadClock || (request.Feed.ReadFeed is { } feed && IsKey(feed.Tag.Span))),
+            _ => false,
+        };
+    }
+
+    /// <summary>Null if the bytes are no valid call.</summary>
+    public static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
+        Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None } call && IsKey(call.Key.Span) && IsValid(call.Origin) ? call : null;
+
+    /// <summary>The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.</summary>
+    private static T? Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> encoded)
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            T message = parser.ParseFrom(encoded);
+            return message.CalculateSize() == encoded.Length ? message : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    private static bool IsKey(ReadOnlySpan<byte> key) => key.Length <= MaxKeyBytes && key.IndexOf((byte)'/') > 0 && !key.Contains((byte)0) && Utf8.IsValid(key);
+
+    private static bool IsValid(Origin? origin) => origin is null or { Receipt.Length: <= MaxKeyBytes, Timer.Length: <= MaxNameBytes, SentAt: <= MaxTime };
+
+    private static bool IsValid(Commit commit)
+    {
+        for (int i = 0; i < commit.Outcomes.Count; i++)
+        {
+            // A timer is checked before the commit, so no outcome that could cancel it may precede its own.
+            Outcome outcome = commit.Outcomes[i];
+            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || (outcome.HasState && commit.Version == 0))
+            {
+                return false;
+            }
+        }
+
+        return commit.Indexes.Count == 0 || commit.Indexes.All(static member => member.Length is > 0 and <= MaxNameBytes);
+    }
+
+    private static bool IsValid(Outcome outcome) => IsValid(outcome.Origin) && outcome is not { HasState: true, State.IsEmpty: true }
+        && (outcome.Timers.Count == 0 || outcome.Timers.All(static timer => timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime }))
+        && (outcome.Sends.Count == 0 || outcome.Sends.All(static send => send.Message is not null && (send.Destination.Length > 0 || IsKey(send.Entity.Span))));
+}
