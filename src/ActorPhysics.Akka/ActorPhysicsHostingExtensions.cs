@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Machines;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Monitoring;
 using Akka.Actor;
 using Akka.Configuration;
@@ -11,6 +12,7 @@ using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Persistence.Sql.Config;
 using Akka.Remote.Transport.DotNetty;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace ActorPhysics.Akka;
@@ -70,6 +72,10 @@ public static class ActorPhysicsHostingExtensions
         return builder.StartActors((system, registry) => StartAsync(system, registry, hosted.Options, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));
     }
 
+    /// <summary>Lets dependency injection supply the node's <see cref="EntityClient"/>. Akka.Hosting's own callback runs too late to add a service.</summary>
+    public static IServiceCollection AddEntityClient(this IServiceCollection services) =>
+        services.AddSingleton(provider => provider.GetRequiredService<ActorSystem>().GetActorPhysics().Entities);
+
     private static async Task StartAsync(ActorSystem system, IActorRegistry registry, ActorPhysicsOptions options, bool formsCluster)
     {
         PhysicsNode node = system.GetActorPhysics();
@@ -84,11 +90,12 @@ public static class ActorPhysicsHostingExtensions
         }
 
         await node.Started.ConfigureAwait(false);
+        options.EntityActors.ForEach(register => register(system, registry));
         foreach (MachineRegistration machine in options.MachineClasses.Values)
         {
             await machine.RegisterActorAsync(system, registry, ServicesOf(system)).ConfigureAwait(false);
         }
     }
 
-    private static IServiceProvider ServicesOf(ActorSystem system) => DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
+    internal static IServiceProvider ServicesOf(ActorSystem system) => DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
 }

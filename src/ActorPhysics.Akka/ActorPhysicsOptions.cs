@@ -2,6 +2,9 @@ using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Machines;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities;
+using Akka.Actor;
+using Akka.Hosting;
 
 namespace ActorPhysics.Akka;
 
@@ -47,7 +50,7 @@ public sealed class ActorPhysicsOptions
     /// <summary>The folder of <see cref="PhysicsJournalKind.Wal"/>. By default the path of the SQLite file with <c>-log</c> added.</summary>
     public string? WalDirectory { get; set; }
 
-    /// <summary>Set for the persistence plugins, which create their space later.</summary>
+    /// <summary>Set for entities and the persistence plugins, which create their spaces later.</summary>
     internal bool NeedsConfigGroup { get; set; }
 
     internal bool HasGroups => NeedsConfigGroup || Groups.Count + Spaces.Count > 0;
@@ -62,7 +65,19 @@ public sealed class ActorPhysicsOptions
 
     internal List<Action<PhysicsSetup, IServiceProvider>> Registrations { get; } = [];
 
+    internal List<Action<ActorSystem, IActorRegistry>> EntityActors { get; } = [];
+
     internal string? LeaseGroup { get; private set; }
+
+    /// <inheritdoc cref="EntityRegistration.AddEntity{TEntity}"/>
+    /// <remarks>The actor registry gets an actor for <c>ShardingEnvelope</c>s, with the entity's class as key.</remarks>
+    public ActorPhysicsOptions AddEntity<TEntity>(string name)
+        where TEntity : Entity
+    {
+        NeedsConfigGroup = true;
+        EntityActors.Add((system, registry) => registry.TryRegister<TEntity>(system.ActorOf(system.GetActorPhysics().EntityProps<TEntity>(id: null), $"actorphysics-entity-{name}")));
+        return ConfigureMachines((machines, _) => machines.AddEntity<TEntity>(name));
+    }
 
     /// <summary>Adds a group that runs a built-in or registered machine.</summary>
     /// <param name="id">By default one more than the previous group's, from 1. It never changes, so add new groups last.</param>

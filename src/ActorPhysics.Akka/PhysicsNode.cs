@@ -16,12 +16,15 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
+using Akka.DependencyInjection;
 
 namespace ActorPhysics.Akka;
 
@@ -39,6 +42,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<string, Lazy<IActorRef>> _actors = new(StringComparer.Ordinal);
     private readonly SystemClient _client;
+    private readonly EntityHost _entities;
     private readonly FoundingRules _rules;
     private readonly IActorRef _actor;
     private readonly IActorRef? _joiner;
@@ -69,8 +73,14 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
         Func<string> clusterSplit = () => _clusterSplit;
-        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, rules, clusterSplit, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
+
+        // The node's actor and the client need each other, and the actor may ask first.
+        var client = new TaskCompletionSource<ActorPhysicsClient>();
+        IServiceProvider? services = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue ? ActorPhysicsHostingExtensions.ServicesOf(system) : null;
+        EntityHost entities = _entities = new EntityHost(setup.Machines, services, () => client.Task.Result);
+        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, entities, rules, clusterSplit, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
         _client = new SystemClient(system, Settings, _actor);
+        client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
         _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
@@ -93,6 +103,9 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// of Akka.Remote. It lives as long as the actor system; disposing it does nothing.
     /// </summary>
     public ActorPhysicsClient Client => _client.Client;
+
+    /// <summary>The cluster's entities.</summary>
+    public EntityClient Entities => _entities.Client;
 
     /// <summary>Runs transactions across groups and spaces.</summary>
     public TransactionClient Transactions { get; }
@@ -161,6 +174,11 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         ArgumentNullException.ThrowIfNull(region);
         return new TransactionClient(new RegionTransactionCarrier(Client, space, region));
     }
+
+    /// <summary>An actor that passes each message to an entity and replies with its result, for Cluster Sharding or any other parent.</summary>
+    /// <param name="id">Null for an actor that takes <see cref="ShardingEnvelope"/>s for all entities of the type.</param>
+    public Props EntityProps<TEntity>(string? id)
+        where TEntity : Entity => Props.Create(() => new Machines.EntityActor<TEntity>(Entities, id)).WithDeploy(Deploy.Local);
 
     /// <summary>Returns a typed reference to a space.</summary>
     /// <param name="keyOfCommand">The key of a command; it must agree with what the machine itself finds.</param>

@@ -60,6 +60,7 @@ IEnumerable<Command> commands = args is [NodeCommand.Name, ..] ? [NodeCommand.Cr
     KeysCommand.Create(),
     QuarantineCommand.Create(),
     AcceptCommand.Create(),
+    EntitiesCommand.Create(),
     OutboxCommand.Create(),
     NodesCommand.Create(),
     NodesCommand.CreateDrain(),

@@ -31,6 +31,9 @@ public readonly record struct Reply<T>(
 
     internal ulong ProofAgeMs { get; init; }
 
+    /// <summary>For a call to an entity: whether another copy of it was never answered, and may still run.</summary>
+    internal bool HasOpenAttempts { get; init; }
+
     /// <summary>Verifies the reply's commit or read certificate. Returns null if it is absent or invalid.</summary>
     /// <param name="configuration">The group's configuration, for instance from <see cref="ActorPhysicsClient.StatusAsync"/>.</param>
     public Certificate? TryProve(GroupConfiguration configuration) =>

@@ -157,7 +157,7 @@ internal sealed class RequestClock : IAsyncDisposable
         const int MaxFactor = 4;
         long patience = _core.Options.AttemptTimeout.Ticks;
         long interval = Math.Min(patience + request.TransmittedAt.Since(request.SentAt).Ticks, MaxFactor * patience);
-        bool isRepeatable = request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.ReadOutbox;
+        bool isRepeatable = request.Kind is RequestKind.Command or RequestKind.Entity or RequestKind.Read or RequestKind.ReadOutbox;
         if (connection.IsLossy && isRepeatable && now.Since(request.TransmittedAt).Ticks >= interval)
         {
             connection.Transmit(request, now);

@@ -81,6 +81,7 @@ internal sealed class ResponseRules(ClientCore core)
         {
             Token = request.CausalSession?.Token,
             ProofAgeMs = response.ProofAgeMs,
+            HasOpenAttempts = request is { Kind: RequestKind.Entity, OpenAttempts: > 0 },
         };
 
     /// <summary>Sees to it that the request goes on, or says how it ends.</summary>

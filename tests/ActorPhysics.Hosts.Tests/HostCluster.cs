@@ -8,6 +8,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
@@ -135,6 +136,8 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     }
 
     public Task<NodeStatus> StatusAsync(int node) => _akka?[node].GetActorPhysics().GetStatusAsync() ?? _standalone[node].GetStatusAsync();
+
+    public EntityClient EntitiesOf(int node) => (_akka?[node].GetActorPhysics().Entities ?? _standalone[node].Entities).WithTimeout(CommandLine.Patience);
 
     public long DiskBytesOf(int node)
     {

@@ -7,6 +7,7 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
@@ -40,6 +41,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly ActorLoop _loop;
     private readonly NodeRoster _roster;
     private readonly PhysicsSetup _setup;
+    private readonly EntityHost _entities;
     private readonly FoundingRules _rules;
     private readonly Func<string> _clusterSplit;
     private readonly ClientAddresses _clientAddresses;
@@ -62,8 +64,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     /// <param name="started">Completed when the groups of the settings are recovered, with whether this is the first start; or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
-    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, FoundingRules rules, Func<string> clusterSplit, TaskCompletionSource<bool> started, TaskCompletionSource ended)
+    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, EntityHost entities, FoundingRules rules, Func<string> clusterSplit, TaskCompletionSource<bool> started, TaskCompletionSource ended)
     {
+        _entities = entities;
         (_settings, _setup, _rules, _clusterSplit, _started, _ended) = (settings, setup, rules, clusterSplit, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
@@ -415,8 +418,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
             ClusterSplit = _clusterSplit,
+            Entities = _entities.Attach,
         };
-        _core = new NodeCore(options, NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
+        _core = new NodeCore(_entities.Prepare(options, ports.StoreFolder), NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
 
         // Before the replicas: they fence an earlier system of this node, which must go on if the port is its own.
         if (options.Node.ClientAddress is { } address)

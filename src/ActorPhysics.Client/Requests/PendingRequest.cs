@@ -153,7 +153,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public string Trouble => LastTrouble.Length > 0 ? LastTrouble : Route?.LastTrouble ?? Space?.LastTrouble ?? string.Empty;
 
     /// <summary>Whether giving up now leaves it open what becomes of it.</summary>
-    public bool MayTakeEffect => (Kind is RequestKind.Command or RequestKind.ChangeMembership) && OpenAttempts > 0;
+    public bool MayTakeEffect => (Kind is RequestKind.Command or RequestKind.Entity or RequestKind.ChangeMembership) && OpenAttempts > 0;
 
     public CommandView AsCommand() => new()
     {

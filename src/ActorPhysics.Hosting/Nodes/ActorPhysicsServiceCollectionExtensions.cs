@@ -44,6 +44,7 @@ public static class ActorPhysicsServiceCollectionExtensions
         });
         services.AddSingleton<NodeHostedService>();
         services.AddSingleton(provider => provider.GetRequiredService<NodeHostedService>().Node);
+        services.AddSingleton(provider => provider.GetRequiredService<Node>().Entities);
         services.AddSingleton<IMonitoredNode>(provider => provider.GetRequiredService<NodeHostedService>().Node);
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<NodeHostedService>());
         return services;

@@ -2,8 +2,11 @@ using System.Net;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
@@ -30,6 +33,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     private readonly EffectDeliverers _effects;
     private readonly IDiskListener? _disk;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly EntityHost _entities;
     private NodeStorage? _storage;
     private BackgroundWorker? _worker;
     private EventLoop? _loop;
@@ -40,6 +44,12 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     /// <param name="disk">Hears when the node waits for its disk; null: nobody.</param>
     public Node(
         NodeOptions options, StateMachineRegistry machines, ILoggerFactory loggers, TimeProvider? time = null, EffectDeliverers? effects = null, IDiskListener? disk = null)
+        : this(options, machines, loggers, time, effects, disk, services: null)
+    {
+    }
+
+    /// <param name="services">For the constructors of entities.</param>
+    internal Node(NodeOptions options, StateMachineRegistry machines, ILoggerFactory loggers, TimeProvider? time, EffectDeliverers? effects, IDiskListener? disk, IServiceProvider? services)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(machines);
@@ -50,7 +60,11 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _time = time ?? TimeProvider.System;
         _effects = effects ?? new EffectDeliverers();
         _disk = disk;
+        _entities = new EntityHost(machines, services, () => new ActorPhysicsClient(new ClientCore(NodeLinkConnection.OptionsFor(_options, _time, () => Address is null ? null : _core))));
     }
+
+    /// <summary>The cluster's entities, reached over this node's links.</summary>
+    public EntityClient Entities => _entities.Client;
 
     public NodeId Id => _options.Node.Id;
 
@@ -176,6 +190,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     private void Build()
     {
+        string storeFolder = Path.Combine(_options.Node.DataDir, NodeStorage.StoreFolder);
+        NodeOptions withEntities = _entities.Prepare(_options, storeFolder);
         LocalNode local = NodeCore.NewRun(_options);
         var endpoint = new TcpEndpoint(_options, local, _time, _logger);
         _loop = endpoint.Loop;
@@ -187,9 +203,10 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         var ports = new NodePorts(loop, loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
         {
             DataFolder = _options.Node.DataDir,
-            StoreFolder = Path.Combine(_options.Node.DataDir, NodeStorage.StoreFolder),
+            StoreFolder = storeFolder,
+            Entities = _entities.Attach,
         };
-        _core = new NodeCore(_options, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
+        _core = new NodeCore(withEntities, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);
 
         ManifestFile manifest = _storage.ManifestFor(_options);
@@ -216,6 +233,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             await loop.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        await _entities.CloseAsync().ConfigureAwait(false);
         _core?.Loops?.Stop();
         _worker?.Dispose();
         _storage?.Dispose();

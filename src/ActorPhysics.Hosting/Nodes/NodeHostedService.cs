@@ -10,9 +10,9 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>A node in a generic host: it starts and stops with the host, and stops the host when it has to give up.</summary>
 internal sealed class NodeHostedService(
     NodeOptions options, StateMachineRegistry machines, ILoggerFactory loggers, IHostApplicationLifetime lifetime, TimeProvider time,
-    EffectDeliverers effects, IDiskListener? disk = null) : BackgroundService
+    EffectDeliverers effects, IServiceProvider services, IDiskListener? disk = null) : BackgroundService
 {
-    private readonly Node _node = new(options, machines, loggers, time, effects, disk);
+    private readonly Node _node = new(options, machines, loggers, time, effects, disk, services);
 
     public Node Node => _node;
 

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Outbox;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Diagnostics;
@@ -77,7 +78,8 @@ internal sealed partial class ReplicaWarnings(HostedGroup group)
         string[] unknown =
         [
             .. replica.Outbox.Pending.Values.Take(MaxEffectsScanned).Select(owed => owed.Effect).Concat(replica.Outbox.Dead.Values.Take(MaxEffectsScanned).Select(dead => dead.Effect))
-                .Select(effect => effect.Destination).Distinct(StringComparer.Ordinal).Where(name => !known.Contains(name, StringComparer.Ordinal)).Take(3),
+                .Select(effect => effect.Destination).Distinct(StringComparer.Ordinal)
+                .Where(name => name != OutboundEffect.EntityDestination && !known.Contains(name, StringComparer.Ordinal)).Take(3),
         ];
         return unknown is [] ? null
             : $"Effects for {Quoted(unknown)} cannot be delivered, because this node has no such destination; it has {(known is [] ? "none" : Quoted(known))}. "

@@ -180,6 +180,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public OutboxDesk Outboxes { get; }
 
+    public IEntityRuntime? Entities => field ??= Ports.Entities?.Invoke(this);
+
     /// <summary>Null without a config group, and on a node that takes no replicas from it.</summary>
     public NodeReporter? Reporter { get; }
 

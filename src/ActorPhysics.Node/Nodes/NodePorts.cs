@@ -1,9 +1,11 @@
 using System.IO.Pipelines;
 using System.Security.Cryptography;
 using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Paging;
+using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Bft;
@@ -12,6 +14,7 @@ using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Causal;
+using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
 
@@ -74,6 +77,19 @@ internal sealed record NodePorts(
 
     /// <summary>Reads <see cref="NodeStatus.ClusterSplit"/>; null without Akka.Cluster.</summary>
     public Func<string>? ClusterSplit { get; init; }
+
+    /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
+    public Func<NodeCore, IEntityRuntime>? Entities { get; init; }
+}
+
+/// <summary>Runs entities beside the shards that this node leads. It lies above the node, because it needs a client. Used on the loop.</summary>
+internal interface IEntityRuntime
+{
+    /// <summary>Delivers the timers, messages and effects of those shards.</summary>
+    OutboxDesk Outboxes { get; }
+
+    /// <inheritdoc cref="ReplicaHandler"/>
+    RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token);
 }
 
 /// <summary>The links to other nodes. Used on the loop.</summary>

@@ -24,25 +24,30 @@ internal sealed class NodeRequests : Requester, INodeRequests
 
     public Detours Detours => field ??= new Detours(_core);
 
-    public void Ask(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer)
+    public void Ask(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer) =>
+        Ask(node, group, kind, operation, patience, answer, isCounted: true);
+
+    /// <param name="isCounted">See <see cref="OpenRequests.Begin"/>.</param>
+    public void Ask(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted)
     {
         NodeId via = node == Node ? default : Detours.ViaOf(node);
         if (via == default)
         {
-            AskDirectly(node, group, kind, operation, patience, answer);
+            AskDirectly(node, group, kind, operation, patience, answer, isCounted);
             return;
         }
 
         byte[] request = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(RequestOf(default, group, kind, operation, patience));
         byte[] relay = ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(new RelayOperation { Origin = Node, Target = node, Request = request });
-        AskDirectly(via, default, RequestKind.Relay, relay, patience, answer);
+        AskDirectly(via, default, RequestKind.Relay, relay, patience, answer, isCounted);
     }
 
     public bool IsWaitingFor(NodeId node) => _open.IsWaitingFor(node);
 
-    public void AskDirectly(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer)
+    public void AskDirectly(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted = true)
     {
-        if (!_open.TryBegin(node, patience, answer, out RequestId id))
+        RequestId id = isCounted ? default : _open.Begin(node, patience, answer, isCounted);
+        if (isCounted && !_open.TryBegin(node, patience, answer, out id))
         {
             return;
         }

@@ -1,6 +1,8 @@
 using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Assignments;
@@ -95,7 +97,8 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     private void UpdateLeaderTasks()
     {
-        group.Outbox = node.Outboxes.Moved(Actor, group.Outbox);
+        OutboxDesk? outboxes = Actor.Engine.State.Machine is EntityMachine ? node.Entities?.Outboxes : node.Outboxes;
+        group.Outbox = outboxes?.Moved(Actor, group.Outbox);
         if (Actor.Transactions is not null)
         {
             node.Replicas.WithTransactions.Add(group.Id);

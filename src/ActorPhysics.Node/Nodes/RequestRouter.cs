@@ -290,6 +290,9 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public static RequestRefusal? Offer(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token) =>
         group.Node.Router._requests.Offer(group.Actor!, request, token, isNode: requester.Node != default);
 
+    public static RequestRefusal? OfferToEntity(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token) =>
+        group.Node.Entities is { } entities ? entities.Accept(group, request, token) : Offer(group, requester, request, token);
+
     public static RequestRefusal? AnswerHistory(HostedGroup group, Requester requester, in ClientRequest request, RequestToken token)
     {
         ReplicaActor replica = group.Actor!;

@@ -49,6 +49,7 @@ public sealed class RequestTableTests
         [RequestKind.ReadOutbox] = GroupAdmin,
         [RequestKind.Quarantine] = GroupAdmin,
         [RequestKind.ReadPosition] = ClusterAdmin,
+        [RequestKind.Entity] = GroupWriter,
         [RequestKind.WeakWrite] = GroupWriter,
         [RequestKind.WeakWriteQuery] = AnyWriter,
         [RequestKind.ReplaceLostReplica] = Nodes,

@@ -1,0 +1,62 @@
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Entities;
+using Akka.Actor;
+using Akka.Cluster.Sharding;
+using Akka.Event;
+
+namespace ActorPhysics.Akka.Machines;
+
+/// <summary>
+/// Passes messages on to the entities of one type, and replies with the result or with <see cref="Status.Failure"/>. One sender's messages to one entity
+/// keep their order. It holds no state of an entity, so any number of these may run.
+/// </summary>
+/// <param name="id">Null if each message names its entity in a <see cref="ShardingEnvelope"/>.</param>
+internal sealed class EntityActor<TEntity>(EntityClient entities, string? id) : UntypedActor
+    where TEntity : Entity
+{
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Dictionary<(string? Id, IActorRef Sender), Task> _lastCalls = [];
+
+    protected override void OnReceive(object message)
+    {
+        if (message is Ended ended)
+        {
+            if (_lastCalls.GetValueOrDefault(ended.Pair)?.IsCompleted == true)
+            {
+                _lastCalls.Remove(ended.Pair);
+            }
+
+            return;
+        }
+
+        (string? to, object request) = message is ShardingEnvelope envelope ? (envelope.EntityId, envelope.Message) : (id, message);
+        (string?, IActorRef) pair = (to, Sender);
+        IActorRef? asker = Sender.IsNobody() || Sender.Equals(Context.System.DeadLetters) ? null : Sender;
+        _lastCalls[pair] = CallAsync(_lastCalls.GetValueOrDefault(pair, Task.CompletedTask), to, request, asker, Self);
+        _ = _lastCalls[pair].PipeTo(Self, success: () => new Ended(pair));
+    }
+
+    private async Task CallAsync(Task earlier, string? to, object message, IActorRef? asker, IActorRef self)
+    {
+        await earlier.ConfigureAwait(false);
+        (object request, string? key) = message is IdempotentRequest keyed ? (keyed.Request, keyed.Key) : (message, null);
+        try
+        {
+            EntityRef entity = entities.Get<TEntity>(to ?? throw new EntityException(EntityFailure.InvalidRequest, $"Name the entity: send new {nameof(ShardingEnvelope)}(id, request)."));
+            object? reply = await entity.CallAsync<object?>(request, key, CancellationToken.None).ConfigureAwait(false);
+
+            // Akka cannot send null.
+            asker?.Tell(reply ?? new Status.Success(null), self);
+        }
+        catch (Exception fault) when (asker is not null)
+        {
+            asker.Tell(new Status.Failure(fault), self);
+        }
+        catch (Exception fault)
+        {
+            _log.Warning(fault, "{0} '{1}' did not confirm {2}, which has no sender", typeof(TEntity).Name, to, request?.GetType().Name);
+        }
+    }
+
+    private sealed record Ended((string? Id, IActorRef Sender) Pair) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+}

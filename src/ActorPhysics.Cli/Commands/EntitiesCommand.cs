@@ -1,0 +1,120 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Shows stored entities. It needs none of the application's code.</summary>
+internal static class EntitiesCommand
+{
+    public static Command Create()
+    {
+        var access = new ClusterAccess();
+        access.Nodes.Recursive = true;
+        access.TimeoutSeconds.Recursive = true;
+        var command = new Command("entities", "Show stored entities. Example: actorphysics entities list") { List(access), Get(access) };
+        access.AddTo(command, withGroup: false);
+        return command;
+    }
+
+    private static Command List(ClusterAccess access)
+    {
+        var type = new Argument<string?>("type") { Description = "The registered name. Without it, the types are listed with their counts.", Arity = ArgumentArity.ZeroOrOne };
+        var prefix = new Option<string>("--prefix") { Description = "Only ids that begin with this." };
+        var most = new Option<uint>("--most") { Description = "The maximum number of entities to show.", DefaultValueFactory = _ => 100 };
+        var json = new Option<bool>("--json") { Description = "Print one JSON object per line." };
+        var command = new Command("list", "List the entity types, or the entities of one. Example: actorphysics entities list seat --prefix hamlet/") { type, prefix, most, json };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            var caller = new EntityCaller(client);
+            EntityCounts[] types = await CountAsync(caller, cancellation);
+            if (parsed.GetValue(type) is not { } name)
+            {
+                Array.ForEach(types, each => Console.WriteLine(parsed.GetValue(json)
+                    ? new JsonObject { ["type"] = each.Type, ["entities"] = each.Entities, ["timers"] = each.Timers, ["overdueTimers"] = each.OverdueTimers }.ToJsonString()
+                    : $"{each.Type}: {each.Entities} entities, {each.Timers} timers, {each.OverdueTimers} overdue"));
+                return ExitCodes.Done;
+            }
+
+            return IsKnown(name, types) ? await ListAsync(caller, name, parsed.GetValue(prefix) ?? "", parsed.GetValue(most), parsed.GetValue(json), cancellation) : ExitCodes.Failed;
+        });
+        return command;
+    }
+
+    private static Command Get(ClusterAccess access)
+    {
+        var type = new Argument<string>("type") { Description = "The registered name." };
+        var id = new Argument<string>("id") { Description = "The entity's id." };
+        var command = new Command("get", "Print an entity's state as JSON. Example: actorphysics entities get wallet anna") { type, id };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            var caller = new EntityCaller(client);
+            var key = ByteString.CopyFromUtf8($"{Names.Require(parsed.GetValue(type), "type")}/{Names.Require(parsed.GetValue(id), "id")}");
+            Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Load = true }), cancellation: cancellation);
+            if (EntityRow.Parser.ParseFrom(loaded.Result.Span) is { Version: not 0 } row)
+            {
+                Console.WriteLine(row.State.ToStringUtf8().TrimEnd());
+                return ExitCodes.Done;
+            }
+
+            if (IsKnown(parsed.GetValue(type)!, await CountAsync(caller, cancellation)))
+            {
+                Console.Error.WriteLine($"there is no {parsed.GetValue(type)} '{parsed.GetValue(id)}'");
+            }
+
+            return ExitCodes.Failed;
+        });
+        return command;
+    }
+
+    private static async Task<int> ListAsync(EntityCaller caller, string type, string prefix, long left, bool isJson, CancellationToken cancellation)
+    {
+        ByteString start = ByteString.CopyFromUtf8($"{type}/{(prefix == "" ? "" : Names.Require(prefix, "prefix"))}");
+        ByteString? next = ByteString.Empty;
+        while (next is not null && left > 0)
+        {
+            var scan = new Scan { Prefix = start, After = next, Limit = (int)Math.Min(left, EntityRequests.MaxPageRows), PassesLocks = true };
+            (List<EntityRow> rows, next) = await new EntityScan(caller, caller.Client.Options.RequestTimeout).ReadAsync([scan], ReadLevel.Strong, cancellation);
+            left -= rows.Count;
+            foreach (EntityRow row in rows)
+            {
+                string id = row.Key.ToStringUtf8()[(type.Length + 1)..];
+                Console.WriteLine(isJson ? new JsonObject { ["id"] = id, ["state"] = JsonNode.Parse(row.State.Span) }.ToJsonString() : $"{id}  {row.State.ToStringUtf8().TrimEnd()}");
+            }
+        }
+
+        if (next is not null)
+        {
+            Console.Error.WriteLine("there are more: raise --most");
+        }
+
+        return ExitCodes.Done;
+    }
+
+    private static async Task<EntityCounts[]> CountAsync(EntityCaller caller, CancellationToken cancellation)
+    {
+        IReadOnlyList<ShardAnswer> shards = await caller.Space.ReadShardsAsync(KeyRange.All, EntityCounts.Query(caller.Clock), cancellation: cancellation);
+        return EntityCounts.Sum(shards.DistinctBy(each => each.Shard.Group).Select(each => each.Reply.Result));
+    }
+
+    private static bool IsKnown(string type, EntityCounts[] types)
+    {
+        bool isKnown = Array.Exists(types, each => each.Type == type);
+        if (!isKnown)
+        {
+            Console.Error.WriteLine($"no entity of type '{type}' has been stored; the types are: {string.Join(", ", types.Select(each => each.Type).DefaultIfEmpty("none"))}");
+        }
+
+        return isKnown;
+    }
+}

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Requests;
+using ActorPhysics.Client.Spaces;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Calls;
+
+/// <summary>Sends calls to activations and requests to the machine, and numbers each call so that it takes effect once. Thread-safe.</summary>
+internal sealed class EntityCaller(ActorPhysicsClient client)
+{
+    private readonly ulong _id = client.Options.Runtime.NextId() | 1;
+
+    // The open calls of each entity, oldest first. Counted by entity, so that a stuck one makes no other keep its receipts.
+    private readonly Dictionary<ByteString, List<ulong>> _open = [];
+    private ulong _lastSequence;
+
+    // By how much this process's clock has been seen to lag behind a shard's.
+    private long _lagMs;
+
+    public ActorPhysicsClient Client => client;
+
+    public SpaceClient Space { get; } = new(client, EntityRequests.Name);
+
+    public TransactionClient Transactions { get; } = client.TransactionsBy(new ClientTransactionCarrier(client, isPatient: true));
+
+    public TimeProvider Clock => client.Options.Clock;
+
+    public ClientRuntime Runtime => client.Options.Runtime;
+
+    private long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <param name="origin">With the idempotency key, if there is one.</param>
+    public async ValueTask<CallReply> CallAsync(ByteString key, Message message, Origin origin, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var deadline = new TimeLimit(Clock, timeout);
+        var call = new EntityCall { Key = key, Origin = origin, Message = message };
+        Begin(key, origin);
+        try
+        {
+            while (true)
+            {
+                Reply<ReadOnlyMemory<byte>> response = await SendAsync(call, deadline.Remaining, cancellation).ConfigureAwait(false);
+                CallReply reply = CallReply.Parser.ParseFrom(response.Result.Span);
+
+                // A copy that is still on its way could succeed after this one was refused, unless the refusal is stored.
+                call.MustRecord |= response.HasOpenAttempts;
+                if (reply.Kind == ReplyKind.TooOld)
+                {
+                    Interlocked.Exchange(ref _lagMs, Math.Max(0, (long)reply.Time - NowMs));
+                    origin.SentAt = call.MustRecord || deadline.IsPast ? throw new RequestTimedOutException("The call is older than the entity's receipts.") : reply.Time;
+                }
+                else if (reply.IsRecorded || !call.MustRecord)
+                {
+                    return reply;
+                }
+            }
+        }
+        catch (Exception fault) when (call.MustRecord && fault is RequestException { MayHaveTakenEffect: false } or OperationCanceledException or ObjectDisposedException)
+        {
+            throw new OutcomeUnknownException(fault is OperationCanceledException ? UnknownCause.Cancellation : UnknownCause.LaterRefusal, fault.Message, cancellation);
+        }
+        finally
+        {
+            End(key, origin);
+        }
+    }
+
+    public ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(EntityCall call, TimeSpan timeout, CancellationToken cancellation) =>
+        Submit(RequestKind.Entity, call.Key, call, timeout, cancellation);
+
+    /// <summary>Sends a command, or a linearizable query, about one key.</summary>
+    public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation) =>
+        Submit(request is { Commit: null, Answer: null } ? RequestKind.Read : RequestKind.Command, request.Key, request, timeout, cancellation);
+
+    /// <summary>Waits for the space, which a new cluster has yet to create.</summary>
+    public Task<ShardMap> MapAsync(TimeSpan timeout, CancellationToken cancellation) => client.MapOfAsync(Space.Route, isFresh: false, timeout, cancellation, isPatient: true);
+
+    private ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(RequestKind kind, ByteString key, IMessage payload, TimeSpan timeout, CancellationToken cancellation)
+    {
+        PendingRequest request = client.Prepare(kind, default, EntityRequests.Encode(payload), timeout);
+        (request.Space, request.Key, request.IsPatient) = (Space.Route, key.Memory, true);
+        return client.GetCore().Submit(request, cancellation);
+    }
+
+    private void Begin(ByteString key, Origin origin)
+    {
+        (origin.Caller, origin.SentAt) = (_id, (ulong)Math.Max(1, NowMs + Interlocked.Read(ref _lagMs)));
+        lock (_open)
+        {
+            List<ulong> open = CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _) ??= [];
+            open.Add(origin.Sequence = ++_lastSequence);
+            origin.CompletedThrough = open[0] - 1;
+        }
+    }
+
+    private void End(ByteString key, Origin origin)
+    {
+        lock (_open)
+        {
+            List<ulong> open = _open[key];
+            open.Remove(origin.Sequence);
+            if (open.Count == 0)
+            {
+                _open.Remove(key);
+            }
+        }
+    }
+}

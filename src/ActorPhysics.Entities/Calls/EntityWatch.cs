@@ -1,0 +1,83 @@
+using System.Buffers.Text;
+using System.Runtime.CompilerServices;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Calls;
+
+/// <summary>
+/// Notes the end of the change feed, lists the states that have not changed since, and follows the feed from there. So no state comes twice or goes back.
+/// A token is a feed offset and, during the listing, the last listed key.
+/// </summary>
+/// <param name="watched">"type/", or one entity's key.</param>
+/// <param name="prefix">Null for one entity.</param>
+internal sealed class EntityWatch(EntityClient entities, ByteString watched, ByteString? prefix, string? token)
+{
+    private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token);
+
+    public async IAsyncEnumerable<(ByteString Key, ByteString State, string Token)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        (FeedOffset? offset, ByteString? listedThrough) = _start;
+        EntityCaller caller = entities.Caller;
+        ShardingKind kind = (await caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false)).Kind;
+        var feed = new ReadFeed { Tag = watched };
+        var source = new FeedSource(caller.Client, caller.Space, entities.Timeout, EntityRequests.MaxPageRows)
+        {
+            Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request }),
+            Range = prefix is null && kind == ShardingKind.Hash ? RangeOf(HashPoint.Of(watched.Span)) : KeyRange.All,
+        };
+        offset ??= await new FeedReader(source, feed, FeedOffset.Start, isLive: false).FindEndAsync(cancellation).ConfigureAwait(false);
+        (List<(KeyRange Range, UInt128 Position)> positions, string start) = (offset.Segments(), offset.ToString());
+        while (listedThrough is not null)
+        {
+            (List<EntityRow> rows, listedThrough) = await ListAsync(listedThrough, cancellation).ConfigureAwait(false);
+            foreach (EntityRow row in rows.Where(row => row.ChangedAt <= positions.Find(each => each.Range.Contains(kind, row.Key.Span)).Position >> 64))
+            {
+                yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}");
+            }
+        }
+
+        var reader = new FeedReader(source, feed, offset, isLive: true);
+        await foreach (FeedEntry change in reader.ReadAsync(cancellation).ConfigureAwait(false))
+        {
+            if (change.Stream.IsEmpty)
+            {
+                throw new EntityException(EntityFailure.Cliff, $"Changes of '{watched.ToStringUtf8()}' after this watch's position are no longer kept. Watch again without a token.");
+            }
+
+            if (prefix is null || change.Stream.Span.StartsWith(prefix.Span))
+            {
+                yield return (change.Stream, change.Event.Data, reader.Offset.ToString());
+            }
+        }
+    }
+
+    private static (FeedOffset? Offset, ByteString? ListedThrough) Parse(string? token) => token?.Split('.') switch
+    {
+        null or [""] => (null, ByteString.Empty),
+        [var text] when FeedOffset.TryParse(text, out FeedOffset? offset) => (offset, null),
+        [var text, var key] when FeedOffset.TryParse(text, out FeedOffset? offset) && Base64Url.IsValid(key) => (offset, ByteString.CopyFrom(Base64Url.DecodeFromChars(key))),
+        _ => throw new EntityException(EntityFailure.InvalidRequest, "The token is not one of a watch."),
+    };
+
+    private static KeyRange RangeOf(HashPoint point) => KeyRange.TryCreate(KeyPoint.At(point), KeyPoint.At(new HashPoint(unchecked(point.Value + 1)))) ?? KeyRange.All;
+
+    private async Task<(List<EntityRow> Rows, ByteString? Next)> ListAsync(ByteString after, CancellationToken cancellation)
+    {
+        if (prefix is not null)
+        {
+            // What an undecided transaction writes will be in the feed.
+            var scan = new Scan { Prefix = prefix, After = after, Limit = EntityRequests.MaxPageRows, PassesLocks = true };
+            return await new EntityScan(entities.Caller, entities.Timeout).ReadAsync([scan], ReadLevel.Strong, cancellation).ConfigureAwait(false);
+        }
+
+        Reply<ReadOnlyMemory<byte>> loaded = await entities.Caller.AskShardAsync(new EntityRequest { Key = watched, Load = true }, entities.Timeout, cancellation).ConfigureAwait(false);
+        var row = new EntityRow(EntityRow.Parser.ParseFrom(loaded.Result.Span)) { Key = watched };
+        return (after.IsEmpty && row.Version != 0 ? [row] : [], null);
+    }
+}

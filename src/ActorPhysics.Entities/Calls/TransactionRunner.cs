@@ -1,0 +1,114 @@
+using System.Runtime.ExceptionServices;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Calls;
+
+/// <summary>
+/// Runs a transaction's body until it commits. The first attempt is optimistic. Later ones hold the entities that the one before has used, in the order of
+/// their keys. A hold only prevents starvation: the commit checks every version anyway.
+/// </summary>
+/// <param name="keyed">Null without an idempotency key.</param>
+internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTransaction, Task<T>> body, Origin? keyed, CancellationToken cancellation)
+{
+    private const double ShortestHoldMs = 500;
+
+    private readonly TimeLimit _deadline = new(entities.Caller.Clock, entities.Timeout);
+
+    // No entity type has such a name.
+    private readonly ByteString _receiptKey = keyed is null ? ByteString.Empty : ByteString.CopyFrom([.. "$transaction/"u8, .. keyed.Receipt.Span]);
+
+    private EntityCaller Caller => entities.Caller;
+
+    private static ValueCodec Codec => ValueCodec.Of(typeof(T), JsonRole.Reply);
+
+    public async Task<T> RunAsync()
+    {
+        var attempt = new EntityTransaction(entities, new Hold(), _deadline, cancellation);
+        ByteString[] used = [];
+        while (true)
+        {
+            if (await FirstReplyAsync().ConfigureAwait(false) is { } first)
+            {
+                return (T)first.Unwrap(Codec)!;
+            }
+
+            long began = Caller.Clock.GetTimestamp();
+            try
+            {
+                await attempt.LoadAllAsync(used).ConfigureAwait(false);
+                (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt).ConfigureAwait(false);
+
+                // A failure counts only if what the body read was consistent.
+                List<TransactionStep> steps = attempt.End(keepsChanges: failure is null);
+                if (keyed is not null)
+                {
+                    steps.Add(ReceiptStep(failure is null ? new CallReply { Json = Codec.Encode(result) } : Outcomes.ReplyOf(failure.SourceException)));
+                }
+
+                if (steps.Count == 0 || await TryCommitAsync(steps).ConfigureAwait(false))
+                {
+                    failure?.Throw();
+                    return result!;
+                }
+            }
+            finally
+            {
+                attempt.Release();
+            }
+
+            used = attempt.Keys;
+            var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds)) };
+            attempt = new EntityTransaction(entities, hold, _deadline, cancellation);
+        }
+    }
+
+    private async Task<(T?, ExceptionDispatchInfo?)> RunBodyAsync(EntityTransaction attempt)
+    {
+        RepeatableCode.Enter(RepeatableCode.Transaction);
+        try
+        {
+            return (await body(attempt).ConfigureAwait(false), null);
+        }
+        catch (Exception fault) when (fault is not (RequestTimedOutException or OperationCanceledException))
+        {
+            return (default, ExceptionDispatchInfo.Capture(fault));
+        }
+    }
+
+    private async Task<CallReply?> FirstReplyAsync()
+    {
+        if (keyed is null)
+        {
+            return null;
+        }
+
+        Reply<ReadOnlyMemory<byte>> stored = await Caller.AskShardAsync(new EntityRequest { Key = _receiptKey, Receipt = keyed.Receipt }, _deadline.Remaining, cancellation).ConfigureAwait(false);
+        Receipt receipt = Receipt.Parser.ParseFrom(stored.Result.Span);
+        return receipt.Reply is null || receipt.Fingerprint == keyed.Fingerprint ? receipt.Reply : Outcomes.KeyReused;
+    }
+
+    private TransactionStep ReceiptStep(CallReply reply) => TransactionStep.Do(
+        Caller.Space, _receiptKey.Memory, EntityRequests.Encode(new EntityRequest { Key = _receiptKey, Commit = new Commit { Outcomes = { new Outcome { Origin = keyed, Reply = reply } } } }));
+
+    private async Task<bool> TryCommitAsync(List<TransactionStep> steps)
+    {
+        TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
+        return outcome switch
+        {
+            { Fate: TransactionFate.Committed } => true,
+            { Fate: TransactionFate.Unknown } =>
+                throw new OutcomeUnknownException(cancellation.IsCancellationRequested ? UnknownCause.Cancellation : UnknownCause.Deadline, outcome.Detail, cancellation),
+            { Reason: AbortReason.Refused } => throw new RequestRefusedException(ResponseOutcome.Refused, outcome.Detail),
+            _ when cancellation.IsCancellationRequested => throw new OperationCanceledException(cancellation),
+            _ when _deadline.IsPast => throw new RequestTimedOutException($"The transaction was aborted: {outcome.Reason}. {outcome.Detail}"),
+            _ => false,
+        };
+    }
+}

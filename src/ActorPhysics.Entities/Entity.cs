@@ -1,0 +1,93 @@
+using ActorPhysics.Entities.Types;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>A request whose handler returns <typeparamref name="TReply"/>. A message without a reply needs no interface.</summary>
+public interface IRequest<TReply>;
+
+/// <summary>What all entities can do. Derive from <see cref="Entity{TState}"/>.</summary>
+public abstract class Entity
+{
+    private protected Entity()
+    {
+    }
+
+    internal HandlerContext Context
+    {
+        get => field is { HasEnded: false } ? field : throw new InvalidOperationException("An entity can be used only in a handler: not in its constructor, nor after the handler has returned.");
+        set;
+    }
+
+    protected string Id => Context.Id;
+
+    /// <summary>When this handler began.</summary>
+    protected DateTimeOffset Now => Context.Now;
+
+    /// <summary>Whether the entity was stored before this call. It is stored once a handler changes its state or sets a timer.</summary>
+    protected bool Exists => Context.Exists;
+
+    /// <summary>Sets a durable timer, in place of any other of that name.</summary>
+    /// <param name="message">This entity handles it when the timer fires.</param>
+    /// <param name="period">Null to fire once. Periods that pass during an outage are skipped.</param>
+    protected void SetTimer(string name, TimeSpan delay, object message, TimeSpan? period = null)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        Context.SetTimer(Names.Require(name, "timer's name"), delay, message, period);
+    }
+
+    /// <summary>The timer takes no effect after this call, even if it is due already.</summary>
+    protected void CancelTimer(string name) => Context.CancelTimer(Names.Require(name, "timer's name"));
+
+    /// <summary>Deletes the entity after a delay, in place of any earlier expiry. Null keeps it for good.</summary>
+    protected void ExpireAfter(TimeSpan? delay)
+    {
+        if (delay is null)
+        {
+            Context.CancelTimer(HandlerContext.Expiry);
+        }
+        else
+        {
+            Context.SetTimer(HandlerContext.Expiry, delay.Value, message: null, period: null);
+        }
+    }
+
+    /// <summary>Deletes the state and all timers when this handler returns. Its messages and calls are still sent.</summary>
+    protected void Delete() => Context.IsDeleted = true;
+
+    /// <summary>Sends a message once this call is committed. It takes effect once, in order with this entity's other messages to that one.</summary>
+    protected void Send<TEntity>(string id, object message)
+        where TEntity : Entity => Context.Send(typeof(TEntity), id, message);
+
+    /// <summary>
+    /// Calls another system through the outbox, once this call is committed. For an <see cref="IRequest{TReply}"/> the entity must handle
+    /// <see cref="Answer{TRequest, TReply}"/>. Any other request gets no answer, and becomes a dead letter if it fails for good.
+    /// </summary>
+    /// <param name="destination">The name of a deliverer or web service (docs/operations/effects.md).</param>
+    protected void Call(string destination, object request) => Context.Call(destination, request);
+}
+
+/// <summary>
+/// A durable actor. Each method named <c>Handle</c> or <c>HandleAsync</c> handles the type of its one parameter. Every call gets a new instance from dependency
+/// injection, so only <see cref="State"/> lasts. A handler may run more than once for one call, and one outcome counts. See docs/entities.md.
+/// </summary>
+public abstract class Entity<TState> : Entity
+    where TState : class, new()
+{
+    /// <summary>Change it in place or replace it. It is stored when the handler returns, and discarded if the handler throws.</summary>
+    protected TState State
+    {
+        get => (TState)Context.State;
+        set => Context.State = value ?? throw new ArgumentNullException(nameof(value), "To remove the state, call Delete.");
+    }
+}
+
+/// <summary>How a call to another system ended.</summary>
+/// <param name="Reply">The default value after a failure, or if the answer had no body.</param>
+/// <param name="Failure">Null on success.</param>
+/// <param name="IsInDoubt">The other system did not refuse, but the outbox gave up: the request may have been carried out.</param>
+public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false)
+    where TRequest : IRequest<TReply>;
+
+/// <summary>Lets <see cref="EntityStates{TState}.FindAsync"/> search by this member of a state: a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.</summary>
+[AttributeUsage(AttributeTargets.Property | AttributeTargets.Field)]
+public sealed class IndexedAttribute : Attribute;

@@ -1,0 +1,94 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>Calls, finds and watches a cluster's entities. Each node has one. Thread-safe. See docs/entities.md.</summary>
+public sealed class EntityClient
+{
+    /// <summary>Creates a client in a process that is no node. Keep it as long as the connection.</summary>
+    /// <param name="register">Calls <see cref="EntityRegistration.AddEntity{TEntity}"/> as the nodes do.</param>
+    /// <param name="services">For the constructors of entities, whose handlers run here in a transaction.</param>
+    public EntityClient(ActorPhysicsClient client, Action<StateMachineRegistry> register, IServiceProvider? services = null)
+        : this(client ?? throw new ArgumentNullException(nameof(client)), TypesOf(register), services)
+    {
+    }
+
+    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services) =>
+        (Caller, Types, Services, Timeout) = (new EntityCaller(client), types, new HandlerServices(services, client.Options.Clock), client.Options.RequestTimeout);
+
+    internal EntityCaller Caller { get; }
+    internal EntityTypes Types { get; }
+    internal HandlerServices Services { get; }
+    internal TimeSpan Timeout { get; private set; }
+
+    /// <summary>Returns a view of this client with another timeout for each call, transaction or page. The default is 10 seconds.</summary>
+    public EntityClient WithTimeout(TimeSpan timeout)
+    {
+        var view = (EntityClient)MemberwiseClone();
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(view.Timeout = TimeLimit.Finite(timeout), TimeSpan.Zero, nameof(timeout));
+        return view;
+    }
+
+    /// <exception cref="EntityException">The type is not registered, or the id is empty or too long.</exception>
+    public EntityRef Get<TEntity>(string id)
+        where TEntity : Entity => new(this, Types.Require(typeof(TEntity)), id);
+
+    /// <summary>Returns the stored states of an entity type, to read, find and watch.</summary>
+    /// <param name="type">The registered name. Needed only if several entity types have this state.</param>
+    public EntityStates<TState> States<TState>(string? type = null)
+        where TState : class => Types.All.Where(each => each.State == typeof(TState) && (type ?? each.Name) == each.Name).ToArray() switch
+        {
+            [var only] => new EntityStates<TState>(this, only),
+            [] => throw Types.Unknown($"the state {typeof(TState).Name}"),
+            var several => throw new ArgumentException($"Name one of the types with this state: {string.Join(", ", several.Select(each => each.Name))}.", nameof(type)),
+        };
+
+    /// <summary>Runs calls on any entities as one strictly serializable transaction. If the body throws, nothing changes.</summary>
+    /// <param name="body">It runs again after a conflict, so it must have no other side effects.</param>
+    /// <exception cref="RequestException">It did not commit in time. Check <see cref="RequestException.MayHaveTakenEffect"/>.</exception>
+    public Task<T> TransactAsync<T>(Func<EntityTransaction, Task<T>> body, CancellationToken cancellation = default) => TransactAsync(idempotencyKey: null, "", body, cancellation);
+
+    /// <inheritdoc cref="TransactAsync{T}(Func{EntityTransaction, Task{T}}, CancellationToken)"/>
+    public Task TransactAsync(Func<EntityTransaction, Task> body, CancellationToken cancellation = default) => TransactAsync(idempotencyKey: null, "", body, cancellation);
+
+    /// <inheritdoc cref="TransactAsync{T}(Func{EntityTransaction, Task{T}}, CancellationToken)"/>
+    /// <param name="idempotencyKey">For at least 24 hours, a repeat under this key gets the first result or refusal. All transactions share one set of keys.</param>
+    /// <param name="request">What the caller asks for, such as the body of an HTTP request. Another one under the same key is refused.</param>
+    public async Task<T> TransactAsync<T>(string? idempotencyKey, object request, Func<EntityTransaction, Task<T>> body, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        ArgumentNullException.ThrowIfNull(body);
+        RepeatableCode.RequireOutside();
+
+        // The name of an anonymous type changes from build to build.
+        Type type = request.GetType();
+        Origin? keyed = idempotencyKey is null ? null
+            : Outcomes.OriginOf(idempotencyKey, new Message { Name = type.Name.StartsWith('<') ? "" : type.Name, Json = ValueCodec.Of(type, JsonRole.Request).Encode(request) });
+        return await new TransactionRunner<T>(this, body, keyed, cancellation).RunAsync().ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="TransactAsync{T}(string, object, Func{EntityTransaction, Task{T}}, CancellationToken)"/>
+    public Task TransactAsync(string? idempotencyKey, object request, Func<EntityTransaction, Task> body, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return TransactAsync(idempotencyKey, request, RunAsync, cancellation);
+
+        async Task<bool> RunAsync(EntityTransaction transaction)
+        {
+            await body(transaction).ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    private static EntityTypes TypesOf(Action<StateMachineRegistry> register)
+    {
+        ArgumentNullException.ThrowIfNull(register);
+        var registry = new StateMachineRegistry();
+        register(registry);
+        return EntityTypes.Of(registry);
+    }
+}

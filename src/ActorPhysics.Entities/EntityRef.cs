@@ -1,0 +1,53 @@
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>A handle for one entity, which need not exist yet. It is cheap and thread-safe.</summary>
+public sealed class EntityRef
+{
+    private readonly EntityClient _entities;
+    private readonly EntityType _type;
+    private readonly ByteString _key;
+    private readonly EntityTransaction? _transaction;
+
+    internal EntityRef(EntityClient entities, EntityType type, string id, EntityTransaction? transaction = null) =>
+        (_entities, _type, _key, Id, _transaction) = (entities, type, type.KeyOf(id), id, transaction);
+
+    public string Id { get; }
+
+    /// <summary>Runs the request's handler, and returns its reply once the outcome is committed. The call takes effect once, also through a failover.</summary>
+    /// <param name="idempotencyKey">For at least 24 hours, a repeat under this key gets this entity's first reply or refusal.</param>
+    /// <param name="cancellation">Ends the wait. What was sent may still take effect.</param>
+    /// <exception cref="RefusedException">The handler refused.</exception>
+    /// <exception cref="EntityException">The call failed, and changed nothing.</exception>
+    /// <exception cref="RequestException">No reply came. Check <see cref="RequestException.MayHaveTakenEffect"/>.</exception>
+    public Task<TReply> AskAsync<TReply>(IRequest<TReply> request, string? idempotencyKey = null, CancellationToken cancellation = default) =>
+        CallAsync<TReply>(request, idempotencyKey, cancellation);
+
+    /// <summary>As <see cref="AskAsync{TReply}"/>, for a handler without a reply.</summary>
+    public Task AskAsync(object request, string? idempotencyKey = null, CancellationToken cancellation = default) => CallAsync<object?>(request, idempotencyKey, cancellation);
+
+    public override string ToString() => _key.ToStringUtf8();
+
+    internal async Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
+    {
+        Handler handler = _type.HandlerOf(request);
+        Message message = handler.Encode(request);
+        ValueTask<CallReply> call;
+        if (_transaction is null)
+        {
+            RepeatableCode.RequireOutside();
+            call = _entities.Caller.CallAsync(_key, message, idempotencyKey is null ? new Origin() : Outcomes.OriginOf(idempotencyKey, message), _entities.Timeout, cancellation);
+        }
+        else
+        {
+            cancellation.ThrowIfCancellationRequested();
+            call = idempotencyKey is null ? _transaction.CallAsync(_type, _key, message) : throw new ArgumentException("Give the key to the whole transaction.", nameof(idempotencyKey));
+        }
+
+        return (TReply)(await call.ConfigureAwait(false)).Unwrap(handler.Reply)!;
+    }
+}

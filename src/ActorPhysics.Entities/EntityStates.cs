@@ -1,0 +1,129 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Linq.Expressions;
+using System.Runtime.CompilerServices;
+using System.Text;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>One page of entities.</summary>
+/// <param name="Items">The states by id, in the order of the ids' UTF-8 bytes.</param>
+/// <param name="Next">The token of the next page; null on the last. A page before the last may be short.</param>
+public sealed record EntityPage<TState>(IReadOnlyDictionary<string, TState> Items, string? Next);
+
+/// <summary>A committed state of an entity.</summary>
+/// <param name="State">Null if the entity was deleted.</param>
+/// <param name="Token">Resumes the same watch after this change.</param>
+public sealed record EntityChange<TState>(string Id, TState? State, string Token)
+    where TState : class;
+
+/// <summary>The stored states of one entity type. Reading them runs no handler, and every state is a copy. Thread-safe.</summary>
+public sealed class EntityStates<TState>
+    where TState : class
+{
+    private readonly EntityClient _entities;
+    private readonly EntityType _type;
+
+    internal EntityStates(EntityClient entities, EntityType type) => (_entities, _type) = (entities, type);
+
+    /// <summary>A linearizable read. Returns null if the entity does not exist.</summary>
+    public async Task<TState?> GetAsync(string id, CancellationToken cancellation = default)
+    {
+        Reply<ReadOnlyMemory<byte>> row = await _entities.Caller.AskShardAsync(new EntityRequest { Key = _type.KeyOf(id), Load = true }, _entities.Timeout, cancellation).ConfigureAwait(false);
+        return Decode(EntityRow.Parser.ParseFrom(row.Result.Span).State);
+    }
+
+    /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>
+    /// <param name="page">Null for the first page, then <see cref="EntityPage{TState}.Next"/>.</param>
+    /// <param name="limit">From 1 to 1,000.</param>
+    /// <param name="asOfOneMoment">Reads all shards and pages at the first page's moment, which shows each transaction whole or not at all. It is kept for ten seconds.</param>
+    public Task<EntityPage<TState>> ListAsync(string prefix = "", string? page = null, int limit = 100, bool asOfOneMoment = false, CancellationToken cancellation = default) =>
+        ReadAsync([new Scan { Prefix = PrefixOf(prefix) }], page, limit, asOfOneMoment, cancellation);
+
+    /// <summary>Finds the entities whose indexed member is, or contains, a value. It waits while a new index is built.</summary>
+    /// <param name="member">A member with <see cref="IndexedAttribute"/>, as in <c>seat => seat.Holder</c>.</param>
+    /// <inheritdoc cref="ListAsync"/>
+    public Task<EntityPage<TState>> FindAsync(
+        Expression<Func<TState, object?>> member, object value, string? page = null, int limit = 100, bool asOfOneMoment = false, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(member);
+        ArgumentNullException.ThrowIfNull(value);
+        Expression body = member.Body is UnaryExpression { NodeType: ExpressionType.Convert } boxed ? boxed.Operand : member.Body;
+        StateIndex index = Array.Find(_type.Indexes, each => body is MemberExpression { Expression: ParameterExpression } access && access.Member.Name == each.Name)
+            ?? throw new ArgumentException($"{body} is no member of {typeof(TState).Name} with [Indexed].", nameof(member));
+
+        // A state that is older than the member has its initial value. Those come first, so that one which is rewritten meanwhile is not missed.
+        byte[] wanted = index.Encode(value);
+        bool isInitial = IndexRows.ValuesIn(new LoadedState(_type, ByteString.Empty).AsLoaded.Span, Encoding.UTF8.GetBytes(index.StoredName)).Exists(each => each.AsSpan().SequenceEqual(wanted));
+        byte[][] values = isInitial ? [IndexRows.Absent, wanted] : [wanted];
+        return ReadAsync(Array.ConvertAll(values, each => new Scan { Prefix = PrefixOf(""), Index = index.StoredName, Value = ByteString.CopyFrom(each) }), page, limit, asOfOneMoment, cancellation);
+    }
+
+    /// <summary>Yields the entity's present state, if it exists, and then each committed change. It outlasts failovers and splits.</summary>
+    /// <param name="after">An <see cref="EntityChange{TState}.Token"/>, to go on from there.</param>
+    /// <exception cref="EntityException"><see cref="EntityFailure.Cliff"/>: changes may have been missed.</exception>
+    public IAsyncEnumerable<EntityChange<TState>> WatchAsync(string id, string? after = null, CancellationToken cancellation = default) =>
+        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after), cancellation);
+
+    /// <summary>As <see cref="WatchAsync"/>, for all entities whose ids begin with a prefix. The changes of each entity come in order.</summary>
+    /// <inheritdoc cref="WatchAsync"/>
+    public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
+        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after), cancellation);
+
+    private ByteString PrefixOf(string prefix) => prefix == "" ? ByteString.CopyFromUtf8($"{_type.Name}/") : _type.KeyOf(prefix);
+
+    private TState? Decode(ByteString state) => state.IsEmpty ? null : (TState)new LoadedState(_type, state).Value;
+
+    private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(EntityWatch watch, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach ((ByteString key, ByteString state, string token) in watch.ReadAsync(cancellation).ConfigureAwait(false))
+        {
+            yield return new EntityChange<TState>(_type.IdOf(key), Decode(state), token);
+        }
+    }
+
+    /// <summary>A page's token holds its moment, or zero, and the key before it.</summary>
+    private async Task<EntityPage<TState>> ReadAsync(Scan[] scans, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, EntityRequests.MaxPageRows);
+        byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)]
+            : Base64Url.IsValid(page) && Base64Url.DecodeFromChars(page) is { Length: > sizeof(ulong) } bytes && bytes.AsSpan(sizeof(ulong)).StartsWith(scans[0].Prefix.Span) ? bytes
+            : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this list.");
+        Array.ForEach(scans, each => (each.Limit, each.After) = (limit, ByteString.CopyFrom(token.AsSpan(sizeof(ulong)))));
+        var scan = new EntityScan(_entities.Caller, _entities.Timeout);
+        var moment = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
+        try
+        {
+            return await (asOfOneMoment && string.IsNullOrEmpty(page) ? ReadAtNewMomentAsync() : ReadAtAsync(moment == default ? ReadLevel.Strong : ReadLevel.At(moment))).ConfigureAwait(false);
+        }
+        catch (SnapshotLostException lost) when (moment != default)
+        {
+            throw new EntityException(EntityFailure.Cliff, "The moment of this list is no longer kept. Start again at the first page.", lost);
+        }
+
+        async Task<EntityPage<TState>> ReadAtNewMomentAsync()
+        {
+            // The space and the index must be older than the moment.
+            await scan.ReadShardsAsync(new Scan(scans[0]) { Limit = 1, PassesLocks = true }, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            var now = new LogTime((ulong)_entities.Caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+            return await _entities.Caller.Client.ReadSnapshotAsync(ReadAtAsync, now, _entities.Timeout, cancellation).ConfigureAwait(false);
+        }
+
+        async Task<EntityPage<TState>> ReadAtAsync(ReadLevel level)
+        {
+            (List<EntityRow> rows, ByteString? next) = await scan.ReadAsync(scans, level, cancellation).ConfigureAwait(false);
+            BinaryPrimitives.WriteUInt64BigEndian(token, level.Moment.UnixMilliseconds);
+            var items = new OrderedDictionary<string, TState>(rows.Select(row => KeyValuePair.Create(_type.IdOf(row.Key), Decode(row.State)!)), StringComparer.Ordinal);
+            return new EntityPage<TState>(items, next is null ? null : Base64Url.EncodeToString([.. token.AsSpan(0, sizeof(ulong)), .. next.Span]));
+        }
+    }
+}

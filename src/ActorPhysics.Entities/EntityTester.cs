@@ -1,0 +1,116 @@
+using System.Text.Json;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>
+/// Drives one entity in a unit test, in virtual time and without a cluster. Its state and messages go through JSON and are checked as on a node. What a
+/// handler throws reaches the test unchanged. For one caller at a time.
+/// </summary>
+public sealed class EntityTester<TEntity, TState>
+    where TEntity : Entity<TState>
+    where TState : class, new()
+{
+    private readonly EntityType _type = new EntityTypes { AddsOnDemand = true }.Require(typeof(TEntity));
+    private readonly SortedDictionary<string, TimerRow> _timers = new(StringComparer.Ordinal);
+    private readonly List<(Type? Entity, string Target, object Message)> _sent = [];
+    private readonly HandlerServices _services;
+    private readonly string _id;
+    private ByteString _stored = ByteString.Empty;
+
+    /// <param name="services">For the entity's constructor. A <see cref="TimeProvider"/> there reads the virtual time.</param>
+    /// <param name="start">Midnight UTC on 1 January 2030 by default.</param>
+    public EntityTester(string id = "test", IServiceProvider? services = null, DateTimeOffset? start = null) =>
+        (_id, _services, Now) = (Names.Require(id, "entity's id"), new HandlerServices(services, new VirtualClock(this)), start ?? new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    public DateTimeOffset Now { get; private set; }
+
+    /// <summary>A copy of the stored state; null if the entity does not exist.</summary>
+    public TState? State => _stored.IsEmpty ? null : (TState)new LoadedState(_type, _stored).Value;
+
+    /// <summary>The stored state. Set it to test that this build reads what another one stored.</summary>
+    public string? Json
+    {
+        get => _stored.IsEmpty ? null : _stored.ToStringUtf8();
+        set => _stored = ByteString.CopyFromUtf8(value ?? "");
+    }
+
+    /// <summary>When each pending timer is due. The expiry has an empty name.</summary>
+    public IReadOnlyDictionary<string, DateTimeOffset> Timers => _timers.ToDictionary(each => each.Key, each => DueOf(each.Value), StringComparer.Ordinal);
+
+    /// <summary>All messages to entities so far. They are not delivered.</summary>
+    public IReadOnlyList<(Type Entity, string Id, object Message)> Messages => [.. _sent.Where(each => each.Entity is not null).Select(each => (each.Entity!, each.Target, each.Message))];
+
+    /// <summary>All calls to other systems so far.</summary>
+    public IReadOnlyList<(string Destination, object Request)> Calls => [.. _sent.Where(each => each.Entity is null).Select(each => (each.Target, each.Message))];
+
+    public async Task<TReply> AskAsync<TReply>(IRequest<TReply> request)
+    {
+        Handler handler = _type.HandlerOf(request);
+        return (TReply)(await RunAsync(handler.Encode(request), fired: null).ConfigureAwait(false)).Unwrap(handler.Reply)!;
+    }
+
+    public Task AskAsync(object request) => RunAsync(_type.HandlerOf(request).Encode(request), fired: null);
+
+    /// <summary>Gives the entity the answer of another system.</summary>
+    public Task AnswerAsync<TRequest, TReply>(Answer<TRequest, TReply> answer)
+        where TRequest : IRequest<TReply>
+    {
+        var message = new Message { Name = _type.HandlerOf(answer).Name, Json = ValueCodec.Of(typeof(TRequest), JsonRole.Reply).Encode(answer.Request) };
+        message.Answer = answer.Failure is null ? new ServiceAnswer { Body = ByteString.CopyFrom(JsonSerializer.SerializeToUtf8Bytes(answer.Reply, Handler.ServiceJson)) }
+            : answer.IsInDoubt ? new ServiceAnswer { Failure = answer.Failure }
+            : new ServiceAnswer { Refusal = answer.Failure };
+        return RunAsync(message, fired: null);
+    }
+
+    /// <summary>Moves the time on, and fires the timers on the way. If a handler throws, the time stops there and the timer stays.</summary>
+    public async Task AdvanceAsync(TimeSpan time)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
+        DateTimeOffset end = Now + time;
+        while (_timers.Values.MinBy(each => each.Due) is { } next && DueOf(next) <= end)
+        {
+            Now = DueOf(next) > Now ? DueOf(next) : Now;
+            await RunAsync(next.Message, next).ConfigureAwait(false);
+        }
+
+        Now = end;
+    }
+
+    private static DateTimeOffset DueOf(TimerRow timer) => DateTimeOffset.FromUnixTimeMilliseconds((long)timer.Due);
+
+    private async Task<CallReply> RunAsync(Message message, TimerRow? fired)
+    {
+        List<(Type?, string, object)> sent = [];
+        Outcome outcome = await _type.RunAsync(_id, _stored, message, _services, sent).ConfigureAwait(false);
+        _stored = outcome.StateAfter(_stored);
+        _sent.AddRange(sent);
+        if (fired is not null)
+        {
+            outcome.Timers.Insert(0, new TimerRow(fired) { Due = fired.Due + fired.PeriodMs, Message = fired.PeriodMs > 0 ? fired.Message : null });
+        }
+
+        foreach (TimerRow timer in outcome.Timers)
+        {
+            _timers.Remove(timer.Name);
+            if (timer.Message is not null)
+            {
+                _timers.Add(timer.Name, timer);
+            }
+        }
+
+        if (outcome.Deleted)
+        {
+            _timers.Clear();
+        }
+
+        return outcome.Reply;
+    }
+
+    private sealed class VirtualClock(EntityTester<TEntity, TState> tester) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => tester.Now;
+    }
+}

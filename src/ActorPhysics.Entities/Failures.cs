@@ -1,0 +1,45 @@
+using ActorPhysics.Client;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>An expected "no", such as a lack of funds. A handler throws it, nothing changes, and the caller gets it with the same message.</summary>
+public sealed class RefusedException(string message) : RequestException(message)
+{
+    public override bool MayHaveTakenEffect => false;
+}
+
+/// <summary>Why a call failed. The numbers are stored.</summary>
+public enum EntityFailure
+{
+    /// <summary>The handler threw, or did not return in time.</summary>
+    HandlerFailed = 0,
+
+    /// <summary>The build that got the request does not know its entity type, its type or one of its members. It may work after a deployment.</summary>
+    UnknownRequest = 1,
+
+    /// <summary>An id, idempotency key or token is empty, too long or malformed, or the request cannot be written as JSON.</summary>
+    InvalidRequest = 2,
+
+    /// <summary>A state, message or reply is beyond its limit.</summary>
+    TooLarge = 3,
+
+    /// <summary>A state or reply would not come back from JSON as it is.</summary>
+    NotStorable = 4,
+
+    /// <summary>This build would lose or misread what another build has stored.</summary>
+    IncompatibleState = 5,
+
+    /// <summary>The idempotency key belongs to another request.</summary>
+    KeyReused = 6,
+
+    /// <summary>What follows a watch's or page's token is no longer kept. Start again without the token.</summary>
+    Cliff = 7,
+}
+
+/// <summary>A call to an entity failed, and changed nothing.</summary>
+public sealed class EntityException(EntityFailure failure, string message, Exception? innerException = null) : RequestException(message, innerException)
+{
+    public EntityFailure Failure { get; } = failure;
+
+    public override bool MayHaveTakenEffect => false;
+}

@@ -1,0 +1,254 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Core;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>
+/// The calls that wait for one entity on this node. It reads the local replica's state, runs a batch of handlers, and has the shard commit or confirm their
+/// outcomes. Invariant: no handler's reply leaves before that, so the local state may be stale and another node may have an activation too. Used on the loop.
+/// </summary>
+internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimerTarget
+{
+    public static readonly TimeSpan HandlerTimeout = TimeSpan.FromSeconds(30);
+
+    private const int MaxWaitingCalls = 256;
+    private const int MaxRowBytes = 4 * 1024 * 1024;
+    private const uint LongestHoldMs = 5000;
+
+    // The batch or load under way is about the first ones.
+    private readonly List<PendingCall> _calls = [];
+    private bool _isBusy;
+    private Batch? _running;
+    private ulong _heldFor;
+
+    // Ends the running batch, or the hold.
+    private TimerHandle _timeout;
+
+    public ByteString Key => key;
+
+    public bool TryAdd(PendingCall call)
+    {
+        foreach (PendingCall waiting in _calls)
+        {
+            if (waiting.TryJoin(call))
+            {
+                return true;
+            }
+        }
+
+        if (_calls.Count >= MaxWaitingCalls)
+        {
+            return false;
+        }
+
+        _calls.Add(call);
+        if (!_isBusy)
+        {
+            Continue();
+        }
+
+        return true;
+    }
+
+    public void Release(ulong transaction)
+    {
+        if (_heldFor != 0 && _heldFor == transaction)
+        {
+            runtime.Loop.CancelTimer(_timeout);
+            Continue();
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        _running?.Running.IsStuck = true;
+        Continue();
+    }
+
+    public void OnBatchEnded(Batch batch)
+    {
+        if (batch != _running)
+        {
+            return;
+        }
+
+        _running = null;
+        runtime.Loop.CancelTimer(_timeout);
+        (bool mustStore, bool clientSends) = (false, false);
+        for (int i = 0; i < batch.Results.Count; i++)
+        {
+            Outcome outcome = batch.Commit.Outcomes[i];
+            outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
+            mustStore |= outcome.Reply is not null;
+            clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
+        }
+
+        // A full outbox refuses every command, and so the very deliveries that would empty it.
+        if (clientSends && runtime.ReplicaOf(_calls[0].Group)?.Outbox is { Pending.Count: > OutboxState.MostPending / 2 } or { PendingBytes: > OutboxState.MostPendingBytes / 2 })
+        {
+            OnAnswered(batch, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many messages and calls of the shard wait in its outbox"));
+            return;
+        }
+
+        batch.Commit.Version = runtime.NewVersion();
+        EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
+        runtime.AskShard(_calls[0].Group, request, answer => OnAnswered(batch, answer));
+    }
+
+    private void OnAnswered(Batch batch, PeerAnswer answer)
+    {
+        int count = batch.Results.Count;
+        if (count > 1 && answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest or ResponseOutcome.Overloaded)
+        {
+            _calls.GetRange(0, count).ForEach(call => call.RunsAlone = true);
+        }
+        else if (!answer.IsDone)
+        {
+            // The callers follow the leader or the key, and their receipts tell what became of a commit in doubt.
+            EndFirst(count, answer);
+        }
+        else if (answer.Result.Span is [(byte)Verdict.TimerGone])
+        {
+            runtime.Respond(_calls[0], new CallReply(), isRecorded: true);
+            _calls.RemoveAt(0);
+        }
+        else if (answer.Result.Span is [(byte)Verdict.Done])
+        {
+            for (int i = 0; i < count; i++)
+            {
+                runtime.LogFailure(_calls[i], batch.Results[i].Fault);
+                runtime.Respond(_calls[i], batch.Results[i].Reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
+            }
+
+            _calls.RemoveRange(0, count);
+        }
+
+        Continue();
+    }
+
+    private void Continue()
+    {
+        (_isBusy, _running, _heldFor) = (true, null, 0);
+        while (_calls.Count > 0)
+        {
+            if (_calls[0].Deadline <= runtime.Loop.Now)
+            {
+                EndFirst(1, PeerAnswer.Failed(ResponseOutcome.TimedOut, "the entity was busy with other calls"));
+            }
+            else if (runtime.ReplicaOf(_calls[0].Group) is not { } replica)
+            {
+                EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, "this replica no longer leads"));
+            }
+            else if (_calls[0].Call.Load is not null)
+            {
+                runtime.AskShard(_calls[0].Group, new EntityRequest { Key = key, Load = true }, OnLoaded);
+                return;
+            }
+            else if (TryStartBatch(replica))
+            {
+                return;
+            }
+        }
+
+        runtime.Passivate(this);
+    }
+
+    private void OnLoaded(PeerAnswer answer)
+    {
+        Hold hold = _calls[0].Call.Load;
+        EndFirst(1, answer);
+        if (answer.IsDone && hold.DurationMs > 0)
+        {
+            _heldFor = hold.Transaction;
+            _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + TimeSpan.FromMilliseconds(Math.Min(hold.DurationMs, LongestHoldMs)), this, tag: 0);
+        }
+        else
+        {
+            Continue();
+        }
+    }
+
+    /// <summary>Starts a batch, or else ends at least one call.</summary>
+    private bool TryStartBatch(ReplicaActor replica)
+    {
+        List<PendingCall> batch = [];
+        EntityRow row;
+        try
+        {
+            EntityTables tables = replica.Machine<EntityMachine>().Tables;
+            row = tables.RowOf(key.Span);
+            bool isCrowded = row.CalculateSize() > MaxRowBytes;
+            while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Group == replica.Group && next.Call.Message is not null && MayFollow(batch, next))
+            {
+                if (TryAnswerAtOnce(next, tables, row, isCrowded))
+                {
+                    _calls.RemoveAt(batch.Count);
+                }
+                else
+                {
+                    batch.Add(next);
+                }
+            }
+        }
+        catch (InvariantViolationException storeFailed)
+        {
+            replica.Break(storeFailed);
+            EndFirst(_calls.Count, PeerAnswer.Failed(ResponseOutcome.Unavailable, storeFailed.Message));
+            return false;
+        }
+
+        if (batch.Count > 0)
+        {
+            _running = new Batch(runtime, this, runtime.Types.Find(key.Span), row, batch);
+            _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + HandlerTimeout, this, tag: 0);
+            runtime.RunHandlers(_running.Start);
+        }
+
+        return batch.Count > 0;
+    }
+
+    /// <summary>The machine checks all calls of a batch before it applies the first, so none may depend on the timers or receipts of another.</summary>
+    private bool MayFollow(List<PendingCall> batch, PendingCall next) => batch.Count == 0
+        || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Deadline > runtime.Loop.Now
+            && (next.Origin.Receipt.IsEmpty || !batch.Exists(each => each.Origin.Receipt == next.Origin.Receipt)));
+
+    /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>
+    private bool TryAnswerAtOnce(PendingCall call, EntityTables tables, EntityRow row, bool isCrowded)
+    {
+        if (Receipts.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
+        {
+            runtime.Respond(call, isOtherRequest ? Outcomes.KeyReused : first, isRecorded: true);
+        }
+        else if (call.Call.NotBefore > 0 && runtime.WallTime is var now && now < call.Call.NotBefore)
+        {
+            runtime.Respond(call, new CallReply { Kind = ReplyKind.TooEarly, Time = now }, isRecorded: false);
+        }
+        else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)
+        {
+            runtime.Respond(call, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many large replies of the entity are on their way"));
+        }
+        else
+        {
+            return false;
+        }
+
+        return true;
+    }
+
+    private void EndFirst(int count, PeerAnswer answer)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            runtime.Respond(_calls[i], answer);
+        }
+
+        _calls.RemoveRange(0, count);
+    }
+}

@@ -1,0 +1,120 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Carries the outbox of entity shards: timers and messages to entities, and calls to other systems, whose answers it brings back. Used on the loop.</summary>
+internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPolicy policy) : IEffectCarrier
+{
+    private const int LongestReason = 2000;
+
+    private readonly LoopQueue<(Action<DeliveryResult> Ended, DeliveryResult Result)> _ended = new(node.Loop, static each => each.Ended(each.Result));
+    private readonly Dictionary<(GroupId, string), ServiceCalls> _services = [];
+
+    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
+    {
+        EntityCall call = EntityCall.Parser.ParseFrom(delivery.Effect.Payload.Span);
+        if (delivery.Effect.Destination == OutboundEffect.EntityDestination)
+        {
+            _ = EndAsync(call, DeliverAsync(call, delivery.Effect), ended);
+            return;
+        }
+
+        EffectDelivery request = delivery with { Effect = delivery.Effect with { Payload = call.Message.Json.Memory }, WantsAnswer = call.AnswerToken != 0 };
+        CallService(request, result =>
+        {
+            bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || (result.Outcome == DeliveryOutcome.Failed && delivery.Attempt >= policy.MostAttempts);
+            _ = EndAsync(call, request.WantsAnswer && isFinal ? AnswerAsync(call, result) : Task.FromResult(result), ended);
+        });
+    }
+
+    /// <summary>The outbox lets many deliveries hang, so <c>effects.max-in-flight</c> is kept here.</summary>
+    private void CallService(EffectDelivery request, Action<DeliveryResult> ended)
+    {
+        (GroupId, string) key = (request.Token.Group, request.Effect.Destination);
+        ServiceCalls calls = _services.GetValueOrDefault(key) ?? (_services[key] = new ServiceCalls());
+        if (calls.InFlight >= policy.MostInFlight)
+        {
+            calls.Waiting.Enqueue((request, ended));
+            return;
+        }
+
+        calls.InFlight++;
+        node.Writes.Carry(request, result =>
+        {
+            calls.InFlight--;
+            ended(result);
+            while (calls.InFlight < policy.MostInFlight && calls.Waiting.TryDequeue(out (EffectDelivery Request, Action<DeliveryResult> Ended) next))
+            {
+                if (node.Replicas.ActorOf(key.Item1) is { Role: Protocol.Line.LineRole.Leader } leader && leader.Epoch == next.Request.Token.Epoch)
+                {
+                    CallService(next.Request, next.Ended);
+                }
+                else
+                {
+                    next.Ended(DeliveryResult.Fenced("this replica no longer leads"));
+                }
+            }
+        });
+    }
+
+    private async Task<DeliveryResult> DeliverAsync(EntityCall call, OutboundEffect effect)
+    {
+        call.Origin ??= new Origin { Receipt = ByteString.CopyFromUtf8($"m{effect.Id}"), SentAt = effect.EmittedAt.UnixMilliseconds };
+        CallReply reply = CallReply.Parser.ParseFrom((await caller.SendAsync(call, node.Options.Effects.Timeout, CancellationToken.None).ConfigureAwait(false)).Result.Span);
+        return reply.Kind switch
+        {
+            ReplyKind.Done => DeliveryResult.Delivered,
+            ReplyKind.Refused => DeliveryResult.Refused(reply.Reason),
+            ReplyKind.TooOld => DeliveryResult.Refused("It is older than the entity's receipts, and may have been handled. Requeue it to deliver it anyway."),
+            ReplyKind.TooEarly => DeliveryResult.Failed("It is not due by the leader's clock.") with { RetryAfter = TimeSpan.FromMilliseconds(call.NotBefore - reply.Time) },
+            _ => DeliveryResult.Failed(reply.Reason),
+        };
+    }
+
+    /// <summary>The call is done once its answer is committed. Until then it is repeated, under the same idempotency key.</summary>
+    private async Task<DeliveryResult> AnswerAsync(EntityCall call, DeliveryResult result)
+    {
+        if (result.Answer.Length > EntityRequests.MaxValueBytes)
+        {
+            return DeliveryResult.Refused($"It was carried out, but the answer has {result.Answer.Length} bytes, and the limit is {EntityRequests.MaxValueBytes}.");
+        }
+
+        string reason = result.Reason[..Math.Min(result.Reason.Length, LongestReason)];
+        call.Message.Answer = result.Outcome switch
+        {
+            DeliveryOutcome.Delivered => new ServiceAnswer { Body = ByteString.CopyFrom(result.Answer.Span) },
+            DeliveryOutcome.Refused => new ServiceAnswer { Refusal = reason },
+            _ => new ServiceAnswer { Failure = reason },
+        };
+        await caller.AskShardAsync(new EntityRequest { Key = call.Key, Answer = call }, node.Options.Effects.Timeout, CancellationToken.None).ConfigureAwait(false);
+        return DeliveryResult.Delivered;
+    }
+
+    private async Task EndAsync(EntityCall call, Task<DeliveryResult> attempt, Action<DeliveryResult> ended)
+    {
+        DeliveryResult result;
+        try
+        {
+            result = await attempt.ConfigureAwait(false);
+        }
+        catch (Exception fault)
+        {
+            result = DeliveryResult.Failed(fault.Message);
+        }
+
+        _ended.Add((ended, result.Outcome == DeliveryOutcome.Delivered ? result : result with { Reason = $"{call.Key.ToStringUtf8()} {call.Message.Name}: {result.Reason}" }));
+    }
+
+    private sealed class ServiceCalls
+    {
+        public int InFlight { get; set; }
+        public Queue<(EffectDelivery Request, Action<DeliveryResult> Ended)> Waiting { get; } = new();
+    }
+}

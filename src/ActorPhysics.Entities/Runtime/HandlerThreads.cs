@@ -1,0 +1,124 @@
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>
+/// The threads that run handlers. The .NET pool adds only a thread or two a second when its threads block, and Akka's heartbeats would wait with the other
+/// entities. Here one thread works until a monitor sees work wait behind a busy one.
+/// </summary>
+internal sealed class HandlerThreads
+{
+    private const int MaxThreads = 2048;
+    private const int TickMs = 2;
+    private const int QuietTicksUntilPause = 50;
+    private const int IdleMsUntilExit = 20_000;
+
+    private readonly Queue<(Action Work, long Tick)> _queue = new();
+    private readonly ManualResetEventSlim _isMonitoring = new();
+    private long _tick;
+    private long _lastQueuedAt;
+
+    // Threads that run or have been woken, and those that wait for a permit.
+    private int _awake;
+    private int _idle;
+    private int _permits;
+
+    // Of the awake threads, those whose work began in this tick or the last one, and those that have been at theirs for longer.
+    private (int Current, int Last, int Blocked) _busy;
+
+    private HandlerThreads() => new Thread(RunMonitor) { IsBackground = true, Name = "entity monitor" }.UnsafeStart();
+
+    public static HandlerThreads Shared { get; } = new();
+
+    public void Run(Action work)
+    {
+        lock (_queue)
+        {
+            _queue.Enqueue((work, _lastQueuedAt = _tick));
+            if (!_isMonitoring.IsSet)
+            {
+                _isMonitoring.Set();
+            }
+
+            WakeUpTo(_busy.Blocked + 1);
+        }
+    }
+
+    private void WakeUpTo(int threads)
+    {
+        for (; _awake < Math.Min(threads, MaxThreads); _awake++)
+        {
+            if (_idle > _permits)
+            {
+                _permits++;
+                Monitor.Pulse(_queue);
+            }
+            else
+            {
+                new Thread(RunWorker) { IsBackground = true, Name = "entity handlers" }.UnsafeStart();
+            }
+        }
+    }
+
+    private void RunMonitor()
+    {
+        using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
+        while (!never.Wait(TickMs))
+        {
+            lock (_queue)
+            {
+                (_tick, _busy) = (_tick + 1, (0, _busy.Current, _busy.Last + _busy.Blocked));
+                if (_queue.TryPeek(out (Action Work, long Tick) oldest) && oldest.Tick < _tick - 1)
+                {
+                    // Doubling passes a thousand blocked handlers in twenty ticks.
+                    WakeUpTo(Math.Min(_awake + _queue.Count, Environment.ProcessorCount + (2 * _busy.Blocked)));
+                }
+                else if (_queue.Count == 0 && _tick > _lastQueuedAt + QuietTicksUntilPause)
+                {
+                    _isMonitoring.Reset();
+                }
+            }
+
+            _isMonitoring.Wait();
+        }
+    }
+
+    private void RunWorker()
+    {
+        for (long? began = null; Take(ref began) is { } work;)
+        {
+            work();
+        }
+    }
+
+    /// <param name="began">The tick at which this thread took its last work.</param>
+    private Action? Take(ref long? began)
+    {
+        lock (_queue)
+        {
+            if (_tick - began is { } ticks)
+            {
+                (ticks == 0 ? ref _busy.Current : ref ticks == 1 ? ref _busy.Last : ref _busy.Blocked)--;
+            }
+
+            while (_queue.Count == 0)
+            {
+                (_awake, _idle) = (_awake - 1, _idle + 1);
+                for (bool isPulsed = true; isPulsed && _permits == 0;)
+                {
+                    isPulsed = Monitor.Wait(_queue, IdleMsUntilExit);
+                }
+
+                _idle--;
+                if (_permits == 0)
+                {
+                    return null;
+                }
+
+                _permits--;
+            }
+
+            began = _tick;
+            _busy.Current++;
+            return _queue.Dequeue().Work;
+        }
+    }
+}

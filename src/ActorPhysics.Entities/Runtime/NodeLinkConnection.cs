@@ -1,0 +1,78 @@
+using System.Text;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Lets a client inside a node use that node's links, so that it needs no certificate, grant or socket of its own.</summary>
+internal sealed class NodeLinkConnection : MessageConnection
+{
+    private readonly NodeCore _node;
+    private readonly LoopQueue<Request> _requests;
+
+    private NodeLinkConnection(ClientCore core, NodeLink link, NodeCore node)
+        : base(core, link) => (_node, _requests) = (node, new LoopQueue<Request>(node.Loop, Send));
+
+    /// <summary>The node ends every request, also when its link breaks.</summary>
+    public override bool IsLossy => false;
+
+    /// <param name="node">Returns null while the node does not run.</param>
+    public static ClientOptions OptionsFor(NodeOptions options, TimeProvider time, Func<NodeCore?> node) => new()
+    {
+        Nodes = [.. options.Cluster.Nodes.Select(each => new NodeAddress(each.Address.Host, each.Address.Port))],
+        ConfigGroup = options.Config.Group,
+        Clock = time,
+        MaxPendingRequests = 256 * 1024,
+        MaxPendingBytes = 512L * 1024 * 1024,
+        Dialer = (core, link) => node() is { } running
+            ? Task.FromResult(link.Attach(new NodeLinkConnection(core, link, running)))
+            : Task.FromException<NodeConnection>(new DialException("The node has not started.")),
+    };
+
+    /// <summary>A quarter of a link's room stays free for the node's own requests.</summary>
+    protected override bool HasRoomFor(int payloadBytes) => InFlight.Count <= _node.Options.Limits.MaxPendingRequestsPerConnection / 4 * 3;
+
+    protected override void Write(PendingRequest request, in ClientRequest envelope) =>
+        _requests.Add(new Request(envelope.RequestId, envelope.Group, envelope.Kind, request.EncodeOperation(), TimeSpan.FromMilliseconds(envelope.PatienceMs)));
+
+    private void Send(Request request)
+    {
+        if (Node == default)
+        {
+            Node = _node.Directory.Nodes.FirstOrDefault(each => NodeAddress.TryParse(each.Address, out NodeAddress? address) && address == Link.Address).Node;
+        }
+
+        if (Node == default)
+        {
+            OnAnswer(request.Id, PeerAnswer.Failed(ResponseOutcome.Unavailable, "no node is known at this address"));
+        }
+        else
+        {
+            _node.Requests.Ask(Node, request.Group, request.Kind, request.Operation, request.Timeout, answer => OnAnswer(request.Id, answer), isCounted: false);
+        }
+    }
+
+    private void OnAnswer(RequestId request, PeerAnswer answer) => Receive(
+        new ClientResponse
+        {
+            RequestId = request,
+            Outcome = answer.Outcome,
+            Result = answer.Result.Span,
+            Detail = Encoding.UTF8.GetBytes(answer.Detail),
+            Coordinate = answer.Coordinate,
+            Frontier = answer.Frontier,
+            LeaderNode = answer.Leader.Node,
+            LeaderEpoch = answer.Leader.Epoch,
+            LeaderAddress = Encoding.UTF8.GetBytes(answer.LeaderAddress),
+            RetryAfterMs = (uint)answer.RetryAfter.TotalMilliseconds,
+        },
+        answer.Proof);
+
+    private readonly record struct Request(RequestId Id, GroupId Group, RequestKind Kind, byte[] Operation, TimeSpan Timeout);
+}

@@ -1,0 +1,45 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>A call that an activation has yet to answer.</summary>
+internal sealed class PendingCall(EntityCall call, GroupId group, RequestToken token, MonotonicTime deadline)
+{
+    public EntityCall Call => call;
+    public Origin Origin { get; } = call.Origin ?? new Origin();
+    public GroupId Group => group;
+    public RequestToken Token => token;
+    public MonotonicTime Deadline { get; private set; } = deadline;
+
+    /// <summary>The copies that arrived meanwhile; null if there are none.</summary>
+    public List<RequestToken>? Copies { get; private set; }
+
+    /// <summary>Set after its batch was refused as a whole, which may be another call's fault.</summary>
+    public bool RunsAlone { get; set; }
+
+    /// <summary>Its handler did not return in time, and is not run again.</summary>
+    public bool IsStuck { get; set; }
+
+    /// <summary>Whether it is a timer or a message, which the outbox retries after a failure.</summary>
+    public bool IsDelivery => Origin.Caller == 0;
+
+    public bool TryJoin(PendingCall other)
+    {
+        if (call.Message is null || other.Origin.Sequence != Origin.Sequence || other.Group != group || !other.Origin.Equals(Origin))
+        {
+            return false;
+        }
+
+        (Copies ??= []).Add(other.Token);
+        (Deadline, call.MustRecord) = (MonotonicTime.Max(Deadline, other.Deadline), true);
+        return true;
+    }
+
+    /// <summary>Whether the machine must store the outcome. Otherwise a linearizable read confirms the state that it rests on.</summary>
+    public bool MustStore(Outcome outcome) => IsDelivery
+        ? outcome.Reply.Kind == ReplyKind.Done
+        : call.MustRecord || Types.Outcomes.HasEffect(outcome) || (!Origin.Receipt.IsEmpty && outcome.Reply.Kind != ReplyKind.Failed);
+}

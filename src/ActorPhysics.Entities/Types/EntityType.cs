@@ -1,0 +1,140 @@
+using System.Reflection;
+using System.Text;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>A registered entity class. It turns a state and a message into an outcome, for activations, transactions and unit tests alike. Thread-safe.</summary>
+internal sealed class EntityType
+{
+    /// <summary>Of all that one call stores and sends.</summary>
+    public const int MaxOutcomeBytes = 768 * 1024;
+
+    private readonly Dictionary<string, Handler> _byName = new(StringComparer.Ordinal);
+    private readonly Dictionary<Type, Handler> _byMessage = [];
+    private readonly ObjectFactory _create;
+    private readonly bool _needsServices;
+
+    /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
+    public EntityType(EntityTypes types, Type entity, string name)
+    {
+        (Types, Class, Name) = (types, entity, name);
+        if (entity.IsAbstract || entity.GetConstructors() is [])
+        {
+            throw new NotSupportedException("It must be a concrete class with a public constructor.");
+        }
+
+        State = TypeShape.Lineage(entity).First(each => each.BaseType == typeof(Entity)).GenericTypeArguments[0];
+        StateCodec = ValueCodec.Of(State, JsonRole.State);
+        Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(State, StateCodec);
+        _create = ActivatorUtilities.CreateFactory(entity, []);
+        _needsServices = entity.GetConstructors().Any(each => each.GetParameters().Length > 0);
+        const BindingFlags All = BindingFlags.Instance | BindingFlags.Static | BindingFlags.FlattenHierarchy | BindingFlags.Public | BindingFlags.NonPublic;
+        foreach (Handler handler in entity.GetMethods(All).Where(method => method.Name is "Handle" or "HandleAsync").Select(method => new Handler(method)))
+        {
+            _byMessage[handler.Message] = _byName.TryAdd(handler.Name, handler) ? handler : throw new NotSupportedException($"It handles two messages named {handler.Name}.");
+        }
+
+        if (_byName.Count == 0)
+        {
+            throw new NotSupportedException("It has no method named Handle or HandleAsync.");
+        }
+    }
+
+    public EntityTypes Types { get; }
+    public Type Class { get; }
+    public string Name { get; }
+    public Type State { get; }
+    public ValueCodec StateCodec { get; }
+    public StateIndex[] Indexes { get; }
+
+    public ByteString KeyOf(string id) => ByteString.CopyFromUtf8($"{Name}/{Names.Require(id, "entity's id")}");
+
+    public string IdOf(ByteString key) => Encoding.UTF8.GetString(key.Span[(Name.Length + 1)..]);
+
+    public Handler HandlerOf(object message)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        return _byMessage.GetValueOrDefault(message.GetType()) ?? throw NoHandler(message.GetType().ToString());
+    }
+
+    public Handler HandlerNamed(string name) => _byName.GetValueOrDefault(name) ?? throw NoHandler(name);
+
+    public Commit NewCommit(ulong expectedVersion)
+    {
+        var commit = new Commit { ExpectedVersion = expectedVersion };
+        foreach (StateIndex index in Indexes)
+        {
+            commit.Indexes.Add(index.StoredName);
+        }
+
+        return commit;
+    }
+
+    /// <summary>Says which service the constructor lacks, so that the start fails rather than the first call. Null if it lacks none.</summary>
+    public string? MissingService(IServiceProviderIsService registered)
+    {
+        return Class.GetConstructors() is [var only] && Array.Find(only.GetParameters(), IsMissing) is { } missing
+            ? $"entity {Class.Name} needs the service {missing.ParameterType.Name}, which is not registered"
+            : null;
+
+        bool IsMissing(ParameterInfo each) => !each.HasDefaultValue && !each.IsDefined(typeof(FromKeyedServicesAttribute)) && each.ParameterType != typeof(TimeProvider)
+            && !registered.IsService(each.ParameterType);
+    }
+
+    /// <summary>Runs the handler on a copy of the state, and throws what it throws.</summary>
+    /// <param name="stored">Empty for an entity that does not exist.</param>
+    /// <param name="sent">See <see cref="HandlerContext.Sent"/>.</param>
+    public async ValueTask<Outcome> RunAsync(string id, ByteString stored, Message message, HandlerServices services, List<(Type?, string, object)>? sent = null)
+    {
+        if (message.Name.Length == 0)
+        {
+            return new Outcome { Deleted = true, Reply = new CallReply() };
+        }
+
+        Handler handler = HandlerNamed(message.Name);
+        object request = handler.Decode(message);
+        var state = new LoadedState(this, stored);
+        var context = new HandlerContext(this, id, services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
+        Outcome outcome = context.Outcome;
+        outcome.Reply = new CallReply { Json = await InvokeAsync(handler, request, context, services).ConfigureAwait(false) };
+        if (context.IsDeleted)
+        {
+            outcome.Deleted = true;
+            outcome.Timers.Clear();
+        }
+        else if ((state.Save(context.State) ?? (stored.IsEmpty && outcome.Timers.Any(timer => timer.Message is not null) ? state.AsLoaded : null)) is { } changed)
+        {
+            outcome.State = changed;
+        }
+
+        return outcome.CalculateSize() is var bytes and > MaxOutcomeBytes
+            ? throw new EntityException(EntityFailure.TooLarge, $"The state, reply, timers and messages of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
+            : outcome;
+    }
+
+    private async ValueTask<ByteString> InvokeAsync(Handler handler, object request, HandlerContext context, HandlerServices services)
+    {
+        RepeatableCode.Enter(RepeatableCode.Handler);
+        AsyncServiceScope? scope = _needsServices ? services.GetService<IServiceScopeFactory>()?.CreateAsyncScope() : null;
+        Entity? entity = null;
+        try
+        {
+            entity = (Entity)_create(scope is { } scoped ? services with { Application = scoped.ServiceProvider } : services, arguments: null);
+            entity.Context = context;
+            return await handler.InvokeAsync(entity, request).ConfigureAwait(false);
+        }
+        finally
+        {
+            context.HasEnded = true;
+            (entity as IDisposable)?.Dispose();
+            await (scope?.DisposeAsync() ?? default).ConfigureAwait(false);
+        }
+    }
+
+    private EntityException NoHandler(string message) =>
+        new(EntityFailure.UnknownRequest, $"Entity '{Name}' has no handler for {message} in this build. It handles: {string.Join(", ", _byName.Keys.Order(StringComparer.Ordinal))}.");
+}

@@ -1,0 +1,104 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>One <c>Handle</c> method, with the codecs of its message and its reply.</summary>
+internal sealed class Handler
+{
+    private readonly MethodInvoker _invoker;
+    private readonly Func<object?, ValueTask<object?>> _await;
+    private readonly ValueCodec _request;
+
+    // Null unless the message is an Answer.
+    private readonly Type? _serviceReply;
+
+    /// <exception cref="NotSupportedException">The method cannot be a handler.</exception>
+    public Handler(MethodInfo method)
+    {
+        if (method.GetParameters() is not [{ ParameterType: { IsAbstract: false, IsByRef: false, ContainsGenericParameters: false } message }])
+        {
+            throw new NotSupportedException($"{method} must have one parameter, of a concrete type.");
+        }
+
+        (Message, _invoker) = (message, MethodInvoker.Create(method));
+        bool isAnswer = message.IsGenericType && message.GetGenericTypeDefinition() == typeof(Answer<,>);
+        (Type request, _serviceReply) = isAnswer ? (message.GenericTypeArguments[0], message.GenericTypeArguments[1]) : (message, null);
+        Name = isAnswer ? AnswerName(request) : TypeShape.NameOf(message);
+        (Type? reply, _await) = Unwrap(method.ReturnType);
+        _request = ValueCodec.Of(request, JsonRole.Request);
+        Reply = reply is null ? null : ValueCodec.Of(reply, JsonRole.Reply);
+        string? problem = method.ReturnType == typeof(void) && method.IsDefined(typeof(AsyncStateMachineAttribute)) ? "It is async void. Return a Task."
+            : ReplyTypeOf(message) == reply ? _request.Problem ?? Reply?.Problem
+            : ReplyTypeOf(message) is { } declared ? $"It must return {TypeShape.NameOf(declared)}, as its request declares."
+            : $"It returns a reply, so {Name} must implement IRequest<{TypeShape.NameOf(reply!)}>.";
+        if (problem is not null)
+        {
+            throw new NotSupportedException($"{method.Name}({Name}): {problem}");
+        }
+    }
+
+    /// <summary>For the answers of other systems, which follow none of our rules.</summary>
+    public static JsonSerializerOptions ServiceJson { get; } = new(JsonSerializerOptions.Web) { IncludeFields = true, Converters = { new JsonStringEnumConverter() } };
+
+    /// <summary>Travels with each message, and is stored with timers.</summary>
+    public string Name { get; }
+
+    public Type Message { get; }
+
+    /// <summary>Null if it returns nothing.</summary>
+    public ValueCodec? Reply { get; }
+
+    public static string AnswerName(Type request) => $"Answer<{TypeShape.NameOf(request)}>";
+
+    /// <summary>Null unless the type is an <see cref="IRequest{TReply}"/>.</summary>
+    public static Type? ReplyTypeOf(Type request) =>
+        Array.Find(request.GetInterfaces(), each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(IRequest<>))?.GenericTypeArguments[0];
+
+    public Message Encode(object message) => _serviceReply is null
+        ? new Message { Name = Name, Json = _request.Encode(message) }
+        : throw new EntityException(EntityFailure.InvalidRequest, $"Only the outbox sends {Name}.");
+
+    public object Decode(Message message)
+    {
+        object request = _request.Decode(message.Json.Span)!;
+        if (_serviceReply is null)
+        {
+            return request;
+        }
+
+        ServiceAnswer answer = message.Answer;
+        object? reply = answer.Body.IsEmpty ? null : JsonSerializer.Deserialize(answer.Body.Span, _serviceReply, ServiceJson);
+        return Message.GetConstructors()[0].Invoke([request, reply, answer.HasBody ? null : answer.Refusal + answer.Failure, answer.HasFailure]);
+    }
+
+    public async ValueTask<ByteString> InvokeAsync(Entity entity, object message)
+    {
+        object? reply = await _await(_invoker.Invoke(entity, message)).ConfigureAwait(false);
+        return Reply?.Encode(reply) ?? ByteString.Empty;
+    }
+
+    private static (Type? Reply, Func<object?, ValueTask<object?>> Await) Unwrap(Type returned)
+    {
+        if (returned.IsGenericType && returned.GetGenericTypeDefinition() is var task && (task == typeof(Task<>) || task == typeof(ValueTask<>)))
+        {
+            MethodInfo generic = typeof(Handler).GetMethod(nameof(AwaitReplyAsync), BindingFlags.NonPublic | BindingFlags.Static)!;
+            return (returned.GenericTypeArguments[0], generic.MakeGenericMethod(returned.GenericTypeArguments).CreateDelegate<Func<object?, ValueTask<object?>>>());
+        }
+
+        return returned == typeof(Task) || returned == typeof(ValueTask) ? (null, AwaitAsync) : (returned == typeof(void) ? null : returned, ValueTask.FromResult);
+    }
+
+    private static async ValueTask<object?> AwaitReplyAsync<T>(object? pending) => await (pending is Task<T> task ? new(task) : (ValueTask<T>)pending!).ConfigureAwait(false);
+
+    private static async ValueTask<object?> AwaitAsync(object? pending)
+    {
+        await (pending is Task task ? new(task) : (ValueTask)pending!).ConfigureAwait(false);
+        return null;
+    }
+}

@@ -1,0 +1,63 @@
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>What one run of a handler sees and asks for.</summary>
+internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset now, bool exists, object state)
+{
+    /// <summary>The timer of <c>ExpireAfter</c>. No other timer has an empty name.</summary>
+    public const string Expiry = "";
+
+    private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMilliseconds(10);
+
+    public string Id => id;
+    public DateTimeOffset Now => now;
+    public bool Exists => exists;
+    public object State { get; set; } = state;
+    public bool IsDeleted { get; set; }
+    public bool HasEnded { get; set; }
+    public Outcome Outcome { get; } = new();
+
+    /// <summary>Gets each message or call with its target, in a unit test.</summary>
+    public List<(Type? Entity, string Target, object Message)>? Sent { get; init; }
+
+    /// <param name="message">Null deletes the entity.</param>
+    public void SetTimer(string name, TimeSpan delay, object? message, TimeSpan? period)
+    {
+        ArgumentOutOfRangeException.ThrowIfEqual(delay, Timeout.InfiniteTimeSpan);
+        ArgumentOutOfRangeException.ThrowIfLessThan(period ?? ShortestPeriod, ShortestPeriod, nameof(period));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(period ?? default, DateTimeOffset.MaxValue - now, nameof(period));
+        Outcome.Timers.Add(new TimerRow
+        {
+            Name = name,
+            Message = message is null ? new Message() : type.HandlerOf(message).Encode(message),
+            Due = RoundedUp(now + delay - DateTimeOffset.UnixEpoch),
+            PeriodMs = RoundedUp(period ?? default),
+        });
+    }
+
+    public void CancelTimer(string name) => Outcome.Timers.Add(new TimerRow { Name = name });
+
+    public void Send(Type entity, string to, object message)
+    {
+        EntityType target = type.Types.Require(entity);
+        Outcome.Sends.Add(new Send { Entity = target.KeyOf(to), Message = target.HandlerOf(message).Encode(message) });
+        Sent?.Add((entity, to, message));
+    }
+
+    public void Call(string destination, object request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        ArgumentOutOfRangeException.ThrowIfEqual(Names.Require(destination, "destination"), OutboundEffect.EntityDestination, nameof(destination));
+        bool wantsAnswer = Handler.ReplyTypeOf(request.GetType()) is not null;
+        string name = wantsAnswer ? type.HandlerNamed(Handler.AnswerName(request.GetType())).Name : request.GetType().Name;
+
+        // Another system gets every member, also those that have their default.
+        var message = new Message { Name = name, Json = ValueCodec.Of(request.GetType(), JsonRole.Reply).Encode(request) };
+        Outcome.Sends.Add(new Send { Destination = destination, Message = message, WantsAnswer = wantsAnswer });
+        Sent?.Add((null, destination, request));
+    }
+
+    private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
+}

@@ -1,0 +1,14 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>What an entity's constructor can ask for: the application's services, and the clock that its timers go by.</summary>
+internal sealed record HandlerServices(IServiceProvider? Application, TimeProvider Time) : IKeyedServiceProvider
+{
+    public object? GetService(Type serviceType) => serviceType == typeof(TimeProvider) ? Time : Application?.GetService(serviceType);
+
+    public object? GetKeyedService(Type serviceType, object? serviceKey) => (Application as IKeyedServiceProvider)?.GetKeyedService(serviceType, serviceKey);
+
+    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+        GetKeyedService(serviceType, serviceKey) ?? throw new InvalidOperationException($"No service {serviceType.Name} is registered under the key '{serviceKey}'.");
+}

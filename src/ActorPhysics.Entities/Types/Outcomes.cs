@@ -1,0 +1,69 @@
+using System.Security.Cryptography;
+using System.Text;
+using ActorPhysics.Client;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>Translates between stored outcomes and what handlers and callers see.</summary>
+internal static class Outcomes
+{
+    private const int LongestReason = 2000;
+    private const int FingerprintBytes = 16;
+
+    public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
+
+    public static bool HasEffect(this Outcome outcome) => outcome.ChangeCase != Outcome.ChangeOneofCase.None || outcome.Timers.Count + outcome.Sends.Count > 0;
+
+    public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
+
+    public static CallReply ReplyOf(Exception fault)
+    {
+        string reason = fault is RefusedException or EntityException ? fault.Message : $"{fault.GetType().Name}: {fault.Message}";
+        return new CallReply
+        {
+            Kind = fault is RefusedException ? ReplyKind.Refused : ReplyKind.Failed,
+            Failure = (uint)((fault as EntityException)?.Failure ?? EntityFailure.HandlerFailed),
+            Reason = reason[..Math.Min(reason.Length, LongestReason)],
+        };
+    }
+
+    /// <summary>Returns the reply's value, or throws what the handler threw.</summary>
+    /// <param name="codec">Null if there is no value.</param>
+    public static object? Unwrap(this CallReply reply, ValueCodec? codec)
+    {
+        if (reply.Kind != ReplyKind.Done)
+        {
+            throw reply.Kind == ReplyKind.Refused ? new RefusedException(reply.Reason) : new EntityException((EntityFailure)reply.Failure, reply.Reason);
+        }
+
+        try
+        {
+            return codec?.Decode(reply.Json.Span);
+        }
+        catch (EntityException unreadable)
+        {
+            throw new UnreadableReplyException(unreadable);
+        }
+    }
+
+    public static Origin OriginOf(string idempotencyKey, Message request)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(Encoding.UTF8.GetBytes(request.Name + "\n"));
+
+        // A note of default values begins with a CR. It is left out, so that a repeat from a build with a new optional member is the same request.
+        foreach (Range part in request.Json.Span.Split((byte)'\r'))
+        {
+            hash.AppendData(request.Json.Span[part].TrimStart(" \t\n"u8));
+        }
+
+        return new Origin { Receipt = ByteString.CopyFromUtf8("k" + Names.Require(idempotencyKey, "idempotency key")), Fingerprint = ByteString.CopyFrom(hash.GetHashAndReset(), 0, FingerprintBytes) };
+    }
+
+    private sealed class UnreadableReplyException(Exception cause) : RequestException($"The call took effect. {cause.Message}", cause)
+    {
+        public override bool MayHaveTakenEffect => true;
+    }
+}

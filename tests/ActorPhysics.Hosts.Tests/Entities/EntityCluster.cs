@@ -1,0 +1,44 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Hosts.Tests.Entities;
+
+/// <summary>One cluster of each host with <see cref="Wallet"/>, shared by the tests of a class. Each test has ids of its own.</summary>
+public sealed class EntityCluster : IAsyncLifetime
+{
+    private readonly Dictionary<Host, HostCluster> _started = [];
+
+    internal static HostCluster New(Host host, Action<int, StateMachineRegistry>? register = null, int nodes = 3) =>
+        new(host, nodes, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
+        {
+            Machines = register ?? ((_, machines) => machines.AddEntity<Wallet>("wallet")),
+            Effects = (_, effects) => effects.AddService<Charge, Receipt>("card", (charge, _, _) => charge.Card switch
+            {
+                "stolen" => throw new RefusedException("declined"),
+                "silent" => throw new IOException("no route"),
+                _ => Task.FromResult(new Receipt("ok")),
+            }),
+        };
+
+    /// <summary>Follows an entity until its state is as wanted.</summary>
+    internal static async Task<WalletState?> UntilAsync(EntityClient entities, string id, Func<WalletState?, bool> isWanted)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        return (await entities.States<WalletState>().WatchAsync(id, cancellation: deadline.Token).FirstAsync(change => isWanted(change.State), deadline.Token)).State;
+    }
+
+    internal static async Task<string> FailsAsync(EntityFailure expected, Func<Task> call)
+    {
+        EntityException failure = await Assert.ThrowsAsync<EntityException>(call);
+        Assert.True(expected == failure.Failure, $"{failure.Failure}: {failure.Message}");
+        return failure.Message;
+    }
+
+    internal async Task<HostCluster> OfAsync(Host host) => _started.GetValueOrDefault(host) ?? (_started[host] = await New(host).StartAsync());
+
+    internal async Task<EntityClient> EntitiesAsync(Host host) => (await OfAsync(host)).EntitiesOf(1);
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Task.WhenAll(_started.Values.Select(cluster => cluster.DisposeAsync().AsTask()));
+}
