@@ -54,7 +54,7 @@ public sealed class EntityFaultTests
     public async Task A_later_build_indexes_what_an_earlier_one_stored_and_survives_a_rollback()
     {
         bool isNew = false;
-        await using HostCluster cluster = await New(Host.Standalone, (_, machines) => _ = isNew ? machines.AddEntity<NewWallet>("wallet") : machines.AddEntity<Wallet>("wallet"), nodes: 1).StartAsync();
+        await using HostCluster cluster = await New(Host.Standalone, (node, machines) => _ = isNew ? machines.AddEntity<NewWallet>("wallet") : machines.AddEntity<Wallet>("wallet"), nodes: 1).StartAsync();
         async Task<EntityClient> DeployAsync()
         {
             await cluster.KillAsync(1);
