@@ -81,7 +81,7 @@ internal sealed class BankCluster : IBankHost
     public async Task<ImmutableArray<IBank>> OpenBranchesAsync(int count)
     {
         ActorPhysicsClient[] clients = await Task.WhenAll(Enumerable.Range(1, count).Select(number => ConnectAsync($"branch-{number}")));
-        return [.. clients.Select(client => _isOneGroup ? (IBank)new OneGroupBranch(client, OneGroup) : new Branch(client, Space))];
+        return [.. clients.Select(client => _isOneGroup ? (IBank)new OneGroupBranch(client.Machine(new Bank(), OneGroup, BankJson.Default)) : new Branch(client, Space))];
     }
 
     public async Task WaitForPayoutsAsync()

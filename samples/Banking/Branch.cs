@@ -1,7 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Transactions;
 
 namespace ActorPhysics.Samples.Banking;
@@ -12,8 +11,7 @@ internal sealed class Branch(ActorPhysicsClient client, string space) : IBank, I
     /// <summary>For how long a branch asks what became of a transfer whose answer was lost: the groups know it for a minute.</summary>
     private static readonly TimeSpan LostAnswerPatience = TimeSpan.FromSeconds(45);
 
-    private readonly MachineSpaceClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts =
-        new(client, space, command => Bank.KeyOf(command)!.Value, query => Bank.KeyOf(query)!.Value, BankJson.Default);
+    private readonly MachineSpaceClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts = client.MachineSpace(new Bank(), space, BankJson.Default);
 
     public Task<Reply<BankResult>> ApplyAsync(BankCommand command, TimeSpan patience) => _accounts.ApplyAsync(command, patience).AsTask();
 
@@ -66,11 +64,9 @@ internal sealed class Branch(ActorPhysicsClient client, string space) : IBank, I
 }
 
 /// <summary>The same for a bank whose accounts are all in one group.</summary>
-internal sealed class OneGroupBranch(ActorPhysicsClient client, GroupId group) : IBank
+internal sealed class OneGroupBranch(MachineClient<BankCommand, BankResult, AuditQuery, AuditPage> accounts) : IBank
 {
-    private readonly MachineClient<BankCommand, BankResult, AuditQuery, AuditPage> _accounts = new(client, group, BankJson.Default);
+    public Task<Reply<BankResult>> ApplyAsync(BankCommand command, TimeSpan patience) => accounts.ApplyAsync(command, patience).AsTask();
 
-    public Task<Reply<BankResult>> ApplyAsync(BankCommand command, TimeSpan patience) => _accounts.ApplyAsync(command, patience).AsTask();
-
-    public Task<Reply<AuditPage>> QueryAsync(AuditQuery query) => _accounts.QueryAsync(query).AsTask();
+    public Task<Reply<AuditPage>> QueryAsync(AuditQuery query) => accounts.QueryAsync(query).AsTask();
 }

@@ -12,6 +12,7 @@ using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Spaces;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
+using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
@@ -180,7 +181,23 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     public Props EntityProps<TEntity>(string? id)
         where TEntity : Entity => Props.Create(() => new Machines.EntityActor<TEntity>(Entities, id)).WithDeploy(Deploy.Local);
 
-    /// <summary>Returns a typed reference to a space.</summary>
+    /// <summary>Returns the typed client of a configured group: <c>physics.Machine(new Bank(), "bank")</c>. Its calls wait out overload and start-up.</summary>
+    /// <inheritdoc cref="ActorPhysicsClient.Machine"/>
+    /// <exception cref="PhysicsConfigurationException">The settings have no such group.</exception>
+    public MachineClient<TCommand, TResult, TQuery, TAnswer> Machine<TCommand, TResult, TQuery, TAnswer>(
+        IMachineContract<TCommand, TResult, TQuery, TAnswer> machine, string group, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null)
+    {
+        GroupId id = SettingOf(group).Id;
+        return new(new MachineChannel(Client, id, space: null, isPatient: true), id, keys: null, codecs);
+    }
+
+    /// <summary>Returns the typed client of a space: <c>physics.MachineSpace(new Stock(), "stock")</c>. Its calls on one key wait out overload and start-up.</summary>
+    /// <inheritdoc cref="ActorPhysicsClient.MachineSpace"/>
+    public MachineSpaceClient<TCommand, TResult, TQuery, TAnswer> MachineSpace<TCommand, TResult, TQuery, TAnswer>(
+        IMachineContract<TCommand, TResult, TQuery, TAnswer> machine, string space, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
+        new(Client, MachineKeys<TCommand, TQuery>.Of(machine, space), codecs, isPatient: true);
+
+    /// <summary>Returns a typed reference to the actor of a space. Prefer <see cref="MachineSpace"/>.</summary>
     /// <param name="keyOfCommand">The key of a command; it must agree with what the machine itself finds.</param>
     /// <param name="keyOfQuery">The key of a query, likewise.</param>
     /// <param name="codecs">Those that the machine was registered with; JSON unless said otherwise.</param>
@@ -188,7 +205,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         string space, Func<TCommand, SpaceKey> keyOfCommand, Func<TQuery, SpaceKey> keyOfQuery, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
         new(await SpaceAsync(space).ConfigureAwait(false), space, keyOfCommand, keyOfQuery, codecs);
 
-    /// <summary>Returns a typed reference to a configured group.</summary>
+    /// <summary>Returns a typed reference to the actor of a configured group. Prefer <see cref="Machine"/>.</summary>
     /// <param name="codecs">Those that the machine was registered with; JSON unless said otherwise.</param>
     public async Task<MachineRef<TCommand, TResult, TQuery, TAnswer>> MachineAsync<TCommand, TResult, TQuery, TAnswer>(
         string group, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>

@@ -11,6 +11,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
@@ -58,6 +59,20 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     /// connections, and leaves them open when it is disposed.
     /// </summary>
     public ActorPhysicsClient WithSession(CausalSession session) => new(_core, session ?? throw new ArgumentNullException(nameof(session)));
+
+    /// <summary>Returns the typed client of a group: <c>client.Machine(new Bank(), group)</c>.</summary>
+    /// <param name="machine">A new instance, which only supplies the types.</param>
+    /// <param name="codecs">Those that the machine was registered with; the default is JSON.</param>
+    public MachineClient<TCommand, TResult, TQuery, TAnswer> Machine<TCommand, TResult, TQuery, TAnswer>(
+        IMachineContract<TCommand, TResult, TQuery, TAnswer> machine, GroupId group, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
+        new(this, group, codecs);
+
+    /// <summary>Returns the typed client of a space: <c>client.MachineSpace(new Stock(), "stock")</c>.</summary>
+    /// <param name="machine">A new instance, which only supplies the types and the keys.</param>
+    /// <param name="codecs">Those that the machine was registered with; the default is JSON.</param>
+    public MachineSpaceClient<TCommand, TResult, TQuery, TAnswer> MachineSpace<TCommand, TResult, TQuery, TAnswer>(
+        IMachineContract<TCommand, TResult, TQuery, TAnswer> machine, string space, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
+        new(this, MachineKeys<TCommand, TQuery>.Of(machine, space), codecs, isPatient: false);
 
     /// <summary>Connects to as many of the given nodes as answer; one is enough.</summary>
     /// <exception cref="ClusterUnreachableException">None answered.</exception>

@@ -59,7 +59,7 @@ internal sealed class AkkaBank : IBankHost
     {
         if (_isOneGroup)
         {
-            return [.. Enumerable.Repeat<IBank>(new AkkaOneGroupBranch(await _physics.MachineAsync<BankCommand, BankResult, AuditQuery, AuditPage>("one-group", BankJson.Default)), count)];
+            return [.. Enumerable.Repeat<IBank>(new OneGroupBranch(_physics.Machine(new Bank(), "one-group", BankJson.Default)), count)];
         }
 
         IActorRef region = await _physics.ShardRegionAsync(Space, StartPatience);

@@ -5,8 +5,6 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Wire.Requests;
 using AccountsRef = ActorPhysics.Akka.Spaces.MachineSpaceRef<
     ActorPhysics.Samples.Banking.BankCommand, ActorPhysics.Samples.Banking.BankResult, ActorPhysics.Samples.Banking.AuditQuery, ActorPhysics.Samples.Banking.AuditPage>;
-using BankRef = ActorPhysics.Akka.Groups.MachineRef<
-    ActorPhysics.Samples.Banking.BankCommand, ActorPhysics.Samples.Banking.BankResult, ActorPhysics.Samples.Banking.AuditQuery, ActorPhysics.Samples.Banking.AuditPage>;
 
 namespace ActorPhysics.Samples.Banking;
 
@@ -18,14 +16,6 @@ internal sealed class AkkaBranch(AccountsRef accounts, TransactionClient transac
     public Task<Reply<AuditPage>> QueryAsync(AuditQuery query) => ActorReplies.ReadAsync(accounts.QueryAsync(query));
 
     public Task<Ending> TransferAsync(Transfer transfer, TimeSpan patience) => Branch.TransferAsync(transactions, accounts.Do, transfer, patience);
-}
-
-/// <summary>The same for a bank whose accounts are all in one group.</summary>
-internal sealed class AkkaOneGroupBranch(BankRef bank) : IBank
-{
-    public Task<Reply<BankResult>> ApplyAsync(BankCommand command, TimeSpan patience) => ActorReplies.ReadAsync(bank.ApplyAsync(command, patience));
-
-    public Task<Reply<AuditPage>> QueryAsync(AuditQuery query) => ActorReplies.ReadAsync(bank.QueryAsync(query));
 }
 
 /// <summary>What actors answer, as the client library would say it.</summary>

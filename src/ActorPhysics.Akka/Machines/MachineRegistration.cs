@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Akka.Messages;
-using ActorPhysics.Core.Space;
+using ActorPhysics.Akka.Groups;
+using ActorPhysics.Client;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -51,24 +51,14 @@ internal abstract class MachineRegistration
 
         public override async Task RegisterActorAsync(ActorSystem system, IActorRegistry registry, IServiceProvider services)
         {
-            if (isSpace)
+            PhysicsNode physics = system.GetActorPhysics();
+            IActorRef target = await (isSpace ? physics.SpaceAsync(name) : physics.GroupAsync(name)).ConfigureAwait(false);
+            var machine = new MachineRef<TCommand, TResult, TQuery, TAnswer>(target, Json)
             {
-                var keys = (IPartitioned<TCommand, TQuery>)ActivatorUtilities.CreateInstance<TMachine>(services);
-                var space = await system.GetActorPhysics().MachineSpaceAsync<TCommand, TResult, TQuery, TAnswer>(
-                    name, command => Required(keys.KeyOfCommand(command)), query => Required(keys.KeyOfQuery(query)), Json).ConfigureAwait(false);
-                Register(space.Actor, command => space.ApplyAsync(command), query => space.QueryAsync(query));
-            }
-            else
-            {
-                var group = await system.GetActorPhysics().MachineAsync<TCommand, TResult, TQuery, TAnswer>(name, Json).ConfigureAwait(false);
-                Register(group.Actor, command => group.ApplyAsync(command), query => group.QueryAsync(query));
-            }
-
-            void Register(IActorRef target, Func<TCommand, Task<(TResult, OperationReply)>> apply, Func<TQuery, Task<(TAnswer, OperationReply)>> query) =>
-                registry.Register<TMachine>(system.ActorOf(
-                    Props.Create<MachineActor<TCommand, TResult, TQuery, TAnswer>>(target, apply, query).WithDeploy(Deploy.Local), $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
+                Keys = isSpace ? MachineKeys<TCommand, TQuery>.Of(ActivatorUtilities.CreateInstance<TMachine>(services), name) : null,
+            };
+            registry.Register<TMachine>(system.ActorOf(
+                Props.Create<MachineActor<TCommand, TResult, TQuery, TAnswer>>(machine).WithDeploy(Deploy.Local), $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
         }
-
-        private SpaceKey Required(SpaceKey? key) => key ?? throw new InvalidOperationException($"The message has no key, so space '{name}' cannot route it.");
     }
 }

@@ -9,20 +9,22 @@ using Akka.Actor;
 
 namespace ActorPhysics.Akka.Spaces;
 
-/// <summary>A typed reference to a space. The parameter <c>patience</c> is a call's timeout, 10 seconds by default.</summary>
-public sealed class MachineSpaceRef<TCommand, TResult, TQuery, TAnswer>(
-    IActorRef actor, string space, Func<TCommand, SpaceKey> keyOfCommand, Func<TQuery, SpaceKey> keyOfQuery, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null)
+/// <summary>The typed client of a space, through its actor or shard region. The parameter <c>patience</c> is a call's timeout, 10 seconds by default.</summary>
+public sealed class MachineSpaceRef<TCommand, TResult, TQuery, TAnswer>
 {
-    private readonly StateMachineCodecs<TCommand, TResult, TQuery, TAnswer> _codecs = codecs ?? StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
+    private readonly MachineRef<TCommand, TResult, TQuery, TAnswer> _machine;
 
-    public IActorRef Actor { get; } = actor;
+    public MachineSpaceRef(
+        IActorRef actor, string space, Func<TCommand, SpaceKey> keyOfCommand, Func<TQuery, SpaceKey> keyOfQuery, StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>? codecs = null) =>
+        _machine = new(actor, codecs) { Keys = new(space, keyOfCommand, keyOfQuery) };
 
-    private CausalSession? Session { get; init; }
+    private MachineSpaceRef(MachineRef<TCommand, TResult, TQuery, TAnswer> machine) => _machine = machine;
+
+    public IActorRef Actor => _machine.Actor;
 
     /// <summary>Applies a command exactly once, in the group that owns its key. Returns its result, and the reply with its certificate.</summary>
     /// <exception cref="OperationException">There is no result; the exception says whether the command may have taken effect.</exception>
-    public Task<(TResult Result, OperationReply Reply)> ApplyAsync(TCommand command, TimeSpan? patience = null) =>
-        AskAsync(keyOfCommand(command), new StrongWrite(MachineCalls.Encode(_codecs.Command, command), patience ?? MachineCalls.Patience) { Token = Session?.Token }, _codecs.Result);
+    public Task<(TResult Result, OperationReply Reply)> ApplyAsync(TCommand command, TimeSpan? patience = null) => _machine.ApplyAsync(command, patience);
 
     /// <summary>Answers a query from the group that owns its key.</summary>
     /// <exception cref="OperationException">There is no answer.</exception>
@@ -31,27 +33,17 @@ public sealed class MachineSpaceRef<TCommand, TResult, TQuery, TAnswer>(
 
     /// <summary>Answers a query at a level with parameters, such as <see cref="ReadLevel.Within(TimeSpan)"/>.</summary>
     /// <exception cref="OperationException">There is no answer.</exception>
-    public Task<(TAnswer Result, OperationReply Reply)> QueryAtAsync(TQuery query, ReadLevel level, TimeSpan? patience = null) =>
-        AskAsync(keyOfQuery(query), MachineCalls.Read(MachineCalls.Encode(_codecs.Query, query), level, patience, Session), _codecs.Answer);
+    public Task<(TAnswer Result, OperationReply Reply)> QueryAtAsync(TQuery query, ReadLevel level, TimeSpan? patience = null) => _machine.QueryAtAsync(query, level, patience);
 
     /// <inheritdoc cref="ActorPhysicsClient.WriteWeakAsync"/>
-    public Task<(WeakWriteStatus Result, OperationReply Reply)> ApplyWeakAsync(TCommand command, TimeSpan? patience = null)
-    {
-        var write = new WeakWrite(MachineCalls.Encode(_codecs.Command, command), patience ?? MachineCalls.Patience) { Token = Session?.Token };
-        return MachineCalls.AskStatusAsync(Actor, write, new SpaceOperation(space, keyOfCommand(command), write));
-    }
+    public Task<(WeakWriteStatus Result, OperationReply Reply)> ApplyWeakAsync(TCommand command, TimeSpan? patience = null) => _machine.ApplyWeakAsync(command, patience);
 
     /// <inheritdoc cref="ActorPhysicsClient.FateAsync"/>
-    public Task<(WeakWriteStatus Result, OperationReply Reply)> FateAsync(WeakWriteTicket ticket, TimeSpan? patience = null) =>
-        MachineCalls.AskStatusAsync(Actor, new AskFate(ticket, patience ?? MachineCalls.Patience));
+    public Task<(WeakWriteStatus Result, OperationReply Reply)> FateAsync(WeakWriteTicket ticket, TimeSpan? patience = null) => _machine.FateAsync(ticket, patience);
 
     /// <summary>Returns a reference whose commands and queries advance a causal session.</summary>
-    public MachineSpaceRef<TCommand, TResult, TQuery, TAnswer> WithSession(CausalSession session) =>
-        new(Actor, space, keyOfCommand, keyOfQuery, _codecs) { Session = session ?? throw new ArgumentNullException(nameof(session)) };
+    public MachineSpaceRef<TCommand, TResult, TQuery, TAnswer> WithSession(CausalSession session) => new(_machine.WithSession(session));
 
     /// <summary>A command as a step of a transaction.</summary>
-    public TransactionStep Do(TCommand command) => TransactionStep.Do(space, keyOfCommand(command).Bytes.ToArray(), MachineCalls.Encode(_codecs.Command, command));
-
-    private Task<(T Result, OperationReply Reply)> AskAsync<T>(SpaceKey key, GroupOperation operation, ICommandCodec<T> codec) =>
-        MachineCalls.AskAsync(Actor, operation, codec, new SpaceOperation(space, key, operation), Session);
+    public TransactionStep Do(TCommand command) => _machine.Do(command);
 }

@@ -35,6 +35,9 @@ public sealed record TransactionOutcome(TransactionFate Fate, TransactionHandle 
     /// <summary>The commands' encoded results, in order. Empty if it did not commit or the results have expired.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Results { get; init; } = [];
 
+    /// <summary>The step of each result; null if it did not commit or the outcome was looked up later.</summary>
+    internal TransactionStep[]? Commands { get; init; }
+
     /// <summary>The proof of each part's vote. Empty if it did not commit or the outcome was looked up later.</summary>
     public ImmutableArray<PartProof> Proofs { get; init; } = [];
 

@@ -139,6 +139,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
         {
             Time = time,
             Results = isCommitted ? parts.Collect(run.Results) : [],
+            Commands = isCommitted ? [.. steps.Where(step => step.Command is not null)] : null,
             Proofs = isCommitted ? [.. run.Proofs] : [],
             Reason = isCommitted || !isKnown ? AbortReason.None : settlement.Reason,
             Detail = isCommitted || !isKnown ? "" : settlement.Detail,
