@@ -50,8 +50,9 @@ public sealed class MachineClientTests
         var accounts = physics.MachineSpace(new Bank(), "accounts");
         using var cancellation = new CancellationTokenSource();
         Task cancelled = accounts.ApplyAsync(new OpenAccount("a", 1), Patience, cancellation.Token).AsTask();
-        Task<Reply<BankResult>> waiting = accounts.ApplyAsync(new OpenAccount("a", 2), Patience).AsTask();
-        await Assert.ThrowsAsync<RequestRefusedException>(() => physics.Client.MachineSpace(new Bank(), "accounts").ApplyAsync(new OpenAccount("a", 3), Patience).AsTask());
+        Task<Reply<BankResult>> waiting = accounts.ApplyAsync(new OpenAccount("a", 2), Patience, CancellationToken.None).AsTask();
+        await Assert.ThrowsAsync<RequestRefusedException>(() =>
+            physics.Client.MachineSpace(new Bank(), "accounts").ApplyAsync(new OpenAccount("a", 3), Patience, cancellation.Token).AsTask());
 
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);

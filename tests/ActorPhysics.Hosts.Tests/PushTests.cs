@@ -94,11 +94,10 @@ public sealed class PushTests
         // No timer of this client ever fires.
         await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [cluster.AddressOf(1)], Clock = new ManualClock() });
         var streams = new StreamClient(client, "events");
-        using var deadline = new CancellationTokenSource(Patience);
-        StreamConsumer consumer = await streams.OpenConsumerAsync("cart", "billing", cancellation: deadline.Token);
+        StreamConsumer consumer = await streams.OpenConsumerAsync("cart", "billing").WaitAsync(Patience);
         IAsyncEnumerable<StreamEvent>[] sources = [consumer.FollowAsync(), streams.FollowAsync("cart"), streams.FollowFeedAsync().Select(each => each.Event)];
-        IAsyncEnumerator<StreamEvent>[] readers = Array.ConvertAll(sources, source => source.GetAsyncEnumerator(deadline.Token));
-        Task NextAsync() => Task.WhenAll(readers.Select(reader => reader.MoveNextAsync().AsTask()));
+        IAsyncEnumerator<StreamEvent>[] readers = Array.ConvertAll(sources, source => source.GetAsyncEnumerator());
+        Task NextAsync() => Task.WhenAll(readers.Select(reader => reader.MoveNextAsync().AsTask())).WaitAsync(Patience);
 
         await NextAsync();
         for (int sequence = 2; sequence <= 4; sequence++)
@@ -107,7 +106,7 @@ public sealed class PushTests
             Assert.All(readers, reader => Assert.Equal(sequence, reader.Current.Sequence));
         }
 
-        await Task.WhenAll(Assert.ThrowsAsync<StreamFencedException>(() => readers[0].MoveNextAsync().AsTask()), writer.OpenConsumerAsync("cart", "billing"));
+        await Task.WhenAll(Assert.ThrowsAsync<StreamFencedException>(() => readers[0].MoveNextAsync().AsTask().WaitAsync(Patience)), writer.OpenConsumerAsync("cart", "billing"));
     }
 
     private static async Task<StreamClient> CreateAsync(HostCluster cluster, int replicas)
