@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
@@ -28,7 +29,7 @@ internal interface ILocalReplicas
 /// member. If that node finds the member lost, it hosts an empty replica, and the leader changes the membership. Every step can be repeated, so
 /// either node may crash at any point. Used on the loop.
 /// </summary>
-internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, ILocalReplicas replicas, IHostingOrders hosting) : ITimerTarget
+internal sealed class ReplicaReplacer(NodeId self, IEventLoop loop, INodeRequests requests, ILocalReplicas replicas, IHostingOrders hosting) : ITimerTarget
 {
     private const int MaxRequestsPerNode = 64;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -65,9 +66,8 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
         }
     }
 
-    /// <summary>Skips the next id, which an operator may just have given to another node, and differs from member to member.</summary>
-    internal static ReplicaId ProposeId(GroupConfiguration configuration, Member lost) =>
-        new(configuration.HighestReplica.Value + 2 + (ulong)configuration.Members.IndexOf(lost));
+    /// <summary>Skips the next id, which an operator may just have given to another node.</summary>
+    private static ReplicaId ProposeId(GroupConfiguration configuration, Member lost) => ReplicaIds.Next(lost.Node, new ReplicaId(configuration.HighestReplica.Value + 1));
 
     /// <summary>Members that are leaving anyway are left out.</summary>
     private static IEnumerable<Member> SilentMembers(ReplicaActor leader)
@@ -136,9 +136,9 @@ internal sealed class ReplicaReplacer(IEventLoop loop, INodeRequests requests, I
 
     /// <summary>The replica that should run here instead of the silent one; null when that one is not lost.</summary>
     /// <param name="highest">The highest id that this node has any record of.</param>
-    private static ReplicaId? Choose(in ReplaceReplicaOperation replace, ReplicaActor? present, ReplicaId highest)
+    private ReplicaId? Choose(in ReplaceReplicaOperation replace, ReplicaActor? present, ReplicaId highest)
     {
-        var fresh = new ReplicaId(Math.Max(replace.Order.Replica.Value, highest.Value + 1));
+        ReplicaId fresh = replace.Order.Replica.CompareTo(highest) > 0 ? replace.Order.Replica : ReplicaIds.Next(self, highest);
         return present switch
         {
             // Its data is intact, and an operator must look at why it stopped.

@@ -15,6 +15,7 @@ using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
+using ActorPhysics.Protocol.Line.State;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
@@ -217,7 +218,11 @@ public sealed class ReplicaEngine
     public void OnMessage(MessageArrived arrived, NodeId from)
     {
         ArgumentNullException.ThrowIfNull(arrived);
-        _interpreter.NoteNode(arrived.Message.Envelope.From, from);
+        if (!Gateway.IsFromWaitingReplica(arrived.Message, Stepper.Configurations.Newest))
+        {
+            _interpreter.NoteNode(arrived.Message.Envelope.From, from);
+        }
+
         Admission.Hear(arrived.Message.Envelope.From, arrived.Message.Envelope.Stamp.Host);
         Admission.RefreshReport();
         Step(arrived);

@@ -67,7 +67,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Inbox = new PeerInbox(Replicas, Metrics);
         _links = new LinkNotifier(Loop, Replicas);
         _recovery = new ForcedRecovery(this);
-        _replacer = new ReplicaReplacer(Loop, Requests, Replicas, Replicas);
+        _replacer = new ReplicaReplacer(Id, Loop, Requests, Replicas, Replicas);
         _warden = new TransactionWarden(
             Loop,
             Requests,

@@ -2,6 +2,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Protocol.Placement;
 
 namespace ActorPhysics.Protocol.ControlPlane;
@@ -10,9 +11,6 @@ namespace ActorPhysics.Protocol.ControlPlane;
 internal sealed class MovePursuit(ControlDesk desk)
 {
     private const int MostTransferTries = 5;
-
-    // How many ids a change has for its newcomer, before those of the next one begin.
-    private const ulong IdsOfChange = 16;
 
     // Since when this office pursues a move, and above which id the next new replica must be because a node refused the lower ones.
     private readonly SortedDictionary<ChangeId, Pursuit> _pursuits = [];
@@ -90,14 +88,14 @@ internal sealed class MovePursuit(ControlDesk desk)
         ReplicaId replica = default;
         if (MoveTarget.Newcomer(move.Move, now.Members) is { } newcomer)
         {
-            replica = LeftOn(newcomer.Node, now, pursuit) ?? NameFor(group, move, now, pursuit);
+            replica = LeftOn(newcomer.Node, now, pursuit) ?? ReplicaIds.Next(newcomer.Node, new ReplicaId(Math.Max(now.HighestReplica.Value, pursuit.Floor.Value)));
             var host = new HostOrder(group.Charter, replica, now.Incarnation);
             if (!desk.Order(newcomer.Node, host))
             {
                 if (desk.Orders.Look(newcomer.Node, host).Last is { End: OrderEnd.Refused })
                 {
                     // The node had a higher one before, of a change that came to nothing; ids are never used twice.
-                    pursuit.Floor = new ReplicaId(replica.Value + 1);
+                    pursuit.Floor = replica;
                 }
 
                 return;
@@ -115,19 +113,9 @@ internal sealed class MovePursuit(ControlDesk desk)
     /// </summary>
     private ReplicaId? LeftOn(NodeId node, GroupConfiguration now, Pursuit pursuit) =>
         desk.Sight.Nodes.TryGetValue(node, out NodeSight? sight) && sight.Hosted.TryGetValue(now.Group, out HostedReplica left)
-        && left.Incarnation == now.Incarnation && left.Replica.CompareTo(now.HighestReplica) > 0 && left.Replica.CompareTo(pursuit.Floor) >= 0
+        && left.Incarnation == now.Incarnation && left.Replica.CompareTo(now.HighestReplica) > 0 && left.Replica.CompareTo(pursuit.Floor) > 0
             ? left.Replica
             : null;
-
-    /// <summary>
-    /// No two nodes are ever given replicas of one name: a change that is given up may leave one on its node, which knows of nothing and would speak for its
-    /// namesake. Changes are numbered once and for all, so their newcomers are named after them; every office comes to the same names.
-    /// </summary>
-    private static ReplicaId NameFor(GroupRecord group, GroupMove move, GroupConfiguration now, Pursuit pursuit)
-    {
-        ulong ofChange = group.Charter.Founding.HighestReplica.Value + ((move.Id.Value - 1) * IdsOfChange) + 1;
-        return new ReplicaId(Math.Max(Math.Max(ofChange, now.HighestReplica.Value + 1), pursuit.Floor.Value));
-    }
 
     /// <summary>Why the move is not to be begun any more; null when it is.</summary>
     private string? Objection(GroupRecord group, GroupMove move, GroupConfiguration now, Pursuit pursuit)

@@ -10,7 +10,7 @@ namespace ActorPhysics.Simulation.Processes;
 internal static class NodeOrders
 {
     /// <summary>Nodes name the successors of lost replicas just above a group's highest id. An operator stays this far above it.</summary>
-    public const ulong IdStride = 100;
+    public const ulong IdStride = 10_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 

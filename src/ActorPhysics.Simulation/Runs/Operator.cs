@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
@@ -128,7 +129,7 @@ internal sealed class Operator(SimulationRun run, IReadOnlyList<SimulatedNode> p
             return there.Id;
         }
 
-        _highest = new ReplicaId(Math.Max(_highest.Value, current.HighestReplica.Value) + NodeOrders.IdStride);
+        _highest = ReplicaIds.Next(process.Node, new ReplicaId(Math.Max(_highest.Value, current.HighestReplica.Value) + NodeOrders.IdStride));
         return _highest;
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
+using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 
@@ -35,7 +36,8 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
             return;
         }
 
-        var coming = new Member(new ReplicaId(current.HighestReplica.Value + NodeOrders.IdStride), random.Pick(free).Node, MemberRole.Voter);
+        NodeId to = random.Pick(free).Node;
+        var coming = new Member(ReplicaIds.Next(to, new ReplicaId(current.HighestReplica.Value + NodeOrders.IdStride)), to, MemberRole.Voter);
         var move = new Move(group, leaving == default ? current.Members[random.Below(current.Members.Length)].Node : leaving, coming);
         run.Trace?.Note($"-- {group}: {move.Leaving} gives its place to {coming}");
         run.Directory.Host(group, coming);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Fingerprints;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Effects;
@@ -36,11 +37,15 @@ internal sealed class Gateway(ReplicaState state)
             return false;
         }
 
-        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromNewestRun(envelope)) && !IsForAnotherRun(message);
+        return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromWaitingReplica(message, state.Configuration) || IsFromNewestRun(envelope)) && !IsForAnotherRun(message);
     }
 
     /// <summary>Whether the sender hears no leader, and so may have been removed without knowing it.</summary>
     public static bool SeeksMembers(LineMessage message) => message is PreVoteRequest or VoteRequest or MembershipInquiry;
+
+    /// <summary>Such a sender may never join, and an operator may give its id to another node. So neither its run nor its node is remembered.</summary>
+    public static bool IsFromWaitingReplica(LineMessage message, GroupConfiguration newest) =>
+        message is MembershipInquiry && message.Envelope.From.CompareTo(newest.HighestReplica) > 0;
 
     /// <summary>What this replica has lost according to a peer, or null when the suspicion is unfounded.</summary>
     public string? LossShownBy(RollbackSuspected suspicion)
