@@ -2,11 +2,12 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Protocol.Line.State;
 
 namespace ActorPhysics.Actors.Replicas;
 
 /// <summary>
-/// Passes a replica's messages on. If it asks for pre-votes in vain, the other known nodes get copies in turn: a replica that started on an empty or old disk
+/// Passes a replica's messages on. If it seeks its members in vain, the other known nodes get copies in turn: a replica that started on an empty or old disk
 /// may know no node where its group still lives. A replica there answers with the proof of its removal or loss, and never with a vote.
 /// </summary>
 /// <param name="configuration">The replica's newest.</param>
@@ -21,7 +22,7 @@ internal sealed class MemberSearch(ITransport<LineMessage> transport, Func<IEnum
 
     public bool TrySend(NodeId node, LineMessage message)
     {
-        if (message is not PreVoteRequest)
+        if (!Gateway.SeeksMembers(message))
         {
             _requestsInARow = message is PreVoteAnswer ? _requestsInARow : 0;
         }
