@@ -135,7 +135,7 @@ public sealed class Health
     /// <summary>A node on an empty disk does not know what it lacks. Only the group's leader does.</summary>
     private static IEnumerable<HealthProblem> MissingMembers(GroupView view, IReadOnlyCollection<NodeStatus> answers) =>
         from member in view.Leader?.Group.Configuration?.Members ?? []
-        where member.Votes && view.Replicas.All(replica => replica.Status.Replica != member.Replica)
+        where member.Votes && view.Find(member.Replica) is null
             && answers.Any(status => status.Node == member.Node && status.GroupsStarted >= status.GroupsToStart)
         select new HealthProblem(HealthLevel.Degraded, $"group '{view.Name}' lacks a voter: {member.Node} does not run {member.Replica}") { Node = member.Node, Group = view.Id };
 

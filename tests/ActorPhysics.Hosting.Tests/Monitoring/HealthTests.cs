@@ -28,6 +28,8 @@ public sealed class HealthTests
         Assert.Equal(
             $"degraded\ngroup '{leader.Groups[0].Name}' lacks a voter: {followers[1].Node} does not run r{followers[1].Node.Value}",
             Health.OfCluster([leader, followers[0], followers[1] with { Groups = [] }]).ToString());
+        GroupStatus ofOtherIncarnation = followers[1].Groups[0] with { Incarnation = new GroupIncarnation(leader.Groups[0].Incarnation.Value + 1) };
+        Assert.Contains("lacks a voter", Health.OfCluster([leader, followers[0], followers[1] with { Groups = [ofOtherIncarnation] }]).ToString(), StringComparison.Ordinal);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster([leader]).Level);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(followers).Level);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(all, [new GroupId(9)]).Level);
