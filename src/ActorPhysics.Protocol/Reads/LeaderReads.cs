@@ -68,8 +68,9 @@ internal sealed class LeaderReads(ReplicaState state, Applier applier, IReadOnly
             return;
         }
 
+        // While a read waited for the first commit, a backup may have joined or the members changed. A later round then confirms it.
         int served = 0;
-        while (served < _waiting.Count && _waiting[served].Round <= _confirmed)
+        while (served < _waiting.Count && _waiting[served].Round <= _confirmed && IsConfirmed(_waiting[served].Round))
         {
             Serve(_waiting[served], commit);
             served++;

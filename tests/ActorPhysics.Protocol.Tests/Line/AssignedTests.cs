@@ -269,6 +269,24 @@ public sealed class AssignedTests
     }
 
     [Fact]
+    public void A_read_that_was_confirmed_before_the_first_commit_waits_for_a_backup_that_has_joined_since()
+    {
+        _config = _config.With(Decided with { Primary = One, InSync = [One] });
+        _replica = Holding(epoch: 1, [At(1, 1), At(1, 2)], Pair(minInSync: 2));
+        WinClaim();
+        Read();
+        _replica.Persist();
+
+        Acknowledge(3);
+        _replica.Step(new EntriesApplied(_replica.Now, new LogIndex(3)));
+        Assert.Empty(_replica.Effects.OfType<ServeReads>());
+
+        _replica.Fire(LineTimer.Heartbeat);
+        _replica.Hear(new HeartbeatAnswer(_replica.From(2, 2), _replica.Sent.OfType<Heartbeat>().Single().Round));
+        Assert.Single(_replica.Effects.OfType<ServeReads>());
+    }
+
+    [Fact]
     public void The_first_floor_does_not_cover_a_command_that_has_one_copy()
     {
         (_config, _replica) = (ConfigState.Empty, Holding(epoch: 1, [], Pair(minInSync: 2)));
@@ -371,12 +389,17 @@ public sealed class AssignedTests
         Answer();
     }
 
-    private void BecomePrimary()
+    private void WinClaim()
     {
         LookForPrimary();
         _replica.Hear(new PreVoteAnswer(_replica.From(2, 1), new LeaderEpoch(2), granted: true));
         _replica.Persist();
         Answer();
+    }
+
+    private void BecomePrimary()
+    {
+        WinClaim();
         _replica.Persist();
     }
 
