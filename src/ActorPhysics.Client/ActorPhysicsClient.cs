@@ -238,7 +238,9 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
             asked.UnionWith(next.Select(link => link.Address));
             NodeReport[] answers = await Task.WhenAll(next.Select(link => AskAsync(link, operation, only, patience))).WaitAsync(cancellation).ConfigureAwait(false);
             reports.AddRange(answers.Where(report => report.Status is null || heard.Add(report.Status.Node)));
-            next = LinksTo([.. answers.SelectMany(report => report.Status?.Nodes ?? []).Where(node => !heard.Contains(node.Node)).Select(node => node.Address)], asked);
+            next = heard.Count == 0
+                ? LinksTo([.. _core.Fallbacks.Addresses.Select(address => address.ToString())], asked)
+                : LinksTo([.. answers.SelectMany(report => report.Status?.Nodes ?? []).Where(node => !heard.Contains(node.Node)).Select(node => node.Address)], asked);
         }
 
         return reports;

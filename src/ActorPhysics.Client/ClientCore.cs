@@ -40,6 +40,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
         Backoff = new Backoff(options.ShortestBackoff, options.LongestBackoff, Random.NextDouble);
         Responses = new ResponseRules(this);
         Spaces = new SpaceRouting(this);
+        Fallbacks = new FallbackNodes(this);
         Cluster = options.Cluster;
         _clock = new RequestClock(this);
         foreach (NodeAddress address in options.Nodes)
@@ -55,6 +56,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
     public PendingTable Pending { get; }
     public ResponseRules Responses { get; }
     public SpaceRouting Spaces { get; }
+    public FallbackNodes Fallbacks { get; }
     public Random Random { get; }
     public SearchPacer Pacer => field ??= new SearchPacer(Options.SearchSpacing);
     public Backoff Backoff { get; }

@@ -55,7 +55,12 @@ internal sealed class ResponseRules(ClientCore core)
 
         if (response.Outcome == ResponseOutcome.Ok)
         {
-            request.Route?.Served();
+            if (request.Route is { } route)
+            {
+                route.Served();
+                core.Fallbacks.OnServed(route, connection, response.Frontier.ConfigEpoch);
+            }
+
             core.Remove(request);
             request.Succeed(ReplyOf(request, response, proof));
             return request;

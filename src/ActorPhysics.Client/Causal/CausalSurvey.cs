@@ -1,4 +1,5 @@
 using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Routing;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Causal;
 using ActorPhysics.Wire.Requests;
@@ -61,6 +62,8 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
                     Include(address.Value);
                 }
             }
+
+            UseFallbacks();
         }
 
         return Answers.Find(isWanted);
@@ -79,6 +82,23 @@ internal sealed class CausalSurvey(ActorPhysicsClient client, string space, int 
     /// <summary>Ends at the first node that has a disk. False if none answers.</summary>
     public async Task<bool> AreAllJournalsInMemoryAsync(CancellationToken cancellation) =>
         await FindAsync(answer => answer.IsOld || answer.Reply is { IsVolatile: false }, cancellation).ConfigureAwait(false) is null && Answers.Exists(answer => answer.Reply is not null);
+
+    /// <summary>Remembers the members that the last answer names, or asks the remembered nodes if nobody has answered. A client with one address means that replica.</summary>
+    private void UseFallbacks()
+    {
+        FallbackNodes fallbacks = client.GetCore().Fallbacks;
+        if (Answers[^1].Reply is { } reply)
+        {
+            fallbacks.Add(reply.Addresses.Where(member => member.Key != reply.Node).Select(member => member.Value));
+        }
+        else if (_open.Count == 0 && client.Options.Nodes.Length > 1 && Answers.TrueForAll(answer => answer.Reply is null))
+        {
+            foreach (NodeAddress node in fallbacks.Addresses)
+            {
+                Include(node);
+            }
+        }
+    }
 
     private async Task<CausalAnswer> AskAsync(NodeAddress node)
     {

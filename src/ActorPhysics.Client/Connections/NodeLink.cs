@@ -15,7 +15,9 @@ internal sealed class NodeLink(ClientCore core, NodeAddress address, bool isConf
     /// <summary>Null while the node is not connected.</summary>
     public NodeConnection? Connection { get; private set; }
 
-    /// <summary>The node was lost and has not been heard since, over a transport on which dialling cannot fail. A leader search asks it but does not wait for it.</summary>
+    /// <summary>
+    /// The node is a fallback, or was lost over a transport on which dialling cannot fail, and has not been heard since. A leader search asks it but does not wait for it.
+    /// </summary>
     public bool IsSuspect { get; set; }
 
     /// <summary>Connects, or joins the attempt that is under way, so that many who need a node dial it once.</summary>

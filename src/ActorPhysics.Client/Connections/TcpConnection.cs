@@ -213,7 +213,7 @@ internal sealed class TcpConnection : NodeConnection, IThreadPoolWorkItem
                 sendsAfterwards = true;
             }
 
-            LastHeard = Core.Now;
+            (LastHeard, Link.IsSuspect) = (Core.Now, false);
             while (_responses.TryNext(out ClientResponse response))
             {
                 if (Core.Responses.Take(this, response, _responses.CopyOf(response.Proof)) is { } completed)

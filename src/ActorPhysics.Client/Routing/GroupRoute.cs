@@ -33,6 +33,9 @@ internal sealed class GroupRoute(GroupId group, RouteKind kind)
     /// <summary>The newest era of which any node has told; what an older one says is stale.</summary>
     public LeaderEpoch NewestEpoch { get; private set; }
 
+    /// <summary>The newest configuration under which the group has answered; <c>default</c> before its first answer.</summary>
+    public ConfigEpoch ConfigEpoch { get; set; }
+
     /// <summary>Requests that wait for a target.</summary>
     public RequestList Parked { get; } = new();
 

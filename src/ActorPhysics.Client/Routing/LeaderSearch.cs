@@ -18,7 +18,7 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
     private static readonly TimeSpan LongestProbe = TimeSpan.FromSeconds(1);
 
     /// <summary>Rounds do not wait for a suspect node. It may only be busy, so it gets one probe at a time.</summary>
-    private readonly Dictionary<NodeLink, Task<Probe>> _lastProbes = [];
+    private Dictionary<NodeLink, Task<Probe>> _lastProbes = [];
 
     /// <summary>There is a target that may lead still. Once it is lost, whoever leads is welcome, be it the same again.</summary>
     private bool _isDoubt = isDoubt;
@@ -164,6 +164,11 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             ReturnScans(completed);
         }
 
+        if (finding.Answers == 0)
+        {
+            core.Fallbacks.Link();
+        }
+
         core.DoubtOwner(route);
         _isDoubt &= route.Target is not null;
 
@@ -214,11 +219,12 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
             silent = SilentTarget();
         }
 
+        _lastProbes = _lastProbes.Where(last => !last.Value.IsCompleted).ToDictionary();
         var unlikely = new List<Task<Probe>>();
         foreach (NodeLink link in KnownLinks())
         {
             asked.Add(link);
-            Task<Probe> probe = link.IsSuspect && _lastProbes.GetValueOrDefault(link) is { IsCompleted: false } earlier ? earlier : AskAsync(link);
+            Task<Probe> probe = link.IsSuspect && _lastProbes.TryGetValue(link, out Task<Probe>? earlier) ? earlier : AskAsync(link);
             open.Add(_lastProbes[link] = probe);
             if (link == silent || link.IsSuspect)
             {
@@ -343,7 +349,9 @@ internal sealed class LeaderSearch(ClientCore core, GroupRoute route, bool isDou
                 continue;
             }
 
-            Probe probe = await AskAsync(link).ConfigureAwait(false);
+            // A fallback may not be reachable from here. If it connects, the next round finds it.
+            Task<Probe> answer = AskAsync(link);
+            Probe probe = link is { IsSuspect: true, Connection: null } && !answer.IsCompleted ? new Probe(link) : await answer.ConfigureAwait(false);
             if (probe.Hosts)
             {
                 return new Finding(link, default, string.Empty, NobodyHosts: false);

@@ -29,6 +29,7 @@ internal sealed class ProbeReader(ClientCore core, GroupRoute route)
     {
         NodeLink link = connection.Link;
         connection.Node = status.Node;
+        core.Fallbacks.Learn(status);
         GroupStatus? group = status.Groups.FirstOrDefault(group => group.Group == route.Group);
         if (group is null)
         {

@@ -103,7 +103,7 @@ internal sealed record Outage(OutageKind Kind, TimeSpan After, int Choice, TimeS
         SimulatedNode other = others[Choice / 256 % others.Length];
         if (Kind == OutageKind.SilentNode)
         {
-            // Clients are configured with the founders alone, and need one that answers.
+            // Clients are configured with the founders alone, and one that starts now needs a founder that answers.
             one = run.InService.Any(node => node != one && node.Index < run.Plan.Nodes) ? one : other;
             one.Pause(longest);
             return ($"{one.Node} is silent", () => run.Faults.Restart(one, TimeSpan.Zero, ProcessVersion.Same));
