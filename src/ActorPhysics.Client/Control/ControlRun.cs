@@ -47,6 +47,12 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             {
                 return (null, new ControlResult(ControlOutcome.Refused, refusal.Message));
             }
+            catch (RequestException failure) when (!IsOver && failure.Message.Contains(SpaceRules.AwaitsNodes, StringComparison.Ordinal))
+            {
+                // That may take longer than one request lasts. Creating a space twice does no harm.
+                Report($"waits: {SpaceRules.AwaitsNodes}");
+                continue;
+            }
             catch (RequestException failure) when (failure.MayHaveTakenEffect)
             {
                 return (null, new ControlResult(ControlOutcome.Unknown, $"timed out, and the change may have been accepted; check before you retry. {failure.Message}"));

@@ -1,4 +1,5 @@
 using System.Text;
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Levels;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
@@ -343,6 +344,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             }
 
             node.Backups.MakeWayFor(order);
+            if (order is CreateSpace create && group.Leading is { IsStopped: false, KeepsState: true } config
+                && FounderProbe.For(create.Settings, config.Machine<ConfigMachine>().State) is { } probe)
+            {
+                handle = OfferAfter(probe);
+            }
         }
 
         if (group.Actor is not { IsStopped: false } replica)
@@ -353,6 +359,24 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         group.Traffic.Reads += request.Kind == RequestKind.Read ? 1u : 0;
         return node.Levels.TryTake(replica, request, token, out RequestRefusal? refusal) ? refusal : handle(group, requester, request, token);
     }
+
+    /// <summary>A refusal makes the sender try again, until the silent nodes are back or noted as absent.</summary>
+    private ReplicaHandler OfferAfter(FounderProbe probe) => (group, requester, in request, token) =>
+    {
+        byte[] command = request.Operation.ToArray();
+        probe.Ask(node.Requests, group.Id, obstacle =>
+        {
+            RequestRefusal? refusal = obstacle is null && group.Actor is { IsStopped: false }
+                ? Offer(group, requester, new ClientRequest { Group = group.Id, Kind = RequestKind.Command, Operation = command }, token)
+                : new RequestRefusal(ResponseOutcome.Unavailable, obstacle ?? "the replica is stopped");
+            if (refusal is not null)
+            {
+                node.Writes.Refused(token, refusal.Outcome);
+                Refuse(token, refusal);
+            }
+        });
+        return null;
+    };
 
     private void Refuse(RequestToken request, RequestRefusal refusal)
     {

@@ -94,7 +94,6 @@ internal sealed class Replacements(SpaceRun run, ConfigDriver driver, SeededRand
     /// <summary>Why the cluster is not sound enough to lose the node's data; null if it is.</summary>
     private string? ObstacleTo(SimulatedNode node) =>
         run.InService.FirstOrDefault(each => !each.IsRunning || each.Condition.FailsNextSync) is { } down ? $"{down.Node} is down"
-        : driver.State.Nodes.Values.FirstOrDefault(each => each.TakesReplicas && !run.InService.Contains(run.Cluster[each.Node])) is { } dead ? $"{dead.Node} is dead and still takes replicas"
         : driver.State.Groups.Values.FirstOrDefault(group => group.Stage == GroupStage.Founding) is { } young ? $"{young.Group} is being founded"
         : driver.Map is null || !driver.AreAllInSync || !driver.Mover.IsIdle ? driver.Describe()
         : Living.FirstOrDefault(group => !IsSound(group, node)) is { } unsound ? $"{unsound.Founding.Group} is not sound: {ConfigurationOf(unsound)}"
