@@ -30,7 +30,7 @@ internal static class NodesCommand
         var node = new Argument<string>("node") { Description = "A node's number or name." };
         var undo = new Option<bool>("--undo") { Description = "Let the node receive replicas again." };
         var line = new ControlCommandLine();
-        Command command = line.ThatChanges(new Command("drain", "Move all replicas off a node and place no new ones on it. Example: actorphysics drain n2") { node, undo });
+        Command command = line.ThatChanges(new Command("drain", "Move the replicas of all spaces off a node and place no new ones on it. Example: actorphysics drain n2") { node, undo });
         command.SetAction((parsed, cancellation) =>
         {
             bool drain = !parsed.GetValue(undo);

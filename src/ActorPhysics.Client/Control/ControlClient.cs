@@ -7,6 +7,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Placement;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Control;
 
@@ -173,7 +174,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Moves the replicas of all spaces off a node, and places no new ones there.</summary>
+    /// <summary>Moves the replicas of all spaces off a node, and places no new ones there. The progress names the groups from the settings, which stay.</summary>
     /// <param name="node">The node.</param>
     /// <param name="drain">False lets the node take replicas again.</param>
     /// <inheritdoc cref="CreateSpaceAsync"/>
@@ -198,6 +199,11 @@ public sealed class ControlClient(ActorPhysicsClient client)
 
             if (drained.Replicas == 0)
             {
+                if (progress is not null && drained.Node.AbsentSince is null)
+                {
+                    await ReportStayingAsync(node, run).ConfigureAwait(false);
+                }
+
                 return end ?? new ControlResult(ControlOutcome.Done, $"{node} holds no replica of any space");
             }
 
@@ -322,6 +328,17 @@ public sealed class ControlClient(ActorPhysicsClient client)
                 string rest = end.Outcome == ControlOutcome.UnderWay ? ". Only this step continues: repeat the call for the others" : "";
                 return end with { Detail = $"{end.Detail} ('{space}' had {Count(map.Shards.Length, "shard")} of {shards}){rest}" };
             }
+        }
+    }
+
+    /// <summary>Names the replicas that a drain does not move. Only their node knows them.</summary>
+    private async Task ReportStayingAsync(NodeId node, ControlRun run)
+    {
+        NodeStatus? status = (await client.SurveyAsync(TimeSpan.FromSeconds(2), run.Cancellation).ConfigureAwait(false)).Find(report => report.Status?.Node == node)?.Status;
+        foreach (GroupStatus group in status?.Groups.Concat(status.Leaderless).Where(group => group.Drain != DrainRule.Automatic) ?? [])
+        {
+            string command = group.Drain == DrainRule.NeedsKeyChange ? "keys replace" : $"members {group.Group.Value} replace";
+            run.Report($"{node} stays a member of group '{group.Name}'; before you turn it off for good, see 'actorphysics {command}'");
         }
     }
 

@@ -10,12 +10,14 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Backup;
 
-/// <summary>Answers a node's backup requests, and drops the cuts of clients that went silent. On the loop.</summary>
+/// <summary>Answers a node's backup requests, and drops the captures of clients that went silent. On the loop.</summary>
 internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
 {
     private const int MaxCuts = 8;
+    private const int MemberChunkBytes = 256 * 1024;
 
     private readonly Dictionary<ulong, (NodeCut Cut, TimerHandle Expiry)> _cuts = [];
+    private readonly Dictionary<ulong, (MemberCapture Capture, TimerHandle Expiry)> _members = [];
 
     public void Accept(IOrderAsker asker, in ClientRequest request)
     {
@@ -23,6 +25,10 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         {
             case null:
                 asker.Answer(ResponseOutcome.BadRequest, "the backup request is malformed, or of a later version");
+                break;
+            case { Step: BackupStep.Describe or BackupStep.Capture } when Sources<BackupSource.Refused>().FirstOrDefault() is { } refused:
+                node.Metrics.RequestRefused(ResponseOutcome.Refused);
+                asker.Answer(ResponseOutcome.Refused, refused.Reason);
                 break;
             case { Step: BackupStep.Describe }:
                 asker.Answer(LedGroup.ManifestOf(node, [.. Leaders().Select(replica => new LedGroup(replica))]).Encode());
@@ -44,6 +50,32 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         }
     }
 
+    /// <summary>Answers with a chunk of a <see cref="BackupSource.Member"/>. The first read captures the state, and the empty last one frees it.</summary>
+    public void ReadMember(IOrderAsker asker, Nodes.HostedReplica replica, ulong id, int offsetBytes)
+    {
+        MemberCapture? capture = TakeMember(id) ?? (offsetBytes == 0 ? (replica.Backup as BackupSource.Member)?.Capture() : null);
+        if (capture is null || (uint)offsetBytes > capture.State.Length)
+        {
+            asker.Answer(ResponseOutcome.Unavailable, "the export is gone");
+            return;
+        }
+
+        int length = Math.Min(capture.State.Length - offsetBytes, Math.Min(MemberChunkBytes, node.Options.Limits.MaxCommandBytes));
+        if (length > 0)
+        {
+            _members[id] = (capture, ExpireLater(id));
+        }
+
+        if (capture.IsDurable())
+        {
+            asker.Answer(capture.State.AsSpan(offsetBytes, length));
+        }
+        else
+        {
+            asker.Answer(ResponseOutcome.Overloaded, "the state is not durable yet");
+        }
+    }
+
     /// <summary>A primary-backup group cannot finish its writes, and so cannot be captured, while the config group holds its request up.</summary>
     public void MakeWayFor(ConfigCommand command)
     {
@@ -56,7 +88,17 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         }
     }
 
-    public void TimerFired(TimerHandle timer, ulong tag) => Drop(tag);
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        if (_members.GetValueOrDefault(tag).Expiry == timer)
+        {
+            _members.Remove(tag);
+        }
+        else
+        {
+            Drop(tag);
+        }
+    }
 
     /// <summary>Call when the loop has ended.</summary>
     public void Dispose()
@@ -93,7 +135,16 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         }
     }
 
-    private void Keep(ulong id, NodeCut cut) => _cuts[id] = (cut, node.Loop.SetTimer(node.Loop.Now + BackupRequest.IdleTimeout, this, id));
+    private void Keep(ulong id, NodeCut cut) => _cuts[id] = (cut, ExpireLater(id));
+
+    private TimerHandle ExpireLater(ulong id) => node.Loop.SetTimer(node.Loop.Now + BackupRequest.IdleTimeout, this, id);
+
+    private MemberCapture? TakeMember(ulong id)
+    {
+        _members.Remove(id, out (MemberCapture Capture, TimerHandle Expiry) kept);
+        node.Loop.CancelTimer(kept.Expiry);
+        return kept.Capture;
+    }
 
     private void Drop(ulong id)
     {
@@ -103,5 +154,7 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         dropped.Cut.Dispose();
     }
 
-    private IEnumerable<ReplicaActor> Leaders() => node.Leaders.Where(replica => replica.KeepsState);
+    private IEnumerable<ReplicaActor> Leaders() => Sources<BackupSource.Cut>().Select(source => source.Leader);
+
+    private IEnumerable<TSource> Sources<TSource>() => node.AllReplicas().Select(replica => replica.Backup).OfType<TSource>();
 }

@@ -29,9 +29,7 @@ internal sealed class BftGroups(NodeCore node)
         }
     }
 
-    /// <summary>Whether a request must go to <see cref="RefuseUnsigned"/> instead of its handler.</summary>
-    public bool Refuses(ByzantineRefusal refusal, GroupId group) =>
-        _groups.Count > 0 && refusal != ByzantineRefusal.Never && (refusal == ByzantineRefusal.IfClusterHasByzantineGroups || _groups.ContainsKey(group));
+    public bool Contains(GroupId group) => _groups.Count > 0 && _groups.ContainsKey(group);
 
     public void Accept(Requester requester, in ClientRequest request, RequestToken token)
     {

@@ -5,6 +5,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
@@ -66,8 +67,12 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
         : Driver is { HasCaughtUp: true } or { Bar: not null } ? ReplicaFitness.Fit
         : ReplicaFitness.CatchingUp;
 
-    /// <summary>The members lead in turn, and the node refuses a backup: see <see cref="BftRefusals"/>.</summary>
+    /// <summary>The members lead in turn.</summary>
     public override ReplicaActor? Leading => null;
+
+    public override BackupSource Backup => new BackupSource.Refused(BftRefusals.Backup);
+
+    public override DrainRule Drain => DrainRule.NeedsKeyChange;
 
     public override FinalSnapshotOffer? FinalSnapshot => Driver is { } driver ? new(driver.Executor.State, StateBytes, driver.Boundaries.SnapshotThrough, driver.TakeFinalSnapshot) : null;
 

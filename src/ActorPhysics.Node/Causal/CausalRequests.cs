@@ -1,10 +1,8 @@
-using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Line.Inputs;
-using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Causal;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Causal;
@@ -17,9 +15,6 @@ namespace ActorPhysics.Hosting.Causal;
 internal sealed class CausalRequests(NodeCore node)
 {
     private const uint LongestWaitMs = 10 * 60_000;
-    private const int ExportChunkBytes = 256 * 1024;
-
-    private readonly Dictionary<ulong, (byte[] Bytes, Dot[] Seen, MonotonicTime Expires)> _exports = [];
 
     /// <summary>Whether the request is a call that changes nothing. It skips the payload.</summary>
     public static bool IsRead(ReadOnlySpan<byte> operation)
@@ -74,15 +69,6 @@ internal sealed class CausalRequests(NodeCore node)
         }
     }
 
-    /// <summary>Drops the exports of backups that have broken off.</summary>
-    public void Tick()
-    {
-        foreach (ulong id in _exports.Keys.Where(id => _exports[id].Expires < node.Loop.Now))
-        {
-            _exports.Remove(id);
-        }
-    }
-
     private static string? Denial(Requester requester, CausalRequest asked, CausalItem? item) => asked switch
     {
         { Sync: not null } or { Announce: not null } => requester.Node == default ? "only nodes send that" : null,
@@ -119,7 +105,7 @@ internal sealed class CausalRequests(NodeCore node)
         }
         else if (asked.Export is { } export)
         {
-            ReadExport(token, export, driver.Replica);
+            node.Backups.ReadMember(new AdminRequests.PendingReply(node.Router, requester, item.Group, token), hosted, export.Id, export.Offset);
         }
         else if (driver.Stall is { } stall)
         {
@@ -164,29 +150,5 @@ internal sealed class CausalRequests(NodeCore node)
             HandedOver = { node.Causal.Replicas.Where(hosted => hosted.Driver is { Replica.HasHandedOver: true }).Select(hosted => CausalCodec.ToMessage(hosted.Space)) },
         };
         node.Router.Respond(token, fault is null ? ResponseOutcome.Ok : ResponseOutcome.Unavailable, fault?.Message ?? "", result: reply.ToByteArray());
-    }
-
-    private void ReadExport(RequestToken token, Export export, CausalReplica replica)
-    {
-        if (export.Offset == 0 && !_exports.ContainsKey(export.Id))
-        {
-            CausalImage image = replica.History.Capture();
-            _exports[export.Id] = (CausalCodec.Encode(new CausalCheckpoint(image, [], replica.History.Orphans)), image.Seen, default);
-        }
-
-        if (!_exports.Remove(export.Id, out var captured) || (uint)export.Offset > captured.Bytes.Length)
-        {
-            node.Router.Respond(token, ResponseOutcome.Unavailable, "the export is gone");
-            return;
-        }
-
-        int length = Math.Min(captured.Bytes.Length - export.Offset, Math.Min(ExportChunkBytes, node.Options.Limits.MaxCommandBytes));
-        if (length > 0)
-        {
-            _exports[export.Id] = captured with { Expires = node.Loop.Now + BackupRequest.IdleTimeout };
-        }
-
-        bool isDurable = replica.Durable.Covers(captured.Seen);
-        node.Router.Respond(token, isDurable ? ResponseOutcome.Ok : ResponseOutcome.Overloaded, "", result: captured.Bytes.AsSpan(export.Offset, isDurable ? length : 0));
     }
 }

@@ -35,7 +35,6 @@ internal sealed class CausalSpaces(NodeCore node) : ITimerTarget
         node.Loop.SetTimer(node.Loop.Now + Interval, this, tag);
         Reconcile();
         Announcer.Tick();
-        Requests.Tick();
     }
 
     /// <summary>Stores the records that are newer than the known ones, and acts on them.</summary>

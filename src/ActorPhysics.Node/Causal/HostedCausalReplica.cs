@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.ControlPlane;
@@ -39,8 +40,11 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : Atta
         : Node.Registry.Causal[Id].Copy.HasData ? ReplicaFitness.CatchingUp
         : ReplicaFitness.Fit;
 
-    /// <summary>A backup asks every member for an export instead.</summary>
     public override ReplicaActor? Leading => null;
+
+    public override BackupSource? Backup => Driver is { } driver ? new BackupSource.Member(() => Capture(driver.Replica.History)) : null;
+
+    public override DrainRule Drain => DrainRule.Automatic;
 
     /// <summary>Its events merge to the same state in every build.</summary>
     public override FinalSnapshotOffer? FinalSnapshot => null;
@@ -148,6 +152,13 @@ internal sealed class HostedCausalReplica(NodeCore node, CausalItem item) : Atta
         CausalRefusal.Unconfirmed => ResponseOutcome.Unknown,
         _ => ResponseOutcome.Refused,
     };
+
+    private MemberCapture Capture(CausalHistory history)
+    {
+        CausalImage image = history.Capture();
+        Dot[] seen = image.Seen;
+        return new MemberCapture(CausalCodec.Encode(new CausalCheckpoint(image, [], history.Orphans)), () => Driver?.Replica.Durable.Covers(seen) == true);
+    }
 
     private CausalToken TokenOf(Dot[] heads) => CausalToken.OfVector(Node.Local.Cluster, Space.Space, heads.Select(head => KeyValuePair.Create(head.Origin, head.Sequence)));
 

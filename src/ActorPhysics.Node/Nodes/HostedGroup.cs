@@ -7,6 +7,7 @@ using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
@@ -76,6 +77,11 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     public override bool IsDiskFull => Actor is { IsDiskFull: true };
 
     public override ReplicaActor? Leading => Actor is { Role: LineRole.Leader } ? Actor : null;
+
+    public override BackupSource? Backup => Leading is { KeepsState: true } leader ? new BackupSource.Cut(leader) : null;
+
+    /// <summary>The config group places only the groups of spaces.</summary>
+    public override DrainRule Drain => Origin.Charter is null && RetiredBecause is null ? DrainRule.NeedsMemberChange : DrainRule.Automatic;
 
     /// <summary>A crash-stop replica never runs again.</summary>
     public override FinalSnapshotOffer? FinalSnapshot => Actor is { } actor && RetiredBecause is null && !Origin.IsCrashStop

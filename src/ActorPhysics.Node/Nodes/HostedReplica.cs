@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -29,8 +30,13 @@ internal abstract class HostedReplica(NodeCore node, string name, JournalStreamI
     /// <summary>Whether a write of the replica waits for room in the journal.</summary>
     public abstract bool IsDiskFull { get; }
 
-    /// <summary>The replica, if it leads: it hands over before the node stops, and a backup reads it. Null for a kind that does neither.</summary>
+    /// <summary>The replica, if it leads: it hands over before the node stops. Null for a kind that does not.</summary>
     public abstract ReplicaActor? Leading { get; }
+
+    /// <summary>Null while a backup has to get the state from other nodes.</summary>
+    public abstract BackupSource? Backup { get; }
+
+    public abstract DrainRule Drain { get; }
 
     /// <summary>Null if the next start replays no commands of an application.</summary>
     public abstract FinalSnapshotOffer? FinalSnapshot { get; }

@@ -107,7 +107,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
         node.Loops?.Pause();
         RequestRow row = RequestTable.Of(request.Kind);
-        if (node.Byzantine.Refuses(row.Refused, request.Group))
+        if (!row.ServesByzantine && node.Byzantine.Contains(request.Group))
         {
             node.Byzantine.RefuseUnsigned(requester, request, token);
         }

@@ -25,8 +25,8 @@ internal static class RequestTable
         new(RequestKind.Quarantine, InGroup(Admin), ToReplica(Offer)),
         new(RequestKind.TransferLeadership, InGroup(Admin), ToReplica(Offer)),
         new(RequestKind.ChangeMembership, InCluster(Admin), ToReplica(Offer)),
-        new(RequestKind.Status, Anywhere(Read), ToNode<StatusOperation>(StatusOperation.TryRead, AnswerStatus), Refused: ByzantineRefusal.Never),
-        new(RequestKind.Backup, InCluster(Admin), ToNode((node, reply, in request) => node.Backups.Accept(reply, request)), Refused: ByzantineRefusal.IfClusterHasByzantineGroups),
+        new(RequestKind.Status, Anywhere(Read), ToNode<StatusOperation>(StatusOperation.TryRead, AnswerStatus), ServesByzantine: true),
+        new(RequestKind.Backup, InCluster(Admin), ToNode((node, reply, in request) => node.Backups.Accept(reply, request))),
         new(RequestKind.HostReplica, InCluster(Admin), ToNode(TakeOrder)),
         new(RequestKind.DiscardReplica, InCluster(Admin), ToNode<DiscardReplicaOperation>(DiscardReplicaOperation.TryRead, Discard)),
         new(RequestKind.RetireGroup, NoRole, ToNode(TakeOrder)),
@@ -35,14 +35,14 @@ internal static class RequestTable
         new(RequestKind.ReplaceLostReplica, NoRole, ToNode(ReplaceLost), NodesOnly: true),
         new(RequestKind.FetchHandoff, NoRole, ToNode(TakeOrder), NodesOnly: true),
         new(RequestKind.ReadParcel, NoRole, ToNode(TakeOrder), NodesOnly: true),
-        new(RequestKind.Relay, NoRole, (node, requester, in request, token) => node.Relays.Accept(requester, request, token), NodesOnly: true, Refused: ByzantineRefusal.Never),
+        new(RequestKind.Relay, NoRole, (node, requester, in request, token) => node.Relays.Accept(requester, request, token), NodesOnly: true, ServesByzantine: true),
 
         // A node that joins reports as a client. The handler checks that its certificate names that node.
         new(RequestKind.NodeReport, (_, in _, _) => null, ToNode(TakeReport)),
 
         // These handlers check the role that the operation needs in its space or group.
         new(RequestKind.Causal, Anywhere(Read), (node, requester, in request, token) => node.Causal.Requests.Accept(requester, request, token), IsRead: CausalRequests.IsRead),
-        new(RequestKind.Byzantine, Anywhere(Read), (node, requester, in request, token) => node.Byzantine.Accept(requester, request, token), Refused: ByzantineRefusal.Never),
+        new(RequestKind.Byzantine, Anywhere(Read), (node, requester, in request, token) => node.Byzantine.Accept(requester, request, token), ServesByzantine: true),
     ];
 
     private static readonly RequestRow[] ByKind =

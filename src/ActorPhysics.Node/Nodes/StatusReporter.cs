@@ -31,7 +31,7 @@ internal sealed class StatusReporter(NodeCore node)
     {
         StatusOperation ofGroups = asked with { WithDesign = asked.WithDesign && only != default };
         ILookup<bool, GroupStatus?> byNeedOfLeader = node.AllReplicas(only)
-            .ToLookup(replica => replica.NeedsLeader, replica => replica.Status(ofGroups) is { } status ? status with { Fitness = replica.Fitness } : null);
+            .ToLookup(replica => replica.NeedsLeader, replica => replica.Status(ofGroups) is { } status ? status with { Fitness = replica.Fitness, Drain = replica.Drain } : null);
         IEnumerable<GroupOrigin> origins = only == default ? node.Origins.All : node.Origins.TryFind(only, out GroupOrigin? origin) ? [origin] : [];
         IEnumerable<GroupStatus> groups = byNeedOfLeader[true].OfType<GroupStatus>().Concat(origins.Where(each => node.Replicas.Find(each.Id) is null).Select(WithoutReplica))
             .Select(group => Complete(group, requester)).Where(group => !group.Replicas.IsEmpty).Select(node.PoisonedPeers.Review).OrderBy(group => group.Group);

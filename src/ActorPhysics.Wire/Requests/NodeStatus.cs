@@ -119,6 +119,8 @@ public sealed record GroupStatus(
     /// <summary>Mistakes of the application that do not stop the replica, each with its remedy.</summary>
     internal ImmutableArray<string> Warnings { get; init; } = [];
 
+    internal DrainRule Drain { get; init; }
+
     /// <inheritdoc cref="NodeStatus.Evidence"/>
     internal ReplicaEvidence? Evidence { get; init; }
 
@@ -262,6 +264,7 @@ internal static class StatusMapping
             Fitness = (uint)status.Fitness,
             Divergence = status.Divergence,
             Warnings = { status.Warnings },
+            Drain = (uint)status.Drain,
             Evidence = status.Evidence?.ToMessage(),
             Design = { status.Design ?? [] },
             MachineVersion = status.MachineVersion,
@@ -296,6 +299,7 @@ internal static class StatusMapping
         Fitness = (ReplicaFitness)message.Fitness,
         Divergence = message.Divergence,
         Warnings = message.Warnings.Count == 0 ? [] : [.. message.Warnings],
+        Drain = (DrainRule)message.Drain,
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),
         Design = message.Design.Count == 0 ? null : message.Design,
         MachineVersion = message.MachineVersion,

@@ -79,11 +79,8 @@ public sealed class RequestTableTests
     }
 
     [Fact]
-    public void A_Byzantine_group_answers_only_status_and_signed_requests_and_prevents_backups()
-    {
-        Assert.Equal([RequestKind.Status, RequestKind.Relay, RequestKind.Byzantine], KindsWhere(row => row.Refused == ByzantineRefusal.Never));
-        Assert.Equal([RequestKind.Backup], KindsWhere(row => row.Refused == ByzantineRefusal.IfClusterHasByzantineGroups));
-    }
+    public void A_Byzantine_group_answers_only_status_and_signed_requests() =>
+        Assert.Equal([RequestKind.Status, RequestKind.Relay, RequestKind.Byzantine], KindsWhere(row => row.ServesByzantine));
 
     [Fact]
     public async Task Each_kind_is_open_to_its_roles_and_to_no_others()
