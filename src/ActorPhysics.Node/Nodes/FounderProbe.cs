@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
@@ -25,7 +24,7 @@ internal sealed class FounderProbe
     {
         SortedSet<NodeId> candidates = [.. state.Nodes.Values.Where(node => node.TakesReplicas).Select(node => node.Node)];
         bool isNew = SpaceDescription.TryCreate(space, out _) is not null && !state.Spaces.ContainsKey(space.Name) && state.FindCausal(space.Name) is null;
-        return isNew && candidates.Count >= space.Replicas + space.Witnesses ? new FounderProbe(candidates, ToleratedBy(space)) : null;
+        return isNew && candidates.Count >= space.Replicas + space.Witnesses ? new FounderProbe(candidates, FoundingSeats.DeadTolerated(space)) : null;
     }
 
     /// <param name="group">Any group, which keeps the nodes' answers short.</param>
@@ -51,19 +50,5 @@ internal sealed class FounderProbe
                 }
             });
         }
-    }
-
-    /// <summary>How many of a group's founders may be dead, whichever they are.</summary>
-    private static int ToleratedBy(SpaceSettings space)
-    {
-        int members = space.Replicas + space.Witnesses;
-        int needed = space.Quorums switch
-        {
-            MajorityShape => (members / 2) + 1,
-            FlexibleShape flexible => Math.Max(flexible.ElectionSize, flexible.CommitSize),
-            AssignedShape assigned => assigned.MinInSync,
-            _ => members,
-        };
-        return Math.Clamp(members - needed, 0, space.Replicas - 1);
     }
 }

@@ -62,6 +62,20 @@ internal sealed class FoundingSeats
         return chosen.MoveToImmutable();
     }
 
+    /// <summary>How many of a group's founders may be dead, whichever they are.</summary>
+    public static int DeadTolerated(SpaceSettings space)
+    {
+        int members = space.Replicas + space.Witnesses;
+        int needed = space.Quorums switch
+        {
+            MajorityShape => CountCriterion.MajorityOf(members),
+            FlexibleShape flexible => Math.Max(flexible.ElectionSize, flexible.CommitSize),
+            AssignedShape assigned => assigned.MinInSync,
+            _ => members,
+        };
+        return Math.Clamp(members - needed, 0, space.Replicas - 1);
+    }
+
     /// <summary>The failure domain of a node's zone. Nodes that name no zone each stand for themselves.</summary>
     public static FailureDomainId DomainOf(NodeRecord node) =>
         new(node.Zone.Value.Length == 0 ? node.Node.Value : HashPoint.Of(System.Text.Encoding.UTF8.GetBytes($"zone:{node.Zone.Value}")).Value);
