@@ -48,12 +48,14 @@ internal sealed class StagedWorld(SpaceRun run)
     }
 
     /// <param name="configured">The only node that the client is told of.</param>
-    public ActorPhysicsClient Connect(SimulatedNode configured, int misdirectedPercent = 0) => new ClientProcess(
+    public ActorPhysicsClient Connect(SimulatedNode configured, int misdirectedPercent = 0) => Connect([configured], misdirectedPercent);
+
+    public ActorPhysicsClient Connect(SimulatedNode[] configured, int misdirectedPercent = 0) => new ClientProcess(
         "client",
         run.Clients,
         Calm.Clients with { OperationDeadline = RequestTimeout, MisdirectedPercent = misdirectedPercent },
         SeededRandom.For(1, 1),
-        adjust: options => options with { Nodes = [options.Nodes[configured.Index]] }).Client;
+        adjust: options => options with { Nodes = [.. configured.Select(node => options.Nodes[node.Index])] }).Client;
 
     /// <summary>Changes the members of the config group.</summary>
     public void ChangeMembers(Member[] members)

@@ -1,12 +1,18 @@
+using ActorPhysics.Client;
+using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Storage;
+using ActorPhysics.Wire.ControlPlane;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
@@ -83,6 +89,30 @@ public sealed class StagedWorldTests
         Kill(world.Leader, silently);
 
         Assert.Equal(3, world.Await(control.NodesAsync()).Length);
+    });
+
+    [Fact]
+    public void A_client_that_reads_from_any_replica_outlives_its_only_configured_node() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
+    {
+        (ActorPhysicsClient client, byte[] query) = (world.Connect(world.Leader), ConfigCodec.Encode(new AskNodes()));
+        world.Await(client.ReadAsync(Group, query, ReadLevel.Follower).AsTask());
+
+        world.Leader.Pause(ForGood);
+
+        Assert.Equal(Group, world.Await(client.ReadAsync(Group, query, ReadLevel.Follower).AsTask()).Frontier.Group);
+    });
+
+    [Fact]
+    public void A_client_of_a_causal_space_outlives_its_configured_nodes() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
+    {
+        world.Await(new ControlClient(world.Connect(world.Leader)).CreateSpaceAsync(SpaceSettings.Causal("carts")));
+        SimulatedNode[] configured = [.. world.Run.Nodes.Take(2)];
+        var carts = new CausalSpaceClient(world.Connect(configured), "carts");
+        world.Await(carts.UpdateAsync(CrdtUpdate.Increment("likes"), replicas: 3).AsTask());
+
+        Array.ForEach(configured, node => node.Crash());
+
+        Assert.Equal(1, world.Await(carts.ReadAsync(new CrdtQuery("likes")).AsTask()).Result.Number);
     });
 
     [Fact]
