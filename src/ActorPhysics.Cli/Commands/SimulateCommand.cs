@@ -13,6 +13,7 @@ using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
+using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Cli.Commands;
@@ -48,6 +49,8 @@ internal static class SimulateCommand
         command.Options.Add(assigned);
         var world = new Option<bool>("--world") { Description = "Simulate a whole cluster: several kinds of space, an operator who reshards and replaces, and one fault that lasts." };
         command.Options.Add(world);
+        var entityRuntime = new Option<bool>("--entity-runtime") { Description = "Simulate entities with random handlers, timers, messages, transactions and watches, through splits and restores." };
+        command.Options.Add(entityRuntime);
         var causal = new Option<bool>("--causal") { Description = "Simulate a causal space: partitions, crashes, lost and restored disks, and changes of members." };
         command.Options.Add(causal);
         var byzantine = new Option<bool>("--byzantine") { Description = "Simulate a Byzantine group whose faulty members equivocate, withhold, replay, forge and offer false snapshots." };
@@ -88,7 +91,7 @@ internal static class SimulateCommand
                 throw new ArgumentException($"--differences cannot be combined with {other.Name}");
             }
 
-            Option<bool> whole = parsed.GetValue(world) ? world : assigned;
+            Option<bool> whole = parsed.GetValue(entityRuntime) ? entityRuntime : parsed.GetValue(world) ? world : assigned;
             if (parsed.GetValue(whole) && command.Options.Except([whole, seed, seeds, minutes, threads, json, trace]).FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } extra)
             {
                 throw new ArgumentException($"{whole.Name} cannot be combined with {extra.Name}");
@@ -138,6 +141,7 @@ internal static class SimulateCommand
             Func<ulong, SpacePlan>? drawSpace = parsed.GetValue(takeover) ? seed => SpaceSwarm.DrawTakeover(seed, entityCount)
                 : parsed.GetValue(streams) ? seed => SpaceSwarm.DrawStreams(seed, entityCount)
                 : parsed.GetValue(world) ? WorldSwarm.Draw
+                : parsed.GetValue(entityRuntime) ? EntitySwarm.Draw
                 : parsed.GetValue(assigned) ? SpaceSwarm.DrawAssigned
                 : parsed.GetValue(spaces) ? seed => DrawSpace(seed, withLevels, withLogCache)
                 : null;
@@ -276,7 +280,7 @@ internal static class SimulateCommand
             Console.WriteLine($"  {evidence}");
         }
 
-        string outputs = kind is " --assigned" or " --world" ? $" --trace seed-{failure.Plan.Seed}.txt"
+        string outputs = kind is " --assigned" or " --entity-runtime" or " --world" ? $" --trace seed-{failure.Plan.Seed}.txt"
             : kind is " --causal" or " --escrow" || kind.StartsWith(" --byzantine", StringComparison.Ordinal) || kind.EndsWith("--diagnose", StringComparison.Ordinal) ? ""
             : $" --trace seed-{failure.Plan.Seed}.txt --shrink seed-{failure.Plan.Seed}.scenario";
         Console.WriteLine($"replay: actorphysics simulate{kind} --seed {failure.Plan.Seed}{outputs}");

@@ -13,15 +13,14 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Simulation.Clients;
 
 /// <summary>The process of one client: the shipped <see cref="ActorPhysicsClient"/>, with its timers, scheduling and randomness taken from the simulation.</summary>
-internal sealed class ClientProcess : ClientRuntime
+internal sealed class ClientProcess : SimulatedRuntime
 {
-    private readonly SeededRandom _random;
-
     /// <param name="name">For traces.</param>
     /// <param name="wallOffset">By how much its wall clock is ahead.</param>
     public ClientProcess(string name, ClientNetwork network, ClientPlan plan, SeededRandom random, TimeSpan wallOffset = default, Func<ClientOptions, ClientOptions>? adjust = null)
+        : base(random)
     {
-        (Network, _random) = (network, random);
+        Network = network;
         var options = new ClientOptions
         {
             Name = name,
@@ -63,22 +62,7 @@ internal sealed class ClientProcess : ClientRuntime
 
     public override void Post(Action work) => After(TimeSpan.Zero, work);
 
-    public override ulong NextId() => _random.NextBits();
-
-    public override double NextJitter() => _random.Fraction();
-
     public override SignedRequest Sign(GroupCredentials credentials, LogTime now, byte[] batch) => Signer!(now, batch);
-
-    // A cancelled Task.Delay would continue on the thread pool.
-    public override Task DelayAsync(TimeSpan delay, TimeProvider clock, CancellationToken cancellation) => Task.Delay(delay, clock, CancellationToken.None).WaitAsync(cancellation);
-
-    public override Task CancelAsync(CancellationTokenSource source)
-    {
-        var done = new TaskCompletionSource();
-        Post(source.Cancel);
-        Post(done.SetResult);
-        return done.Task;
-    }
 
     private void After(TimeSpan delay, Action work)
     {

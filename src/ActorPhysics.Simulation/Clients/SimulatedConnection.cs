@@ -71,9 +71,9 @@ internal sealed class SimulatedConnection(ClientProcess process, NodeLink link, 
         }
     });
 
-    /// <summary>Only commands and reads may go astray: the other requests are about the node that is asked.</summary>
+    /// <summary>Only commands, calls and reads may go astray: the other requests are about the node that is asked.</summary>
     private int MisdirectedPercentOf(PendingRequest request) =>
-        request.Kind is not (RequestKind.Command or RequestKind.Read) ? 0
+        request.Kind is not (RequestKind.Command or RequestKind.Entity or RequestKind.Read) ? 0
         : request.ReadLevel.IsSnapshot ? 50
         : request is { CausalSession: not null } or { ReadLevel.Level: ConsistencyLevel.BoundedStaleness } ? (request.RouteKind == RouteKind.AnyReplica ? 50 : 0)
         : misdirectedPercent;

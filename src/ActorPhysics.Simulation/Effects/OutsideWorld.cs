@@ -67,7 +67,9 @@ internal sealed class OutsideWorld(EventQueue events, SeededRandom random, Func<
     public void Note(SimulatedReplica replica)
     {
         OutboxState outbox = replica.Actor!.Outbox;
-        if (outbox.IsUnused)
+
+        // The effects of entities do not come here, and have their own judge.
+        if (outbox.IsUnused || replica.Node.Cluster.Run.Entities is not null)
         {
             return;
         }

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Simulation.Spaces.Entities;
 
 namespace ActorPhysics.Simulation.Processes;
 
@@ -8,6 +9,9 @@ namespace ActorPhysics.Simulation.Processes;
 internal interface IClusterRun
 {
     StateMachineRegistry Machines { get; }
+
+    /// <summary>Null if the nodes run no entities.</summary>
+    EntityWorkload? Entities => null;
 
     /// <summary>Asked at every start of the node.</summary>
     NodeOptions SettingsOf(SimulatedNode node);

@@ -11,6 +11,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Effects;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Handshake;
@@ -54,6 +55,8 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
             Effects = (this, [EmittingMachine.Destination]),
         };
         ports = cluster.Watchers.Aggregate(ports, (adjusted, watcher) => watcher.Adjust(node, adjusted));
+        Entities = cluster.Run.Entities is { } entities ? new EntityPorts(entities, this, random.Fork()) : null;
+        ports = Entities?.AddTo(ports, options) ?? ports;
         var local = new LocalNode(GroupPlan.ClusterOf(options.Cluster), node.Node, new ProcessRun(NextBits() | 1), "simulated", VersionRange.Supported);
         Core = new NodeCore(options, local, cluster.Run.Machines, new EffectDeliverers(), new EffectDeliverers(), ports);
     }
@@ -62,6 +65,8 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
     public NodeCore Core { get; }
     public SimulatedLoop Loop { get; }
     public ProcessNetwork Network { get; }
+    public EntityPorts? Entities { get; }
+
     public BirthRecorder Births { get; } = new();
     public TimeProvider Time { get; }
     public bool IsAlive => Node.Process == this;

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Spaces.Transactions;
 
 namespace ActorPhysics.Simulation.Spaces;
@@ -30,6 +31,9 @@ public sealed record SpacePlan(
 
     /// <summary>When a second process takes over some of the entities, once. Null: two processes compete for all of them throughout.</summary>
     internal TimeSpan? TakeoverAt { get; init; }
+
+    /// <summary>If set, the space is <c>entities</c>, and this creates its application.</summary>
+    internal Func<SpaceRun, EntityWorkload>? Entities { get; init; }
 
     /// <summary>Above 0, the space has assigned authority. The other spaces of the run stay elected.</summary>
     public int MinInSync { get; init; }

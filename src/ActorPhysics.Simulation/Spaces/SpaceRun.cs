@@ -25,11 +25,13 @@ using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces.Backups;
 using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Spaces.Transactions;
 using ActorPhysics.Simulation.Traces;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
+using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Simulation.Spaces;
 
@@ -67,7 +69,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         SimulationPlan world = plan.World;
         _random = SeededRandom.For(world.Seed, 7);
         _groups = new SpaceGroups(this, _random);
-        _machines = new StateMachineRegistry().Add(ConfigMachine.Definition).Add(Machine);
+        Entities = plan.Entities?.Invoke(this);
+        _machines = Entities?.Machines ?? new StateMachineRegistry().Add(ConfigMachine.Definition).Add(Machine);
         if (plan.HasSecondStreamSpace)
         {
             _machines.Add(StreamMachine.Definition);
@@ -100,6 +103,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Replacements = plan.Replacements.IsEmpty ? null : new Replacements(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 71));
         IWorldPart?[] parts =
         [
+            Entities,
             Transactions,
             plan.StreamEntities > 0 || plan.HasSecondStreamSpace ? new StreamWorkload(this, SeededRandom.For(world.Seed, 24)) : null,
             plan.HasCausalSpace ? new CausalPart(this, SeededRandom.For(world.Seed, 81)) : null,
@@ -135,6 +139,9 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     /// <summary>The transactions of the run; null where there are none.</summary>
     internal SpaceTransactions? Transactions { get; }
 
+    /// <summary>Null unless the space holds entities.</summary>
+    internal EntityWorkload? Entities { get; }
+
     /// <summary>Null if the operator replaces nothing.</summary>
     internal Replacements? Replacements { get; }
 
@@ -157,8 +164,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     /// <summary>What the config group is asked to create.</summary>
     internal SpaceSettings SpaceSettings => new()
     {
-        Name = SpaceName,
-        Specification = "kv",
+        Name = Entities is null ? SpaceName : EntityRequests.Name,
+        Specification = Entities is null ? "kv" : EntityRequests.Name,
         Sharding = Plan.Kind,
         InitialShards = Plan.Shards,
         InitialSplits = Plan.Kind == ShardingKind.Hash ? [] : [.. SpaceGroups.SplitsOf(Plan)],
@@ -184,6 +191,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     private int SessionsShared => _clients.Sum(client => client.SessionsShared);
     internal CoverageMarks Marks { get; } = new();
     StateMachineRegistry IClusterRun.Machines => _machines;
+
+    EntityWorkload? IClusterRun.Entities => Entities;
 
     private bool HasEvidence => _groups.HasEvidence;
 
@@ -390,7 +399,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         string? undecided = null;
         try
         {
-            evidence.AddRange(Plan.StreamEntities == 0 ? new SpaceJudge(this).Judge() : []);
+            evidence.AddRange(Plan.StreamEntities == 0 && Entities is null ? new SpaceJudge(this).Judge() : []);
             evidence.AddRange(_levels is null ? [] : new LevelJudge(_levels).Judge(isSharded: true));
             Judgement order = OrderJudge.Judge(KeyValueWorkload.Sharded, History, SearchOptions.Default);
             evidence.AddRange(order.Evidence);
@@ -433,9 +442,9 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
                     Cluster.Network.Duplicated,
                     _groups.All.Sum(group => group.Observatory.Trunk.Entries.Count),
                     _groups.All.Sum(group => group.Observatory.Elections),
-                    History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
+                    Entities?.Rounds.Answered ?? History.Operations.Count(operation => operation.Outcome == OperationOutcome.Ok),
                     History.Operations.Count(operation => operation.Outcome == OperationOutcome.Fail),
-                    History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
+                    Entities?.Rounds.Unknown ?? History.Operations.Count(operation => operation.Outcome == OperationOutcome.Unknown),
                     Faults.Counts.AddRange(Driver.Counts).AddRange(Parts.SelectMany(part => part.Counts)).Add("Redirection", Redirected).Add("SharedSession", SessionsShared)),
             },
             Groups = _groups.All.Count(),

@@ -9,6 +9,7 @@ using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.Traces;
 using ActorPhysics.Simulation.World;
@@ -60,6 +61,8 @@ internal sealed class RestoredCluster : IClusterRun, IDisposable
     public WorldTime Now => _events.Now;
     public bool HasCrashed { get; private set; }
     public StateMachineRegistry Machines => ((IClusterRun)_run).Machines;
+
+    public EntityWorkload? Entities => _run.Entities;
 
     /// <summary>What the nodes found wrong themselves. An import that the simulated disk failed is no fault of theirs.</summary>
     public IEnumerable<Evidence> Evidence => _groups.Values.SelectMany(group => group.Observatory.Evidence).Where(evidence => evidence.Invariant != nameof(SimulatedStorageException));

@@ -1,0 +1,79 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Client;
+using ActorPhysics.Effects;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Processes;
+using ActorPhysics.Simulation.Randomness;
+
+namespace ActorPhysics.Simulation.Spaces.Entities;
+
+/// <summary>What one simulated process gives the shipped entity runtime: its own client's scheduling, slow handler threads, and a lossy way to other systems.</summary>
+internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, SeededRandom random) : SimulatedRuntime(random.Fork()), IEffectCarrier
+{
+    private static readonly TimeSpan MeanDelay = TimeSpan.FromMilliseconds(15);
+
+    // The entities whose handlers have yet to run.
+    private readonly List<string> _running = [];
+
+    private SimulatedCluster Cluster => process.Node.Cluster;
+
+    public NodePorts AddTo(NodePorts ports, NodeOptions options)
+    {
+        ClientOptions client = NodeLinkConnection.OptionsFor(options, process.Time, () => process.Core) with
+        {
+            AttemptTimeout = Cluster.Plan.Clients.AttemptTimeout,
+            InlineContinuations = true,
+            RandomSeed = random.Below(int.MaxValue),
+            Runtime = this,
+        };
+        var host = new EntityHost(workload.Machines, workload.Services, () => new ActorPhysicsClient(new ClientCore(client))) { RunHandlers = RunHandlers };
+        return ports with { Entities = host.Attach, Effects = (this, [.. workload.Effects.Names]) };
+    }
+
+    public override void Post(Action work) => After(TimeSpan.Zero, work);
+
+    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => After(DrawDelay(), () => _ = CallAsync(delivery, ended));
+
+    private async Task CallAsync(EffectDelivery delivery, Action<DeliveryResult> ended)
+    {
+        DeliveryResult result;
+        try
+        {
+            result = workload.Effects.TryGet(delivery.Effect.Destination, out IEffectDeliverer? deliverer)
+                ? await deliverer.DeliverAsync(delivery, CancellationToken.None).ConfigureAwait(false)
+                : DeliveryResult.Failed("the destination is not registered");
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            result = DeliveryResult.Failed(fault.Message);
+        }
+
+        After(DrawDelay(), () => ended(!Cluster.Network.IsHealed && random.OneIn(5) ? DeliveryResult.Failed("the answer was lost") : result));
+    }
+
+    private void RunHandlers(Action work)
+    {
+        string entity = ((Batch)work.Target!).Owner.Key.ToStringUtf8();
+        workload.Tally.Add("TwoActivations", Cluster.Nodes.Count(node => node.Process?.Entities?._running.Contains(entity) == true));
+        _running.Add(entity);
+        After(DrawDelay(), () =>
+        {
+            _running.Remove(entity);
+            work();
+        });
+    }
+
+    /// <summary>Some delays outlast an election.</summary>
+    private TimeSpan DrawDelay() =>
+        !Cluster.Network.IsHealed && random.OneIn(16) ? random.Between(TimeSpan.Zero, Cluster.Plan.Options.ElectionTimeoutMaximum * 2) : random.Exponential(MeanDelay);
+
+    private void After(TimeSpan delay, Action work)
+    {
+        Cluster.Events.RequireOwnThread();
+        Cluster.Events.Plan(Cluster.Events.Now + delay, () => process.Act(work));
+    }
+}

@@ -1,0 +1,93 @@
+using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Spaces.Control;
+
+namespace ActorPhysics.Simulation.Spaces.Entities;
+
+/// <summary>Draws short runs of the space <c>entities</c>, under the shipped config group.</summary>
+internal static class EntitySwarm
+{
+    private const ulong Purpose = 110;
+    private const ulong WorkloadPurpose = 111;
+
+    // A timer waits for the slowest clock, so the minutes of other runs would only add idle time.
+    private const int ClockErrorDivisor = 30;
+
+    private static readonly ControlWish[] Wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Transfer, ControlWish.Replace];
+
+    public static SpacePlan Draw(ulong seed) => Draw(seed, static (run, random) => new ProbeWorkload(run, random));
+
+    public static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload)
+    {
+        SeededRandom random = SeededRandom.For(seed, Purpose);
+        var shape = new GroupShape(random.OneIn(4) ? 4 : 3);
+        LineOptions options = DrawOptions(random);
+        TimeSpan start = options.ElectionTimeoutMaximum + TimeSpan.FromMilliseconds(500), phase = random.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(4));
+        var world = new SimulationPlan
+        {
+            Seed = seed,
+            Group = shape,
+            Options = options,
+            Network = Swarm.DrawNetwork(random),
+            Disk = Swarm.DrawDisk(random),
+            Clients = Swarm.DrawClients(random, options) with
+            {
+                Count = 0,
+                Watchers = 0,
+                ThinkTime = TimeSpan.FromMilliseconds(random.Between(50, 250)),
+                AttemptTimeout = options.ElectionTimeoutMinimum / 2,
+                MisdirectedPercent = random.Pick([0, 10]),
+            },
+            Clocks = [.. Swarm.DrawClocks(random, shape.Nodes, options.ClockDrift).Select(clock => clock with { WallOffset = clock.WallOffset / ClockErrorDivisor })],
+            Faults =
+            [
+                .. FaultMix.Draw(random, shape, options, phase).Where(SpaceFaults.IsKnown)
+                    .Select(fault => (fault is WallJump jump ? jump with { By = jump.By / ClockErrorDivisor } : fault) with { At = fault.At + start }),
+            ],
+            FaultPhase = start + phase,
+            LivenessLimit = TimeSpan.FromSeconds(90),
+            CalmPhase = TimeSpan.Zero,
+        };
+        ControlPlan control = ControlPlan.Draw(random, phase);
+        control = control with
+        {
+            IsOfPolicy = true,
+            ReportInterval = TimeSpan.FromMilliseconds(500),
+            CourierBytesPerSecond = 64 * 1024 * 1024,
+            Policy = control.Policy with { PlanEvery = TimeSpan.FromMilliseconds(250), AbsentAfter = TimeSpan.FromSeconds(3) },
+            Changes = [.. Enumerable.Range(0, random.Below(5)).Select(_ => DrawChange(random, random.Between(start, start + phase))).OrderBy(change => change.At)],
+        };
+        return new SpacePlan(world, ShardingKind.Hash, Shards: 1 + random.Below(2), Replicas: 3, Changes: [], PieceBytes: random.OneIn(2) ? 2048 : 256 * 1024, control)
+        {
+            HasReliableClients = random.OneIn(3),
+            Entities = run => workload(run, SeededRandom.For(seed, WorkloadPurpose)),
+        };
+    }
+
+    /// <summary>A merge names the first shard, since the last has no neighbour to take.</summary>
+    private static ControlChange DrawChange(SeededRandom random, TimeSpan at)
+    {
+        ControlWish wish = random.Pick(Wishes);
+        return new ControlChange(at, wish, wish == ControlWish.Merge ? 0 : random.Below(1 << 20));
+    }
+
+    private static LineOptions DrawOptions(SeededRandom random)
+    {
+        TimeSpan heartbeat = TimeSpan.FromMilliseconds(100);
+        return new LineOptions
+        {
+            HeartbeatInterval = heartbeat,
+            ElectionTimeoutMinimum = heartbeat * 4,
+            ElectionTimeoutMaximum = heartbeat * 8,
+            LeaseDuration = heartbeat * 3,
+            ClockDrift = new ClockDriftBound(100_000),
+            QuiesceAfter = heartbeat * 3,
+            AlignsHeartbeats = true,
+            MaximumApplyEntries = random.OneIn(2) ? 2 : 128,
+            SnapshotEveryBytes = random.OneIn(2) ? 100_000_000 : random.Between(4_000, 16_000),
+        };
+    }
+}

@@ -1,0 +1,135 @@
+using ActorPhysics.Entities;
+using ActorPhysics.Simulation.Randomness;
+
+namespace ActorPhysics.Simulation.Spaces.Entities;
+
+internal enum ProbeAction
+{
+    Write,
+    Read,
+    Delete,
+
+    /// <summary>A write that neither fails nor starts anything.</summary>
+    Mark,
+}
+
+internal sealed class ProbeState
+{
+    /// <summary>The number of the handler run that stored it.</summary>
+    public int Writer { get; set; }
+
+    [Indexed]
+    public int Color { get; set; }
+}
+
+/// <summary>A client's call, or a step of its transaction. The reply, and the text of a refusal, is the number of the handler run.</summary>
+internal sealed record ProbeCall(int Operation, int Step, ProbeAction Action) : IRequest<int>;
+
+internal sealed record ProbeTimer(int Setter, string Name);
+
+internal sealed record ProbeMessage(int Sender, int Index);
+
+/// <summary>A call to the simulated service, which answers with the negated number or refuses.</summary>
+internal sealed record ProbeRequest(int Sender) : IRequest<int>
+{
+    public const string Destination = "service";
+}
+
+/// <summary>An entity that does something else each time that a handler runs, and records it. A state names its run, so clients see which runs took effect.</summary>
+internal sealed class Probe(ProbeHistory history) : Entity<ProbeState>
+{
+    public const int Colors = 3;
+
+    private static readonly string[] TimerNames = ["x", "x", "y"];
+
+    private SeededRandom Random => history.Random;
+
+    public int Handle(ProbeCall call)
+    {
+        HandlerRun run = history.BeginRun(Id, call, State.Writer, Now);
+        switch (call.Action)
+        {
+            case ProbeAction.Write:
+                Act(run);
+                return Random.OneIn(6) ? throw new RefusedException($"{run.Number}") : End(run);
+            case ProbeAction.Delete:
+                Delete();
+                run.Deletes = Exists;
+                return run.Number;
+            case ProbeAction.Mark:
+                (State.Writer, State.Color, run.Writes) = (run.Number, run.Color, true);
+                return run.Number;
+            default:
+                return run.Number;
+        }
+    }
+
+    public void Handle(ProbeTimer timer) => Receive(timer);
+
+    public void Handle(ProbeMessage message) => Receive(message);
+
+    public void Handle(Answer<ProbeRequest, int> answer) => Receive(answer.Request).Answer = answer.Failure ?? $"{answer.Reply}";
+
+    private HandlerRun Receive(object cause)
+    {
+        HandlerRun run = history.BeginRun(Id, cause, State.Writer, Now);
+        if (cause is ProbeTimer timer && Random.OneIn(2))
+        {
+            // This is how a periodic timer ends.
+            Cancel(run, timer.Name);
+        }
+
+        Act(run);
+        End(run);
+        return run;
+    }
+
+    private int End(HandlerRun run)
+    {
+        run.Writes = !Random.OneIn(10);
+        return run.Writes ? run.Number : throw new InvalidOperationException($"run {run.Number} fails");
+    }
+
+    /// <summary>A delivery starts less than one other on average, so the entities come to rest.</summary>
+    private void Act(HandlerRun run)
+    {
+        (State.Writer, State.Color) = (run.Number, run.Color);
+        (string name, TimeSpan delay) = (Random.Pick(TimerNames), TimeSpan.FromMilliseconds(Random.Below(400)));
+        switch (Random.Below(run.Cause is ProbeCall ? 9 : 27))
+        {
+            case 0 or 1 or 2:
+                TimeSpan? period = Random.OneIn(3) ? TimeSpan.FromMilliseconds(Random.Between(50, 300)) : null;
+                SetTimer(name, delay, new ProbeTimer(run.Number, name), period);
+                run.Timers.Add((name, new PlannedTimer(run.Number, Now + delay, period)));
+                break;
+            case 3:
+                Cancel(run, name);
+                break;
+            case 4 or 5:
+                string receiver = Random.Pick(history.Ids);
+                for (int index = 0, count = Random.Between(1, 2); index < count; index++)
+                {
+                    Send<Probe>(receiver, new ProbeMessage(run.Number, index));
+                    run.Receivers.Add(receiver);
+                }
+
+                break;
+            case 6 or 7:
+                Call(ProbeRequest.Destination, new ProbeRequest(run.Number));
+                run.CallsService = true;
+                break;
+            case 8 when Id == history.Ids[0]:
+                ExpireAfter(delay);
+                run.Timers.Add((PlannedTimer.Expiry, new PlannedTimer(run.Number, Now + delay, Period: null)));
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void Cancel(HandlerRun run, string name)
+    {
+        CancelTimer(name);
+        run.Timers.Add((name, null));
+    }
+}

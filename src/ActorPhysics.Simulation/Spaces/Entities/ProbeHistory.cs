@@ -1,0 +1,116 @@
+using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Simulation.Monitors;
+using ActorPhysics.Simulation.Randomness;
+
+namespace ActorPhysics.Simulation.Spaces.Entities;
+
+internal sealed record PlannedTimer(int Setter, DateTimeOffset Due, TimeSpan? Period)
+{
+    public const string Expiry = "expiry";
+}
+
+/// <summary>What one run of a handler saw and asked for, whether or not it took effect.</summary>
+/// <param name="Number">Its place among all events of the history.</param>
+/// <param name="Parent">The run whose state it saw; 0 if the entity did not exist.</param>
+internal sealed record HandlerRun(int Number, string Entity, object Cause, int Parent, DateTimeOffset Now, int Color)
+{
+    /// <summary>It changed the state, and did not throw.</summary>
+    public bool Writes { get; set; }
+
+    public bool Deletes { get; set; }
+
+    public bool CallsService { get; set; }
+
+    /// <summary>What it heard from the service.</summary>
+    public string? Answer { get; set; }
+
+    /// <summary>Null cancels the timer.</summary>
+    public List<(string Name, PlannedTimer? Timer)> Timers { get; } = [];
+
+    public List<string> Receivers { get; } = [];
+
+    /// <summary>0 for a delivery.</summary>
+    public int Operation => (Cause as ProbeCall)?.Operation ?? 0;
+
+    public override string ToString() => $"run {Number} of '{Entity}' ({Cause}, on state {Parent})";
+}
+
+/// <summary>A call or a transaction, with all its repeats under one idempotency key.</summary>
+internal sealed record ProbeOperation(int Began, (string Entity, ProbeAction Action)[] Steps, bool IsTransaction, bool HasKey)
+{
+    /// <summary>When the first reply or refusal came.</summary>
+    public int Ended { get; set; } = int.MaxValue;
+
+    /// <summary>The runs that it named; empty if none came.</summary>
+    public int[] Reply { get; set; } = [];
+
+    public bool IsRefused { get; set; }
+
+    public bool IsInDoubt { get; set; }
+
+    public bool MayHaveTakenEffect => Reply.Length > 0 ? !IsRefused : IsInDoubt;
+
+    public override string ToString() => $"operation {Began} [{string.Join(' ', Steps)}]";
+}
+
+/// <summary>What a read or a lookup said of one entity.</summary>
+/// <param name="State">0 if it was not found.</param>
+/// <param name="Color">What was looked for; null for any state.</param>
+internal sealed record ProbeRead(int Began, int Ended, string Entity, int State, int? Color = null);
+
+/// <summary>The states that a watch has yielded, with 0 for a deletion.</summary>
+internal sealed class ProbeWatch(IEnumerable<string> ids)
+{
+    public SortedDictionary<string, List<int>> States { get; } = new(ids.ToDictionary(id => id, _ => new List<int>(), StringComparer.Ordinal), StringComparer.Ordinal);
+
+    /// <summary>When the first one came.</summary>
+    public int FirstAt { get; set; } = int.MaxValue;
+
+    public string? Token { get; set; }
+}
+
+/// <summary>What the clients of one cluster have seen.</summary>
+/// <param name="Feed">The watch that replays every change.</param>
+internal sealed record ProbeObservations(ProbeWatch Feed)
+{
+    public List<ProbeOperation> Operations { get; } = [];
+
+    public List<ProbeRead> Reads { get; } = [];
+
+    /// <summary>Lists as of one moment: the states by entity.</summary>
+    public List<SortedDictionary<string, int>> Moments { get; } = [];
+
+    public List<ProbeWatch> Watches { get; } = [];
+
+    public List<(int Sender, string Key, string Answer)> ServiceCalls { get; } = [];
+
+    /// <summary>Those of the cluster whose backup this one started from.</summary>
+    public List<(int Sender, string Key, string Answer)> FormerServiceCalls { get; } = [];
+
+    /// <summary>What a client could tell by itself.</summary>
+    public List<(Symptom Symptom, string What)> Faults { get; } = [];
+}
+
+/// <summary>Numbers the events of a run, and keeps every run of a handler. It is the one service of a <see cref="Probe"/>.</summary>
+internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : IServiceProvider
+{
+    public SeededRandom Random => random;
+
+    /// <summary>Only the first is ever deleted.</summary>
+    public string[] Ids { get; } = [.. Enumerable.Range(random.Below(90), random.Between(2, 5)).Select(number => $"e{number:00}")];
+
+    public SortedDictionary<int, HandlerRun> Runs { get; } = [];
+
+    public int Last { get; private set; }
+
+    public int Next() => ++Last;
+
+    public HandlerRun BeginRun(string entity, object cause, int parent, DateTimeOffset now)
+    {
+        var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors));
+        trace?.Note($"{run}");
+        return Runs[run.Number] = run;
+    }
+
+    public object? GetService(Type serviceType) => serviceType == typeof(ProbeHistory) ? this : null;
+}

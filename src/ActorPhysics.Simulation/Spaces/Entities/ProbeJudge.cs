@@ -1,0 +1,289 @@
+using ActorPhysics.Checking;
+using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Checking.Isolation;
+using ActorPhysics.Simulation.World;
+
+namespace ActorPhysics.Simulation.Spaces.Entities;
+
+/// <summary>
+/// The model of entities. The replayed feed says which handler runs took effect, and each must have seen the state of the one before. Replies, reads, watches,
+/// timers, messages and answers are compared with that. It reads no log and no replica.
+/// </summary>
+internal sealed class ProbeJudge
+{
+    public const string Invariant = "EntityHistory";
+
+    private readonly ProbeHistory _history;
+    private readonly ProbeObservations _seen;
+
+    // The states of each entity in order, with those inside transactions. The first is 0, as is each deletion.
+    private readonly SortedDictionary<string, List<int>> _states = new(StringComparer.Ordinal);
+    private readonly List<HandlerRun> _committed;
+    private readonly ILookup<int, HandlerRun> _byOperation;
+
+    public ProbeJudge(ProbeHistory history, ProbeObservations seen)
+    {
+        (_history, _seen) = (history, seen);
+        foreach ((string entity, List<int> states) in seen.Feed.States)
+        {
+            _states[entity] = [0, .. states.SelectMany(WithEarlierSteps)];
+        }
+
+        _committed = [.. _states.Values.SelectMany(states => states).Where(state => state != 0).Select(RunOf)];
+        _byOperation = _committed.ToLookup(run => run.Operation);
+    }
+
+    /// <summary>Each rule may rely on those before it.</summary>
+    public (Symptom Symptom, string What)? FirstFault() =>
+        _seen.Faults.Concat(ChainFaults()).Concat(OperationFaults()).Concat(_states.Keys.SelectMany(TimerFaults)).Concat(MessageFaults()).Concat(AnswerFaults())
+            .Concat(ReadFaults()).Concat(MomentFaults()).Concat(WatchFaults()).Cast<(Symptom, string)?>().FirstOrDefault();
+
+    /// <summary>Checks strict serializability, with each entity as the list of its states. Needs a history without a <see cref="FirstFault"/>.</summary>
+    public (Symptom Symptom, string What)? FindAnomaly(out string? undecided)
+    {
+        var lists = new TransactionHistoryBuilder();
+        (int rows, int end) = (0, _history.Last);
+        void Add(int began, int ended, IEnumerable<(string Entity, int Place, bool Appends)> steps)
+        {
+            lists.Begin(rows++, began, began);
+            foreach ((string entity, int place, bool appends) in steps)
+            {
+                lists.ReadList(lists.Token(entity), [.. Enumerable.Range(1, place).Select(element => lists.Token(element))]);
+                if (appends)
+                {
+                    lists.Append(lists.Token(entity), lists.Token(place + 1));
+                }
+            }
+
+            lists.End(TransactionOutcome.Committed, Math.Min(ended, ++end));
+        }
+
+        foreach (ProbeOperation operation in _seen.Operations)
+        {
+            Add(operation.Began, operation.Ended, (operation.Reply is [] ? _byOperation[operation.Began] : operation.Reply.Select(RunOf)).SelectMany(StepOf));
+        }
+
+        foreach (HandlerRun delivery in _byOperation[0])
+        {
+            Add(delivery.Number, int.MaxValue, StepOf(delivery));
+        }
+
+        foreach (ProbeRead read in _seen.Reads.Where(read => read.State != 0))
+        {
+            Add(read.Began, read.Ended, [(read.Entity, PlaceOf(read.State), false)]);
+        }
+
+        foreach (HandlerRun last in _committed.Where(run => IsDeleted(run.Number) && !Replied().Any(each => each.Run.Deletes && each.Run.Parent == run.Number)))
+        {
+            Add(last.Number, int.MaxValue, [(last.Entity, PlaceOf(last.Number), true)]);
+        }
+
+        Add(++end, int.MaxValue, _states.Select(each => (each.Key, each.Value.Count - 1, false)));
+        IsolationReport report = IsolationChecker.Check(lists.Build());
+        undecided = report.Judge(IsolationLevel.StrictSerializable) == Verdict.Undecided ? $"whether entities are strictly serializable: {report.Undecided}" : null;
+        return report.AnomaliesAt(IsolationLevel.StrictSerializable).FirstOrDefault() is { } anomaly ? (Symptom.NoLegalOrder, $"{anomaly.Type}: {anomaly.Draw(report.History)}") : null;
+    }
+
+    public void Count(Tally tally)
+    {
+        tally.Add("TimerFired", _committed.Count(run => run.Cause is ProbeTimer));
+        tally.Add("MessageHandled", _committed.Count(run => run.Cause is ProbeMessage));
+        tally.Add("AnswerHandled", _committed.Count(run => run.Cause is ProbeRequest));
+        tally.Add("Deletion", _committed.Count(run => IsDeleted(run.Number)));
+    }
+
+    private HandlerRun RunOf(int number) => _history.Runs[number];
+
+    /// <summary>Negative if the run took no effect.</summary>
+    private int PlaceOf(int state) => _states[RunOf(state).Entity].IndexOf(state);
+
+    private bool IsDeleted(int state) => PlaceOf(state) is > 0 and var place && _states[RunOf(state).Entity] is var states && place + 1 < states.Count && states[place + 1] == 0;
+
+    private bool SawOwnWrite(HandlerRun run) =>
+        run is { Parent: not 0, Cause: ProbeCall call } && RunOf(run.Parent).Cause is ProbeCall earlier && earlier.Operation == call.Operation && earlier.Step < call.Step;
+
+    private IEnumerable<int> WithEarlierSteps(int state) => state != 0 && SawOwnWrite(RunOf(state)) ? WithEarlierSteps(RunOf(state).Parent).Append(state) : [state];
+
+    private IEnumerable<(ProbeOperation Operation, HandlerRun Run)> Replied() => _seen.Operations.SelectMany(operation => operation.Reply.Select(run => (operation, RunOf(run))));
+
+    /// <summary>An entity that was deleted has been absent more than once, so only <see cref="ReadFaults"/> judges a read of that.</summary>
+    private IEnumerable<(string, int, bool)> StepOf(HandlerRun run) =>
+        PlaceOf(run.Number) is > 0 and var place ? [(run.Entity, place - 1, true)]
+        : SawOwnWrite(run) ? []
+        : run.Parent != 0 ? [(run.Entity, PlaceOf(run.Parent), run.Deletes)]
+        : _states[run.Entity].LastIndexOf(0) == 0 ? [(run.Entity, 0, false)]
+        : [];
+
+    private IEnumerable<(Symptom, string)> ChainFaults()
+    {
+        foreach (IGrouping<object, HandlerRun> twice in _committed.Where(run => run.Cause is not ProbeTimer).GroupBy(run => run.Cause).Where(runs => runs.Skip(1).Any()))
+        {
+            yield return (Symptom.ExecutedTwice, $"{string.Join(" and ", twice)} took effect");
+        }
+
+        foreach ((int before, int state) in _states.Values.SelectMany(states => states.Zip(states.Skip(1))))
+        {
+            if (state != 0 && RunOf(state) is var run && (run.Parent != before || !run.Writes))
+            {
+                yield return run.Writes ? (Symptom.NoLegalOrder, $"{run} follows state {before} in the feed") : (Symptom.FalseRefusal, $"{run} threw, and took effect");
+            }
+        }
+    }
+
+    private IEnumerable<(Symptom, string)> OperationFaults()
+    {
+        foreach (IGrouping<int, HandlerRun> runs in _byOperation.Where(runs => runs.Key != 0))
+        {
+            if (_seen.Operations.Find(each => each.Began == runs.Key) is not { MayHaveTakenEffect: true } operation)
+            {
+                yield return (Symptom.FalseRefusal, $"{runs.First()} took effect, and its operation failed or was refused");
+            }
+            else if (runs.Count() != operation.Steps.Count(step => step.Action != ProbeAction.Read))
+            {
+                yield return (Symptom.HalfCommitted, $"of {operation}, only {string.Join(" and ", runs)} took effect");
+            }
+        }
+
+        foreach ((ProbeOperation operation, HandlerRun run) in Replied())
+        {
+            if (run.Operation != operation.Began || (!operation.IsRefused && (run.Deletes ? !IsDeleted(run.Parent) : run.Writes && PlaceOf(run.Number) < 0)))
+            {
+                yield return (Symptom.PhantomAcknowledgement, $"{operation} was answered by {run}, which is not its effect in the feed");
+            }
+        }
+    }
+
+    private IEnumerable<(Symptom, string)> TimerFaults(string entity)
+    {
+        var timers = new SortedDictionary<string, PlannedTimer?>(StringComparer.Ordinal);
+        foreach ((int before, int state) in _states[entity].Zip(_states[entity].Skip(1)))
+        {
+            if (state == 0)
+            {
+                if (!timers.ContainsKey(PlannedTimer.Expiry) && !_history.Runs.Values.Any(each => each.Deletes && each.Parent == before && MayCount(each)))
+                {
+                    yield return (Symptom.ExecutedTwice, $"'{entity}' was deleted in state {before}, by no call or expiry that may have taken effect there");
+                }
+
+                timers.Clear();
+                continue;
+            }
+
+            HandlerRun run = RunOf(state);
+            if (run.Cause is ProbeTimer fired)
+            {
+                PlannedTimer? timer = timers.GetValueOrDefault(fired.Name);
+                if (timer?.Setter != fired.Setter)
+                {
+                    yield return (Symptom.ExecutedTwice, $"{run} took effect, and its timer had fired, or was cancelled or replaced");
+                }
+                else if (run.Now < timer.Due)
+                {
+                    yield return (Symptom.WrongResult, $"{run} is {(timer.Due - run.Now).TotalMilliseconds} ms early");
+                }
+
+                timers[fired.Name] = timer?.Period is { } period ? timer with { Due = timer.Due + period } : null;
+            }
+
+            run.Timers.ForEach(each => timers[each.Name] = each.Timer);
+        }
+
+        foreach (PlannedTimer pending in timers.Values.OfType<PlannedTimer>())
+        {
+            yield return (Symptom.KeyLost, $"the timer of {RunOf(pending.Setter)} has not fired");
+        }
+
+        bool MayCount(HandlerRun run) => _seen.Operations.Exists(each => each.Began == run.Operation && (each.Reply is [] ? each.IsInDoubt : each.Reply[0] == run.Number));
+    }
+
+    private IEnumerable<(Symptom, string)> MessageFaults()
+    {
+        ILookup<(string, string), ProbeMessage> sent = _committed
+            .SelectMany(run => run.Receivers.Select((receiver, index) => (Pair: (run.Entity, receiver), Message: new ProbeMessage(run.Number, index))))
+            .ToLookup(each => each.Pair, each => each.Message);
+        ILookup<(string, string), ProbeMessage> handled = _committed.Where(run => run.Cause is ProbeMessage)
+            .ToLookup(run => (RunOf(((ProbeMessage)run.Cause).Sender).Entity, run.Entity), run => (ProbeMessage)run.Cause);
+        foreach ((string, string) pair in sent.Concat(handled).Select(each => each.Key).Where(pair => !sent[pair].SequenceEqual(handled[pair])))
+        {
+            yield return (sent[pair].Except(handled[pair]).Any() ? Symptom.KeyLost : Symptom.NoLegalOrder,
+                $"the pair {pair} sent [{string.Join(", ", sent[pair])}], and handled [{string.Join(", ", handled[pair])}]");
+        }
+    }
+
+    private IEnumerable<(Symptom, string)> AnswerFaults()
+    {
+        (int Sender, string Key, string Answer)[] calls = [.. _seen.FormerServiceCalls, .. _seen.ServiceCalls];
+        foreach ((int sender, string key, _) in _seen.ServiceCalls)
+        {
+            if (PlaceOf(sender) < 0 || Array.Exists(calls, other => (other.Sender == sender) != (other.Key == key)))
+            {
+                yield return (Symptom.UnfencedEffect, $"{RunOf(sender)} called the service under '{key}': it took no effect, or that is not its one own key");
+            }
+        }
+
+        foreach (HandlerRun run in _committed)
+        {
+            if (run.CallsService && !_committed.Exists(each => each.Entity == run.Entity && each.Cause.Equals(new ProbeRequest(run.Number))))
+            {
+                yield return (Symptom.KeyLost, $"{run} has no answer from the service");
+            }
+
+            if (run.Cause is ProbeRequest request && (PlaceOf(request.Sender) < 0 || !Array.Exists(calls, call => call.Sender == request.Sender && call.Answer == run.Answer)))
+            {
+                yield return (Symptom.WrongResult, $"{run} heard '{run.Answer}', which the service did not answer to a committed call");
+            }
+        }
+    }
+
+    /// <summary>A read must fit a state that is no older than any client had seen before, and whose handler had run by its end.</summary>
+    private IEnumerable<(Symptom, string)> ReadFaults()
+    {
+        ProbeRead[] reads =
+        [
+            .. _seen.Reads,
+            .. Replied().Where(each => !SawOwnWrite(each.Run)).Select(each => new ProbeRead(each.Operation.Began, each.Operation.Ended, each.Run.Entity, each.Run.Parent)),
+        ];
+        (string Entity, int At, int Place)[] known =
+        [
+            .. reads.Where(read => read.State != 0).Select(read => (read.Entity, read.Ended, PlaceOf(read.State))),
+            .. Replied().Select(each => (each.Run.Entity, each.Operation.Ended, each.Run.Deletes ? PlaceOf(each.Run.Parent) + 1 : PlaceOf(each.Run.Number))),
+        ];
+        foreach (ProbeRead read in reads)
+        {
+            int oldest = known.Where(each => each.At < read.Began && each.Entity == read.Entity).Select(each => each.Place).Append(0).Max();
+            int[] possible = [.. _states[read.Entity].Skip(oldest).TakeWhile(state => state < read.Ended)];
+            if (!Array.Exists(possible, state => read.State == (state != 0 && read.Color is { } color && RunOf(state).Color != color ? 0 : state)))
+            {
+                yield return (Symptom.StaleRead, $"{read} fits none of the states [{string.Join(' ', possible)}]");
+            }
+        }
+    }
+
+    private IEnumerable<(Symptom, string)> MomentFaults()
+    {
+        foreach (SortedDictionary<string, int> moment in _seen.Moments)
+        {
+            bool? Shows(HandlerRun run) => moment.TryGetValue(run.Entity, out int state) ? PlaceOf(state) >= PlaceOf(run.Number) : _states[run.Entity].LastIndexOf(0) == 0 ? false : null;
+            if (moment.Values.Any(state => PlaceOf(state) < 0) || _byOperation.Any(runs => runs.Key != 0 && runs.Any(run => Shows(run) == true) && runs.Any(run => Shows(run) == false)))
+            {
+                yield return (Symptom.WrongRead, $"the list {string.Join(' ', moment)} of one moment shows an uncommitted state, or a part of a transaction");
+            }
+        }
+    }
+
+    /// <summary>A watch shows the end of the feed: at least the last state, and every one whose handler ran after the watch had begun to yield.</summary>
+    private IEnumerable<(Symptom, string)> WatchFaults()
+    {
+        foreach (ProbeWatch watch in _seen.Watches)
+        {
+            foreach ((string entity, List<int> shown) in watch.States)
+            {
+                List<int> all = _seen.Feed.States[entity];
+                if (!all.TakeLast(shown.Count).SequenceEqual(shown) || all.SkipLast(shown.Count).Any(state => state > watch.FirstAt) || (shown is [] && all is [.., not 0]))
+                {
+                    yield return (Symptom.WrongRead, $"a watch of '{entity}' showed [{string.Join(' ', shown)}] of [{string.Join(' ', all)}]");
+                }
+            }
+        }
+    }
+}
