@@ -226,10 +226,6 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         {
             runtime.Respond(call, isOtherRequest ? Outcomes.KeyReused : first, isRecorded: true);
         }
-        else if (call.Call.NotBefore > 0 && runtime.WallTime is var now && now < call.Call.NotBefore)
-        {
-            runtime.Respond(call, new CallReply { Kind = ReplyKind.TooEarly, Time = now }, isRecorded: false);
-        }
         else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)
         {
             runtime.Respond(call, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many large replies of the entity are on their way"));

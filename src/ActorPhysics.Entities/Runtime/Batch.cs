@@ -52,11 +52,18 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
 
     private async ValueTask<(Outcome, Exception?)> RunAsync(PendingCall call, ByteString state)
     {
+        // The clock may step back, so the handler gets the very reading that was checked.
+        DateTimeOffset now = runtime.Services.Time.GetUtcNow();
+        if ((ulong)now.ToUnixTimeMilliseconds() is var nowMs && nowMs < call.Call.NotBefore)
+        {
+            return (new Outcome { Reply = new CallReply { Kind = ReplyKind.TooEarly, Time = nowMs } }, null);
+        }
+
         try
         {
             return type is null ? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'")
                 : call.IsStuck ? throw new TimeoutException($"The handler did not return within {Activation.HandlerTimeout.TotalSeconds} s.")
-                : (await type.RunAsync(type.IdOf(owner.Key), state, call.Call.Message, runtime.Services).ConfigureAwait(false), null);
+                : (await type.RunAsync(type.IdOf(owner.Key), state, call.Call.Message, runtime.Services, now: now).ConfigureAwait(false), null);
         }
         catch (Exception fault)
         {

@@ -51,8 +51,6 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     public HandlerServices Services { get; }
     public Action<Action> RunHandlers { get; }
     public IEventLoop Loop => _node.Loop;
-    public ulong WallTime => (ulong)Services.Time.GetUtcNow().ToUnixTimeMilliseconds();
-
     public RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token)
     {
         ReplicaActor replica = group.Actor!;

@@ -88,7 +88,7 @@ internal sealed class EntityType
     /// <summary>Runs the handler on a copy of the state, and throws what it throws.</summary>
     /// <param name="stored">Empty for an entity that does not exist.</param>
     /// <param name="sent">See <see cref="HandlerContext.Sent"/>.</param>
-    public async ValueTask<Outcome> RunAsync(string id, ByteString stored, Message message, HandlerServices services, List<(Type?, string, object)>? sent = null)
+    public async ValueTask<Outcome> RunAsync(string id, ByteString stored, Message message, HandlerServices services, List<(Type?, string, object)>? sent = null, DateTimeOffset? now = null)
     {
         if (message.Name.Length == 0)
         {
@@ -98,7 +98,7 @@ internal sealed class EntityType
         Handler handler = HandlerNamed(message.Name);
         object request = handler.Decode(message);
         var state = new LoadedState(this, stored);
-        var context = new HandlerContext(this, id, services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
+        var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
         Outcome outcome = context.Outcome;
         outcome.Reply = new CallReply { Json = await InvokeAsync(handler, request, context, services).ConfigureAwait(false) };
         if (context.IsDeleted)

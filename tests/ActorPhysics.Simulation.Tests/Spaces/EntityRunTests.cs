@@ -1,3 +1,4 @@
+using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Spaces.Entities;
@@ -24,4 +25,16 @@ public sealed class EntityRunTests
 
         Assert.Empty(missing);
     }
+
+    [Fact]
+    public void A_timer_is_not_early_if_the_clock_steps_back_while_its_handler_waits_for_a_thread() => Assert.All<ulong>([1, 2, 3], seed =>
+    {
+        SpacePlan plan = EntitySwarm.Draw(seed);
+        IEnumerable<Fault> steps =
+            from step in Enumerable.Range(0, 100)
+            from node in Enumerable.Range(0, plan.Nodes)
+            select new WallJump(TimeSpan.FromMilliseconds(1000 + (20 * step)), node, TimeSpan.FromSeconds(step % 2 == 0 ? -1 : 1));
+
+        Assert.Null(SpaceRun.Execute(plan with { World = plan.World with { Faults = [.. steps] } }).Outcome.Diagnosis);
+    });
 }
