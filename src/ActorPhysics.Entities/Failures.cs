@@ -1,3 +1,4 @@
+using System.Runtime.Serialization;
 using ActorPhysics.Client;
 
 namespace ActorPhysics.Entities;
@@ -5,6 +6,12 @@ namespace ActorPhysics.Entities;
 /// <summary>An expected "no", such as a lack of funds. A handler throws it, nothing changes, and the caller gets it with the same message.</summary>
 public sealed class RefusedException(string message) : RequestException(message)
 {
+    /// <summary>Akka.Remote needs it to carry a <c>Status.Failure</c>.</summary>
+    private RefusedException(SerializationInfo info, StreamingContext context)
+        : this(info.GetString(nameof(Message))!)
+    {
+    }
+
     public override bool MayHaveTakenEffect => false;
 }
 
@@ -37,9 +44,21 @@ public enum EntityFailure
 }
 
 /// <summary>A call to an entity failed, and changed nothing.</summary>
-public sealed class EntityException(EntityFailure failure, string message, Exception? innerException = null) : RequestException(message, innerException)
+public sealed class EntityException(EntityFailure failure, string message, Exception? innerException = null) : RequestException(message, innerException), ISerializable
 {
+    /// <summary>Akka.Remote needs it to carry a <c>Status.Failure</c>.</summary>
+    private EntityException(SerializationInfo info, StreamingContext context)
+        : this((EntityFailure)info.GetInt32(nameof(Failure)), info.GetString(nameof(Message))!)
+    {
+    }
+
     public EntityFailure Failure { get; } = failure;
 
     public override bool MayHaveTakenEffect => false;
+
+    void ISerializable.GetObjectData(SerializationInfo info, StreamingContext context)
+    {
+        info.AddValue(nameof(Message), Message);
+        info.AddValue(nameof(Failure), (int)Failure);
+    }
 }

@@ -17,7 +17,7 @@ internal sealed class WatchResult<TState>(Func<string?, CancellationToken, IAsyn
         CancellationToken stopping = httpContext.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(httpContext.RequestAborted, stopping);
         string? after = httpContext.Request.Headers["Last-Event-ID"];
-        await TypedResults.ServerSentEvents(EventsAsync(watch(after, ending.Token), isResumed: !string.IsNullOrEmpty(after), ending.Token)).ExecuteAsync(httpContext).ConfigureAwait(false);
+        await TypedResults.ServerSentEvents(EventsAsync(watch(after, ending.Token), after, ending.Token)).ExecuteAsync(httpContext).ConfigureAwait(false);
     }
 
     /// <summary>Returns null at a cliff.</summary>
@@ -33,10 +33,10 @@ internal sealed class WatchResult<TState>(Func<string?, CancellationToken, IAsyn
         }
     }
 
-    private async IAsyncEnumerable<SseItem<object>> EventsAsync(IAsyncEnumerable<EntityChange<TState>> source, bool isResumed, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SseItem<object>> EventsAsync(IAsyncEnumerable<EntityChange<TState>> source, string? after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         // The first event also sends the headers: a browser gives up for good on any other status.
-        yield return new SseItem<object>("{}", isResumed ? "resumed" : "reset") { ReconnectionInterval = TimeSpan.FromSeconds(1) };
+        yield return new SseItem<object>(new object(), string.IsNullOrEmpty(after) ? "reset" : "resumed") { EventId = after, ReconnectionInterval = TimeSpan.FromSeconds(1) };
         IAsyncEnumerator<EntityChange<TState>> changes = source.GetAsyncEnumerator(cancellation);
         await using (changes.ConfigureAwait(false))
         {
@@ -49,7 +49,7 @@ internal sealed class WatchResult<TState>(Func<string?, CancellationToken, IAsyn
 
             if (hasNext is null)
             {
-                yield return new SseItem<object>("{}", "cliff") { EventId = "" };
+                yield return new SseItem<object>(new object(), "cliff") { EventId = "" };
             }
         }
     }

@@ -32,6 +32,9 @@ public interface ITransactionalStateMachine : IReplicatedStateMachine
 
     /// <summary>Whether the answer to a query that names no key may depend on this one. Such a query waits while a transaction that wrote the key is undecided.</summary>
     bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key);
+
+    /// <summary>Whether a query promises only the writes that were acknowledged before it began. Later transactions then cannot starve it.</summary>
+    internal bool PassesLaterLocks(ReadOnlySpan<byte> query) => false;
 }
 
 /// <summary>

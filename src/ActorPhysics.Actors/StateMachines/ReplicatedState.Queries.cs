@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Transactions;
@@ -76,6 +77,10 @@ public sealed partial class ReplicatedState
             return Failed(fault, start, answer);
         }
     }
+
+    /// <summary>Whether a blocked query may be answered now, since the transactions that were prepared by its entry have ended.</summary>
+    internal bool HasOutwaitedLocks(ReadOnlySpan<byte> query, LogIndex blockedAt) =>
+        _machine is ITransactionalStateMachine machine && machine.PassesLaterLocks(query) && Transactions?.Prepared.Any(part => part.Place.Coordinate.Index <= blockedAt) != true;
 
     /// <summary>Whether another group owns a command's key. If so, <paramref name="refusal"/> says which.</summary>
     internal bool IsForAnotherShard(ReadOnlySpan<byte> command, Wire.Buffers.PooledBuffer refusal) => _keys?.Refuse(command, refusal) == Protocol.Sessions.CommandStatus.WrongShard;

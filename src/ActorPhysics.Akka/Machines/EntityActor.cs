@@ -1,4 +1,6 @@
+using System.Runtime.Serialization;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
@@ -50,7 +52,8 @@ internal sealed class EntityActor<TEntity>(EntityClient entities, string? id) : 
         }
         catch (Exception fault) when (asker is not null)
         {
-            asker.Tell(new Status.Failure(fault), self);
+            bool isPortable = fault is RefusedException or EntityException || asker.Path.Address.HasLocalScope;
+            asker.Tell(new Status.Failure(isPortable ? fault : new RemoteRequestException(fault.Message, fault is not RequestException { MayHaveTakenEffect: false })), self);
         }
         catch (Exception fault)
         {
@@ -59,4 +62,21 @@ internal sealed class EntityActor<TEntity>(EntityClient entities, string? id) : 
     }
 
     private sealed record Ended((string? Id, IActorRef Sender) Pair) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+}
+
+/// <summary>Akka.Remote drops the cause of a failure unless it has a serialization constructor.</summary>
+internal sealed class RemoteRequestException(string message, bool mayHaveTakenEffect) : RequestException(message), ISerializable
+{
+    private RemoteRequestException(SerializationInfo info, StreamingContext context)
+        : this(info.GetString(nameof(Message))!, info.GetInt32(nameof(MayHaveTakenEffect)) != 0)
+    {
+    }
+
+    public override bool MayHaveTakenEffect => mayHaveTakenEffect;
+
+    void ISerializable.GetObjectData(SerializationInfo info, StreamingContext context)
+    {
+        info.AddValue(nameof(Message), Message);
+        info.AddValue(nameof(MayHaveTakenEffect), mayHaveTakenEffect ? 1 : 0);
+    }
 }

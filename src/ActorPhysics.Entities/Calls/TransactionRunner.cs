@@ -30,7 +30,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
 
     public async Task<T> RunAsync()
     {
-        var attempt = new EntityTransaction(entities, new Hold(), _deadline, cancellation);
+        var attempt = new EntityTransaction(entities, new Hold { Transaction = Caller.Runtime.NextId() | 1 }, _deadline, cancellation);
         ByteString[] used = [];
         while (true)
         {

@@ -59,6 +59,8 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
     public void Release(ulong transaction)
     {
+        // Nobody would release the hold of a copy that still waits.
+        _calls.FindAll(each => each.Call.Load?.Transaction == transaction).ForEach(copy => copy.Call.Load.DurationMs = 0);
         if (_heldFor != 0 && _heldFor == transaction)
         {
             runtime.Loop.CancelTimer(_timeout);

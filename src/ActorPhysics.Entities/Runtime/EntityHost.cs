@@ -41,7 +41,7 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
 
         SpaceSetting? declared = options.Spaces.FirstOrDefault(space => space.Name == EntityRequests.Name);
         string? problem = !options.Config.IsOn
-            ? "entities need a config group. Add { id = 1000, name = config, machine = config } to actorphysics.groups, and set actorphysics.config.group = 1000"
+            ? "entities need a config group. Add { id = 1000, name = config, machine = config, members = [1, 2, 3] } to actorphysics.groups, name the members of every group, and set actorphysics.config.group = 1000"
             : declared is { Machine: not EntityRequests.Name } ? $"the space '{EntityRequests.Name}' holds the entities, so it needs machine = {EntityRequests.Name}"
             : services?.GetService<IServiceProviderIsService>() is { } registered ? types.Select(type => type.MissingService(registered)).FirstOrDefault(each => each is not null)
             : null;

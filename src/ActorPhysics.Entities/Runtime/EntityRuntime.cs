@@ -32,6 +32,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     private readonly Dictionary<ByteString, Activation> _activations = [];
     private readonly NodeCore _node;
     private readonly NodeRequests _shards;
+    private readonly ReplySender _replies;
     private readonly LoopQueue<Batch> _ended;
 
     /// <param name="caller">Delivers timers, messages and answers.</param>
@@ -39,7 +40,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     public EntityRuntime(NodeCore node, IServiceProvider? services, EntityCaller caller, Action<Action> runHandlers)
     {
         (_node, Types, Services, RunHandlers) = (node, EntityTypes.Of(node.Machines), new HandlerServices(services, node.Ports.Time), runHandlers);
-        _shards = new NodeRequests(node);
+        (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));
         OutboxPolicy policy = node.Options.Effects.ToPolicy();
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller, policy));
@@ -102,18 +103,29 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     public void Respond(PendingCall call, CallReply reply, bool isRecorded)
     {
         reply.IsRecorded = isRecorded;
-        var response = new ClientResponse { Result = EntityRequests.Encode(reply) };
-        for (int i = -1; i < (call.Copies?.Count ?? 0); i++)
-        {
-            _node.Router.Respond(i < 0 ? call.Token : call.Copies![i], response, proof: default);
-        }
+        Respond(call, EntityRequests.Encode(reply));
     }
 
     public void Respond(PendingCall call, PeerAnswer answer)
     {
-        foreach (RequestToken token in (call.Copies ?? []).Prepend(call.Token))
+        if (answer.IsDone)
+        {
+            Respond(call, answer.Result);
+            return;
+        }
+
+        foreach (RequestToken token in call.Copies.Prepend(call.Token))
         {
             _node.Router.Respond(token, answer.Outcome, answer.Detail, answer.Leader, (uint)answer.RetryAfter.TotalMilliseconds, answer.Result.Span);
+        }
+    }
+
+    private void Respond(PendingCall call, ReadOnlyMemory<byte> result)
+    {
+        _replies.Send(call.Token, result, call.Deadline);
+        foreach (RequestToken copy in call.Copies)
+        {
+            _replies.Send(copy, result, call.Deadline);
         }
     }
 

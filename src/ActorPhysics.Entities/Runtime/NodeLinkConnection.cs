@@ -19,15 +19,13 @@ internal sealed class NodeLinkConnection : MessageConnection
     private NodeLinkConnection(ClientCore core, NodeLink link, NodeCore node)
         : base(core, link) => (_node, _requests) = (node, new LoopQueue<Request>(node.Loop, Send));
 
-    /// <summary>The node ends every request, also when its link breaks.</summary>
-    public override bool IsLossy => false;
-
     /// <param name="node">Returns null while the node does not run.</param>
     public static ClientOptions OptionsFor(NodeOptions options, TimeProvider time, Func<NodeCore?> node) => new()
     {
         Nodes = [.. options.Cluster.Nodes.Select(each => new NodeAddress(each.Address.Host, each.Address.Port))],
         ConfigGroup = options.Config.Group,
         Clock = time,
+        AttemptTimeout = TimeSpan.FromSeconds(2),
         MaxPendingRequests = 256 * 1024,
         MaxPendingBytes = 512L * 1024 * 1024,
         Dialer = (core, link) => node() is { } running

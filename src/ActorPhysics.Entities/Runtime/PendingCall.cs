@@ -14,8 +14,8 @@ internal sealed class PendingCall(EntityCall call, GroupId group, RequestToken t
     public RequestToken Token => token;
     public MonotonicTime Deadline { get; private set; } = deadline;
 
-    /// <summary>The copies that arrived meanwhile; null if there are none.</summary>
-    public List<RequestToken>? Copies { get; private set; }
+    /// <summary>The copies that arrived meanwhile.</summary>
+    public RequestToken[] Copies { get; private set; } = [];
 
     /// <summary>Set after its batch was refused as a whole, which may be another call's fault.</summary>
     public bool RunsAlone { get; set; }
@@ -28,12 +28,13 @@ internal sealed class PendingCall(EntityCall call, GroupId group, RequestToken t
 
     public bool TryJoin(PendingCall other)
     {
-        if (call.Message is null || other.Origin.Sequence != Origin.Sequence || other.Group != group || !other.Origin.Equals(Origin))
+        bool isSame = call.Load is { } hold ? hold.Transaction == other.Call.Load?.Transaction : other.Origin.Sequence == Origin.Sequence && other.Origin.Equals(Origin);
+        if (!isSame || other.Group != group)
         {
             return false;
         }
 
-        (Copies ??= []).Add(other.Token);
+        Copies = [.. Copies, other.Token];
         (Deadline, call.MustRecord) = (MonotonicTime.Max(Deadline, other.Deadline), true);
         return true;
     }

@@ -17,7 +17,7 @@ internal enum JsonRole
     State,
 }
 
-/// <summary>The checked JSON of docs/serialization.md for a type that is known only at run time. Hashed collections are allowed, since one process writes the bytes.</summary>
+/// <summary>The checked JSON of docs/serialization.md for a type that is known only at run time.</summary>
 internal abstract class ValueCodec
 {
     private static readonly ConcurrentDictionary<(Type, JsonRole), ValueCodec> Known = new();
@@ -42,8 +42,8 @@ internal abstract class ValueCodec
     private sealed class Typed<T>(JsonRole role) : ValueCodec
     {
         private readonly JsonCommandCodec<T> _json = role == JsonRole.Request
-            ? new JsonCommandCodec<T>(JsonPayload.Strict, allowsHashOrder: true).ForRequests()
-            : new JsonCommandCodec<T>(JsonPayload.Lenient, allowsHashOrder: true) { AllowsNull = role == JsonRole.Reply };
+            ? new JsonCommandCodec<T>(JsonPayload.ForEntities.Strict).ForRequests()
+            : new JsonCommandCodec<T>(JsonPayload.ForEntities.Lenient) { AllowsNull = role == JsonRole.Reply };
 
         public override string? Problem => _json.Problem ?? _json.UntypedMember;
 

@@ -182,6 +182,8 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
     }
 
+    public bool HasRoomForLargeAnswer(RequestToken request) => _requesters.GetValueOrDefault(request.Source)?.Flow?.Answers.HasRoom != false;
+
     private bool TryDefer(RequestToken request, int answerBytes, bool mustWait)
     {
         bool isDeferred = (mustWait || answerBytes >= FlowControl.LargeBytes)

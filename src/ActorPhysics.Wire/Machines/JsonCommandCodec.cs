@@ -26,7 +26,6 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     private static PooledBuffer? _scratch;
 
     private readonly JsonSerializerOptions _options;
-    private readonly bool _allowsHashOrder;
     private readonly Lazy<bool> _isSimple;
     private readonly Layout?[] _layouts = new Layout?[(int)JsonForm.Refused + 1];
     private readonly Lazy<bool> _editsBytes;
@@ -34,12 +33,6 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     /// <param name="options"><see cref="JsonPayload.Strict"/>, <see cref="JsonPayload.Lenient"/> or the user's own.</param>
     /// <exception cref="NotSupportedException">The type cannot be JSON, or holds a collection whose order is that of hashes.</exception>
     public JsonCommandCodec(JsonSerializerOptions options)
-        : this(options, allowsHashOrder: false)
-    {
-    }
-
-    /// <param name="allowsHashOrder">True where one process writes the bytes for all replicas, as for entities.</param>
-    internal JsonCommandCodec(JsonSerializerOptions options, bool allowsHashOrder)
     {
         if (options.TypeInfoResolver is null)
         {
@@ -51,12 +44,8 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
             throw new NotSupportedException(problem);
         }
 
-        if (!allowsHashOrder)
-        {
-            JsonPayload.RequireOrdered(typeof(TValue), options);
-        }
-
-        (_options, _allowsHashOrder) = (options, allowsHashOrder);
+        JsonPayload.RequireOrdered(typeof(TValue), options);
+        _options = options;
         _isSimple = new Lazy<bool>(() => Contract.IsSimple(typeof(TValue)));
         _editsBytes = new Lazy<bool>(EditsBytes);
     }
@@ -65,7 +54,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
     internal bool AllowsNull { get; init; }
 
     /// <summary>The member of the type that cannot round-trip, with the remedy; null if there is none.</summary>
-    internal string? Problem => RoundTrip.IsAvailable(_options) ? Contract.ProblemOf(typeof(TValue), _allowsHashOrder) : null;
+    internal string? Problem => RoundTrip.IsAvailable(_options) ? Contract.ProblemOf(typeof(TValue)) : null;
 
     /// <summary>The member of type <see cref="object"/>, with the remedy; null if there is none.</summary>
     internal string? UntypedMember => RoundTrip.IsAvailable(_options) ? Contract.UntypedMemberOf(typeof(TValue)) : null;
@@ -132,7 +121,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     /// <summary>The codec for commands and queries, which replicas with older code must be able to read. Only a strict reader needs that.</summary>
     internal JsonCommandCodec<TValue> ForRequests() =>
-        WritesRequests || _options.UnmappedMemberHandling != JsonUnmappedMemberHandling.Disallow || !IsWalkable ? this : new(_options, _allowsHashOrder) { WritesRequests = true };
+        WritesRequests || _options.UnmappedMemberHandling != JsonUnmappedMemberHandling.Disallow || !IsWalkable ? this : new(_options) { WritesRequests = true };
 
     /// <summary>A request that this codec can decode, without the members that are not set. See <see cref="RequestWalk"/>.</summary>
     internal ReadOnlyMemory<byte> ForOlderReaders(ReadOnlyMemory<byte> request, bool dropsComputed)
@@ -260,7 +249,7 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     private void EncodeChecked(TValue value, IBufferWriter<byte> output)
     {
-        WrittenJson written = Contract.Write(value, _allowsHashOrder ? JsonRules.Payload with { AllowsHashOrder = true } : JsonRules.Payload);
+        WrittenJson written = Contract.Write(value, JsonRules.Payload);
         if (written.Loss is not null && !DefersRefusal)
         {
             bool breaksOptions = written is { Bytes.IsEmpty: true, Cause: JsonException, Fingerprint.Suspect: null };

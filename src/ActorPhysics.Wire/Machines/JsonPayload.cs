@@ -35,6 +35,12 @@ public static class JsonPayload
     /// <summary>For results, answers and states: members that the reading build does not know are passed over.</summary>
     public static JsonSerializerOptions Lenient { get; } = Seal(new JsonSerializerOptions(), LenientDepth);
 
+    /// <summary>The same two, with hashed collections: one process writes an entity's bytes for all replicas.</summary>
+    internal static (JsonSerializerOptions Strict, JsonSerializerOptions Lenient) ForEntities { get; } =
+        (Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict), StrictDepth), Seal(new JsonSerializerOptions(), LenientDepth));
+
+    internal static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
+
     /// <summary>As <see cref="RequireOrdered(Type, JsonSerializerOptions)"/> for a state, once per type.</summary>
     public static void RequireOrdered<T>() => Checked<T>.Run();
 
@@ -49,7 +55,7 @@ public static class JsonPayload
             return;
         }
 
-        if (IsHashOrdered(type))
+        if (IsHashOrdered(type) && !AllowsHashOrder(options))
         {
             throw new NotSupportedException($"{path} is a {type.Name}, {HashOrderProblem}");
         }

@@ -79,7 +79,7 @@ public sealed class EntityHttpTests : IDisposable
               cluster.nodes = [ { id = 1, name = only, address = "127.0.0.1:{{LoopbackPorts.Find(1)[0]}}" } ]
               node.data-dir = {{System.Text.Json.JsonSerializer.Serialize(_folder.FullName)}}
               journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
-              groups = [ { id = 1000, name = config, machine = config } ]
+              groups = [ { id = 1000, name = config, machine = config, members = [1] } ]
               config.group = 1000
             }
             """;

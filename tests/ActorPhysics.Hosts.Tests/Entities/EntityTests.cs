@@ -221,6 +221,42 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
     [Theory]
     [BothHosts]
+    public async Task Transactions_that_never_pause_do_not_starve_a_list(Host host)
+    {
+        EntityClient entities = await clusters.EntitiesAsync(host);
+        var done = new TaskCompletionSource();
+        int committed = 0;
+        Task load = Task.WhenAll(Enumerable.Range(0, 64).Select(async client =>
+        {
+            for (; !done.Task.IsCompleted; Interlocked.Increment(ref committed))
+            {
+                await entities.TransactAsync(transaction => Task.WhenAll(Enumerable.Range(0, 4).Select(i => transaction.Get<Wallet>($"steady/{client}/{i}").AskAsync(new Add(1)))));
+            }
+        }));
+
+        while (Volatile.Read(ref committed) is var acknowledged and < 400 && !load.IsCompleted)
+        {
+            Assert.InRange((await entities.States<WalletState>().ListAsync("steady/", limit: 1000)).Items.Values.Sum(state => state.Cents), 4 * acknowledged, long.MaxValue);
+        }
+
+        done.SetResult();
+        await load;
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_burst_of_large_requests_and_replies_is_served(Host host)
+    {
+        EntityClient entities = await clusters.EntitiesAsync(host);
+        string text = new('x', 250_000);
+
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat(text, 1)))));
+        entities = new EntityClient(await (await clusters.OfAsync(host)).ConnectAsync(), machines => machines.AddEntity<Wallet>("wallet"));
+        await Task.WhenAll(Enumerable.Range(0, 400).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat("x", text.Length)))));
+    }
+
+    [Theory]
+    [BothHosts]
     public async Task Entities_are_found_by_prefix_and_by_index_page_by_page(Host host)
     {
         HostCluster cluster = await clusters.OfAsync(host);

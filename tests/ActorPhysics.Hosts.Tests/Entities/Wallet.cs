@@ -18,6 +18,7 @@ public sealed record Charge(string Card) : IRequest<Receipt>;
 public sealed record Receipt(string Code);
 public sealed record Fill(int StateBytes, int ReplyBytes) : IRequest<string>;
 public sealed record Tangle;
+public sealed record Repeat(string Text, int Times) : IRequest<string>;
 
 /// <summary>Runs the hook of that name inside a handler, after a change of the state.</summary>
 public sealed record Run(string Hook);
@@ -69,6 +70,7 @@ public sealed class Wallet : Entity<WalletState>
     public void Handle(Expire expire) => ExpireAfter(TimeSpan.FromMilliseconds(expire.AfterMs));
     public void Handle(Close _) => Delete();
     public void Handle(Pay pay) => Call("card", new Charge(pay.Card));
+    public string Handle(Repeat repeat) => new System.Text.StringBuilder().Insert(0, repeat.Text, repeat.Times).ToString();
     public void Handle(Tangle _) => State.Parent = State;
     public void Handle(Answer<Charge, Receipt> answer) => State.Notes.Add($"{answer.Request.Card}|{answer.Reply?.Code}|{answer.Failure}|{answer.IsInDoubt}");
 

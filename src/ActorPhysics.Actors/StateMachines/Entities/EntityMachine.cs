@@ -85,6 +85,8 @@ internal sealed class EntityMachine(StateStore store)
     public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) =>
         EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request) && request.Scan is { PassesLocks: false } scan && key.StartsWith(scan.Prefix.Span);
 
+    bool ITransactionalStateMachine.PassesLaterLocks(ReadOnlySpan<byte> query) => !TryGetQueryKey(query, out _);
+
     public IStateCapture Capture() => store.Capture();
 
     public void Restore(Stream snapshot)

@@ -51,6 +51,8 @@ internal sealed class JsonContract
     /// <summary>See <see cref="PlainSnapshots"/>.</summary>
     public JsonSerializerOptions Recovering { get; }
 
+    public bool AllowsHashOrder => JsonPayload.AllowsHashOrder(_plain);
+
     public static JsonContract Of(JsonSerializerOptions options) => ByOptions.GetValue(options, static plain => new JsonContract(plain));
 
     public JsonSerializerOptions OptionsOf(JsonForm form) => form switch { JsonForm.Values => _values, JsonForm.Fields => _fields, _ => _plain };

@@ -20,8 +20,6 @@ internal sealed record JsonRules(ValueRole Role)
 
     /// <summary>The caller checks the result, so the value is read back only where that decides the form.</summary>
     public bool IsCheckedLater { get; init; }
-
-    public bool AllowsHashOrder { get; init; }
 }
 
 /// <summary>A value as JSON.</summary>
@@ -73,7 +71,7 @@ internal static class RoundTrip
 
         return best! with
         {
-            Loss = contract.ProblemOf(typeof(T), rules.AllowsHashOrder) ?? best.Loss ?? original.Suspect
+            Loss = contract.ProblemOf(typeof(T)) ?? best.Loss ?? original.Suspect
                 ?? $"{TypeShape.NameOf(typeof(T))}{(best.Cause as JsonException)?.Path?.TrimStart('$')} cannot be written as JSON and read back. {TypeRules.Remedy}",
         };
     }

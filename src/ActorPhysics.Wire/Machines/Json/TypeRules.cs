@@ -15,7 +15,7 @@ internal static class TypeRules
 
     /// <summary>The first member that no form can restore, with the remedy; null if there is none.</summary>
     public static string? ProblemOf(this JsonContract contract, Type type, bool allowsHashOrder = false) => Reach(contract, type)
-        .Select(each => Problem(each.Shape, allowsHashOrder) is { } problem ? $"{each.Path} is of type {TypeShape.NameOf(each.Shape.Type)}, {problem}" : null)
+        .Select(each => Problem(each.Shape, allowsHashOrder || contract.AllowsHashOrder) is { } problem ? $"{each.Path} is of type {TypeShape.NameOf(each.Shape.Type)}, {problem}" : null)
         .FirstOrDefault(problem => problem is not null);
 
     /// <summary>The first member of a payload that is declared as <see cref="object"/>, with the remedy; null if there is none.</summary>

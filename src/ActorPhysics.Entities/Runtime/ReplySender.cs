@@ -1,0 +1,44 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Sends replies. A large one waits for room in its client's window, since a burst of them would overflow the connection. Used on the loop.</summary>
+internal sealed class ReplySender(NodeCore node) : ITimerTarget
+{
+    private const long MaxWaitingBytes = 256 * 1024 * 1024;
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(5);
+
+    private List<(RequestToken Token, ReadOnlyMemory<byte> Reply, MonotonicTime Deadline)> _waiting = [];
+    private long _waitingBytes;
+
+    public void Send(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline)
+    {
+        if (reply.Length < FlowControl.LargeBytes || node.Router.HasRoomForLargeAnswer(token))
+        {
+            node.Router.Respond(token, new ClientResponse { Result = reply.Span }, proof: default);
+        }
+        else if (deadline <= node.Loop.Now || _waitingBytes >= MaxWaitingBytes)
+        {
+            node.Router.Respond(token, ResponseOutcome.Unknown, "too many replies wait to be sent");
+        }
+        else
+        {
+            _waiting.Add((token, reply, deadline));
+            _waitingBytes += reply.Length;
+            if (_waiting.Count == 1)
+            {
+                node.Loop.SetTimer(node.Loop.Now + Tick, this, tag: 0);
+            }
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        (var waiting, _waiting, _waitingBytes) = (_waiting, [], 0);
+        waiting.ForEach(each => Send(each.Token, each.Reply, each.Deadline));
+    }
+}
