@@ -3,6 +3,7 @@ using System.Globalization;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
@@ -59,6 +60,9 @@ internal sealed class ClusterPoll
     public ILookup<GroupId, PolledReplica> Replicas { get; }
 
     public ClusterView View { get; }
+
+    /// <inheritdoc cref="ClusterView.Entities"/>
+    public EntityCounts[]? Entities { get; set; }
 
     public string NameOf(NodeId node) => Array.Find(Nodes, answer => answer.Node.Node == node)?.Node.Name ?? node.ToString();
 

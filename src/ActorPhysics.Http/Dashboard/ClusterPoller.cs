@@ -1,10 +1,13 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Causal;
 using ActorPhysics.Wire.Requests;
+using ActorPhysics.Wire.Space;
 using Google.Protobuf;
 
 namespace ActorPhysics.Http.Dashboard;
@@ -46,8 +49,31 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         NodeAnswer[] known = NodesNamedIn(_last?.Nodes ?? []).Any() ? _last!.Nodes : await AskAsync(await source.SeedsAsync().ConfigureAwait(false)).ConfigureAwait(false);
         NodeAnswer[] answers = NodesNamedIn(known).Any() ? await AskAsync(NodesNamedIn(known)).ConfigureAwait(false) : known;
         List<GroupRecord> expected = Array.TrueForAll(answers, answer => answer.Status is not null) ? [] : await ExpectedGroupsAsync(answers).ConfigureAwait(false);
-        return _last = new ClusterPoll(answers, expected, started, Now, started - _last?.Ended < MaxGap ? _last : null);
+        var poll = new ClusterPoll(answers, expected, started, Now, started - _last?.Ended < MaxGap ? _last : null);
+        poll.Entities = poll.View.Groups.Any(group => group.Space == EntityRequests.Name) ? await CountEntitiesAsync(poll).ConfigureAwait(false) : [];
+        return _last = poll;
     }
+
+    /// <summary>Null unless every shard answers.</summary>
+    private async Task<EntityCounts[]?> CountEntitiesAsync(ClusterPoll poll)
+    {
+        GroupId config = poll.Nodes.Max(node => node.Status?.ConfigGroup ?? default);
+        PeerAnswer space = await ReadAsync(config, FollowerRead(ConfigCodec.Encode(new AskSpace(EntityRequests.Name, default)))).ConfigureAwait(false);
+        if (!space.IsDone || !ConfigCodec.TryRead(space.Result.Span, out ConfigAnswer? known, out _) || known is not SpaceAnswer { Map: { } map })
+        {
+            return null;
+        }
+
+        PeerAnswer[] counts = await Task.WhenAll(map.Shards.Select(shard => ReadAsync(shard.Group, FollowerRead(EntityCounts.Query(time), KeyScopeCodec.Encode(shard.Range))))).ConfigureAwait(false);
+        return Array.TrueForAll(counts, answer => answer.IsDone) ? EntityCounts.Sum(counts.Select(answer => answer.Result)) : null;
+
+        Task<PeerAnswer> ReadAsync(GroupId group, byte[] read) => poll.Replicas[group].FirstOrDefault() is { } best
+            ? source.AskAsync(best.Answer.Node, group, RequestKind.Read, read)
+            : Task.FromResult(PeerAnswer.Failed(ResponseOutcome.Unavailable, "no replica has answered"));
+    }
+
+    private static byte[] FollowerRead(byte[] query, ReadOnlyMemory<byte> scope = default) =>
+        ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = query, Scope = scope.Span, Level = ConsistencyLevel.FollowerRead });
 
     private static IEnumerable<ClusterNodeStatus> NodesNamedIn(NodeAnswer[] answers) => answers
         .SelectMany(answer => answer.Status?.Nodes ?? [])
@@ -81,8 +107,7 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         for (bool hasMore = config != default; hasMore;)
         {
             byte[] query = ConfigCodec.Encode(new AskGroups("", groups is [.., var last] ? new GroupId(last.Group.Value + 1) : default, GroupsPerPage));
-            byte[] read = ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = query, Level = ConsistencyLevel.FollowerRead });
-            PeerAnswer answer = await source.AskAsync(host!.Node, config, RequestKind.Read, read).ConfigureAwait(false);
+            PeerAnswer answer = await source.AskAsync(host!.Node, config, RequestKind.Read, FollowerRead(query)).ConfigureAwait(false);
             GroupsAnswer? page = answer.IsDone && ConfigCodec.TryRead(answer.Result.Span, out ConfigAnswer? known, out _) ? known as GroupsAnswer : null;
             groups.AddRange(page?.Groups ?? []);
             hasMore = page is { More: true, Groups.IsEmpty: false };

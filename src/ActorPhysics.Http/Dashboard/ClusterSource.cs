@@ -77,7 +77,7 @@ internal sealed class ClientSource(ActorPhysicsClient client) : ClusterSource
         }
         else if (kind == RequestKind.Read && ReadOperation.TryRead(operation.Span, out ReadOperation read))
         {
-            (request.Payload, request.ReadLevel) = (read.Query.ToArray(), ReadLevel.Follower);
+            (request.Payload, request.Scope, request.ReadLevel) = (read.Query.ToArray(), read.Scope.ToArray(), ReadLevel.Follower);
         }
 
         return request;

@@ -1,6 +1,8 @@
 using System.Globalization;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Access;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Wire.Machines;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http.Dashboard;
@@ -38,7 +40,7 @@ internal sealed class DashboardSite(ClusterSource source)
 
         return path switch
         {
-            "/cluster.json" => ServeClusterAsync(context),
+            "/cluster.json" => ServeClusterAsync(context, viewer),
             "/group.json" => ServeGroupAsync(context, viewer),
             _ => ServeFileAsync(context, path == "/" ? "index.html" : path[1..]),
         };
@@ -67,10 +69,11 @@ internal sealed class DashboardSite(ClusterSource source)
         }
     }
 
-    private async Task ServeClusterAsync(HttpContext context)
+    private async Task ServeClusterAsync(HttpContext context, AccessPolicy? viewer)
     {
         ClusterPoll poll = await _poller.LatestAsync().ConfigureAwait(false);
-        await context.Response.WriteAsJsonAsync(poll.View, Views.Default.ClusterView, contentType: null, context.RequestAborted).ConfigureAwait(false);
+        ClusterView view = poll.View with { Entities = poll.Entities is [] || viewer?.Require(AccessRole.Read, EntityRequests.Name) is null ? poll.Entities : null };
+        await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterView, contentType: null, context.RequestAborted).ConfigureAwait(false);
     }
 
     private async Task ServeGroupAsync(HttpContext context, AccessPolicy? viewer)

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using ActorPhysics.Entities.Calls;
 
 namespace ActorPhysics.Http.Dashboard;
 
@@ -8,7 +9,11 @@ namespace ActorPhysics.Http.Dashboard;
 [JsonSerializable(typeof(GroupView))]
 internal sealed partial class Views : JsonSerializerContext;
 
-internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow[] CausalSpaces, FindingRow[] Findings, string[] Checked);
+internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow[] CausalSpaces, FindingRow[] Findings, string[] Checked)
+{
+    /// <summary>Null if a shard did not answer, or the viewer may not read it.</summary>
+    public EntityCounts[]? Entities { get; init; }
+}
 
 internal sealed record NodeRow(string Name, string Address, string? Software, string? Trouble, int Replicas, int Leads);
 

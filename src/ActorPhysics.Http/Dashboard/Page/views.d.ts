@@ -1,5 +1,6 @@
 // The JSON of ../Views.cs.
-interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[] }
+interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[]; entities: EntityCounts[] | null }
+interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
 interface NodeRow { name: string; address: string; software: string | null; trouble: string | null; replicas: number; leads: number }
 interface CausalRow { name: string; running: number; members: number; lag: number; writes: number | null; unreachable: string[] }
 interface FindingRow { title: string; group: string | null; evidence: string; advice: string }
