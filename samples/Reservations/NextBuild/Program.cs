@@ -1,0 +1,1 @@
+await ActorPhysics.Samples.Reservations.DemoNode.RunAsync(args);
