@@ -37,6 +37,18 @@ if (args is ["loops", var loopCounts, var hashCounts, var secondsPerRow])
     return 0;
 }
 
+if (args is ["entities", var storage and ("memory" or "disk"), var secondsPerTurn])
+{
+    await EntityComparison.CompareAsync(storage, TimeSpan.FromSeconds(double.Parse(secondsPerTurn, CultureInfo.InvariantCulture)));
+    return 0;
+}
+
+if (args is ["entities", "fill", var entities])
+{
+    await EntityComparison.FillAsync(int.Parse(entities, CultureInfo.InvariantCulture));
+    return 0;
+}
+
 if (args is ["churn", var elements])
 {
     await SetChurn.RunAsync(int.Parse(elements, CultureInfo.InvariantCulture));
