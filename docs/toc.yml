@@ -5,6 +5,9 @@
 - { name: Choices, href: choices.md }
 - { name: Concepts, href: concepts.md }
 - name: Build
+- { name: Entities, href: entities.md }
+- { name: Entities behind HTTP, href: entities-http.md }
+- { name: Simulate entities, href: entities-simulation.md }
 - { name: Write a machine, href: writing-a-machine.md }
 - { name: Evolve a machine, href: evolving-a-machine.md }
 - { name: Test a machine, href: testing-your-state-machine.md }
@@ -24,6 +27,7 @@
 - { name: Call from Akka.NET, href: akka-client.md }
 - { name: Persistent actors, href: akka-persistence.md }
 - { name: Leases for Akka.NET, href: akka-lease.md }
+- { name: Running entities, href: operations/entities.md }
 - { name: Standalone, href: standalone.md }
 - { name: On Kubernetes, href: operations/kubernetes.md }
 - name: Operate

@@ -12,6 +12,7 @@ global using ActorPhysics.Client.Transactions;
 global using ActorPhysics.Core.Coordinates;
 global using ActorPhysics.Core.Space;
 global using ActorPhysics.Effects;
+global using ActorPhysics.Entities;
 global using ActorPhysics.Http;
 global using ActorPhysics.Protocol.Outbox;
 global using ActorPhysics.Receivers;
@@ -42,6 +43,7 @@ static class Given
     public static ActorPhysics.Hosting.Configuration.NodeOptions options;
     public static ActorPhysicsClient client;
     public static StateMachineRegistry machines;
+    public static EntityClient entities;
     public static StrongWrite write;
     public static SimulationTest<Increment, long, Total, long> test;
     public static HttpClient http;

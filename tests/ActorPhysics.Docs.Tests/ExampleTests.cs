@@ -30,7 +30,7 @@ public sealed class ExampleTests
         new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
 
     private static readonly CSharpCompilation ProjectWithContext = EmptyProject.AddSyntaxTrees(
-        Parse(Pages.Read("tests/ActorPhysics.Docs.Tests/ExampleContext.cs")), Parse($"namespace Examples;\n{Pages.Read($"{Template}/Bank.cs")}"));
+        Parse(Pages.Read("tests/ActorPhysics.Docs.Tests/ExampleContext.cs")), Parse($"namespace Examples;\n{Pages.Read($"{Template}/machine/Bank.cs")}"));
 
     public static TheoryData<string> PagesWithCode => [.. Pages.All.Where(page => Blocks(page).Any())];
 

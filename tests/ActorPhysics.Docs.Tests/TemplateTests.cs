@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Docs.Tests;
 
-/// <summary>Compiles the template's sources, and runs its fast tests and its handling of failures.</summary>
+/// <summary>Compiles the sources of the template's <c>--machine</c>, and runs its fast tests and its handling of failures.</summary>
 public sealed class TemplateTests
 {
     private const string Secret = "node 10.0.0.7 has a problem";
@@ -19,7 +19,7 @@ public sealed class TemplateTests
     {
         string[] files = ["Program.cs", "Bank.cs", "Problems.cs", "tests/BankTests.cs", "tests/BankSpec.cs"];
         using var image = new MemoryStream();
-        EmitResult result = ExampleTests.EmptyProject.AddSyntaxTrees(files.Select(file => ExampleTests.Parse(Pages.Read($"{ExampleTests.Template}/{file}")))).Emit(image);
+        EmitResult result = ExampleTests.EmptyProject.AddSyntaxTrees(files.Select(file => ExampleTests.Parse(Pages.Read($"{ExampleTests.Template}/machine/{file}")))).Emit(image);
         Assert.True(result.Success, string.Join<Diagnostic>('\n', result.Diagnostics));
         return Assembly.Load(image.ToArray());
     });

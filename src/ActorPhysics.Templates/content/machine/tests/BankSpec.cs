@@ -14,7 +14,7 @@ public sealed class BankSpec
         });
         int leader = await cluster.LeaderAsync("bank");
         int follower = cluster.Running.First(node => node != leader);
-        var bank = await cluster[follower].GetActorPhysics().MachineAsync<Deposit, Balance, AskBalance, Balance>("bank");
+        var bank = cluster[follower].GetActorPhysics().Machine(new Bank(), "bank");
         TimeSpan timeout = TimeSpan.FromMinutes(1);
         await bank.ApplyAsync(new Deposit("anna", 500), timeout);
 

@@ -1,0 +1,20 @@
+using ActorPhysics.Entities;
+
+public sealed record Deposit(string Account, uint Cents) : IRequest<Balance>;
+public sealed record Withdraw(uint Cents) : IRequest<Balance>;
+public sealed record Balance(long Cents);
+
+public sealed class AccountState
+{
+    public long Cents { get; set; }
+}
+
+/// <summary>One durable object for each id. A handler may run more than once, so it reaches the world only through Send and Call.</summary>
+public sealed class Account : Entity<AccountState>
+{
+    public Balance Handle(Deposit deposit) => new(State.Cents += deposit.Cents);
+
+    public Balance Handle(Withdraw withdraw) => withdraw.Cents <= State.Cents
+        ? new(State.Cents -= withdraw.Cents)
+        : throw new RefusedException("There is not enough money.");
+}

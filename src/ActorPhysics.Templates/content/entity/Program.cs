@@ -1,0 +1,39 @@
+using ActorPhysics.Akka;
+using ActorPhysics.Entities;
+using Akka.Hosting;
+
+var builder = WebApplication.CreateBuilder(args);
+builder.Services.AddHealthChecks();
+builder.Services.AddProblemDetails();
+builder.Services.AddEntityClient();
+builder.Services.AddAkka("bank", akka => akka
+    .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
+    .WithActorPhysics(physics =>
+    {
+        builder.Configuration.GetSection("Physics").Bind(physics, binder => binder.ErrorOnUnknownConfiguration = true);
+        physics.AddEntity<Account>("account");
+    }));
+builder.Services.ConfigureHttpJsonOptions(json =>
+{
+    json.SerializerOptions.RespectNullableAnnotations = true;
+    json.SerializerOptions.RespectRequiredConstructorParameters = true;
+});
+
+var app = builder.Build();
+app.UseExceptionHandler(new ExceptionHandlerOptions { StatusCodeSelector = fault => (fault as BadHttpRequestException)?.StatusCode ?? 500 });
+app.UseStatusCodePages();
+app.UseEntityProblemDetails();
+app.MapPost("/deposits", (Deposit deposit, EntityClient entities, HttpContext http) => entities.Get<Account>(deposit.Account).AskAsync(deposit, http));
+app.MapPost("/transfers", (Transfer transfer, EntityClient entities, HttpContext http) => entities.TransactAsync(http, transfer, async transaction =>
+{
+    Balance left = await transaction.Get<Account>(transfer.From).AskAsync(new Withdraw(transfer.Cents));
+    await transaction.Get<Account>(transfer.To).AskAsync(new Deposit(transfer.To, transfer.Cents));
+    return left;
+}));
+app.MapGet("/accounts/{id}", async (string id, EntityClient entities) => await entities.States<AccountState>().GetAsync(id) ?? new());
+app.MapGet("/accounts/{id}/events", (string id, EntityClient entities) => entities.States<AccountState>().WatchAsEvents(id));
+app.MapHealthChecks("/healthz", new() { Predicate = check => check.Tags.Contains("live") });
+app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
+app.Run();
+
+sealed record Transfer(string From, string To, uint Cents);
