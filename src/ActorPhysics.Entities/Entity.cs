@@ -8,10 +8,6 @@ public interface IRequest<TReply>;
 /// <summary>What all entities can do. Derive from <see cref="Entity{TState}"/>.</summary>
 public abstract class Entity
 {
-    private protected Entity()
-    {
-    }
-
     internal HandlerContext Context
     {
         get => field is { HasEnded: false } ? field : throw new InvalidOperationException("An entity can be used only in a handler: not in its constructor, nor after the handler has returned.");

@@ -27,7 +27,8 @@ internal sealed class EntityType
             throw new NotSupportedException("It must be a concrete class with a public constructor.");
         }
 
-        State = TypeShape.Lineage(entity).First(each => each.BaseType == typeof(Entity)).GenericTypeArguments[0];
+        State = TypeShape.Lineage(entity).FirstOrDefault(each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(Entity<>))?.GenericTypeArguments[0]
+            ?? throw new NotSupportedException("It must derive from Entity<TState>.");
         StateCodec = ValueCodec.Of(State, JsonRole.State);
         Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(State, StateCodec);
         _create = ActivatorUtilities.CreateFactory(entity, []);
