@@ -48,7 +48,7 @@ public abstract class Entity
     }
 
     /// <summary>Deletes the state and all timers when this handler returns. Its messages and calls are still sent.</summary>
-    protected void Delete() => Context.IsDeleted = true;
+    protected void Delete() => Context.Delete();
 
     /// <summary>Sends a message once this call is committed. It takes effect once, in order with this entity's other messages to that one.</summary>
     protected void Send<TEntity>(string id, object message)
@@ -80,7 +80,7 @@ public abstract class Entity<TState> : Entity
 /// <summary>How a call to another system ended.</summary>
 /// <param name="Reply">The default value after a failure, or if the answer had no body.</param>
 /// <param name="Failure">Null on success.</param>
-/// <param name="IsInDoubt">The other system did not refuse, but the outbox gave up: the request may have been carried out.</param>
+/// <param name="IsInDoubt">The other system did not refuse, but the outbox gave up or the answer cannot be read: the request may have been carried out.</param>
 public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false)
     where TRequest : IRequest<TReply>;
 

@@ -46,8 +46,9 @@ public static partial class EntityHttpExtensions
         {
             http.Abort();
         }
-        catch (RequestException failure) when (!http.Response.HasStarted)
+        catch (Exception fault) when (fault is RequestException or ObjectDisposedException { ObjectName: nameof(ActorPhysicsClient) } && !http.Response.HasStarted)
         {
+            RequestException failure = fault as RequestException ?? new OutcomeUnknownException(UnknownCause.ClientClosed, "The node has stopped.");
             (int status, string detail) = ProblemOf(failure);
             if (status >= StatusCodes.Status500InternalServerError)
             {

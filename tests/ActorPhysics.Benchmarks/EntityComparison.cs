@@ -20,13 +20,13 @@ internal static class EntityComparison
     {
         await using TestCluster cluster = await StartAsync(nodes: 3, storage);
         PhysicsNode[] nodes = [.. cluster.Running.Select(node => cluster[node].GetActorPhysics())];
-        var banks = await Task.WhenAll(nodes.Select(node => node.MachineSpaceAsync<Deposit, long, string, long>("bank", deposit => SpaceKey.OfText(deposit.Account), SpaceKey.OfText)));
+        var banks = Array.ConvertAll(nodes, node => node.MachineSpace(new Bank(), "bank"));
         EntityClient[] entities = [.. nodes.Select(node => node.Entities.WithTimeout(TimeSpan.FromMinutes(1)))];
         Console.WriteLine("| round | machine, calls/s | entities | ratio | one entity | ratio to entities |\n|---|---|---|---|---|---|");
         for (int round = 0; round <= Rounds; round++)
         {
             TimeSpan time = round == 0 ? 4 * duration : duration;
-            double machine = await RateAsync(time, (node, deposit) => banks[node].ApplyAsync(deposit, TimeSpan.FromMinutes(1)));
+            double machine = await RateAsync(time, (node, deposit) => banks[node].ApplyAsync(deposit, TimeSpan.FromMinutes(1)).AsTask());
             double spread = await RateAsync(time, (node, deposit) => entities[node].Get<Account>(deposit.Account).AskAsync(deposit));
             double hot = await RateAsync(duration, (node, deposit) => entities[node].Get<Account>("hot").AskAsync(deposit));
             Console.WriteLine($"| {round} | {machine:F0} | {spread:F0} | {spread / machine:F2} | {hot:F0} | {hot / spread:F2} |");

@@ -91,7 +91,7 @@ internal static class OutboxCommand
 
         foreach (OwedEffect owed in isDead ? [] : page.Pending)
         {
-            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{(owed.Effect.OrderingKey is { Length: > 0 } key ? $" with ordering key {key}" : "")}, since {Show(owed.Effect.EmittedAt)}");
+            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{(owed.Effect.OrderingKey is { Length: > 0 } key ? $" with ordering key {key}" : TimerOf(owed.Effect))}, since {Show(owed.Effect.EmittedAt)}");
         }
     }
 
@@ -113,6 +113,8 @@ internal static class OutboxCommand
         ["orderingKey"] = owed.Effect.OrderingKey,
         ["emitted"] = Show(owed.Effect.EmittedAt),
     };
+
+    private static string TimerOf(OutboundEffect effect) => effect.Destination == OutboundEffect.EntityDestination ? $", a timer of {effect.Owner}" : "";
 
     private static string Show(LogTime time) => DateTimeOffset.FromUnixTimeMilliseconds((long)time.UnixMilliseconds).ToString("u", CultureInfo.InvariantCulture);
 }

@@ -83,7 +83,7 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
     {
         if (result.Answer.Length > EntityRequests.MaxValueBytes)
         {
-            return DeliveryResult.Refused($"It was carried out, but the answer has {result.Answer.Length} bytes, and the limit is {EntityRequests.MaxValueBytes}.");
+            result = DeliveryResult.Failed($"The request was accepted, but the answer has {result.Answer.Length} bytes, and the limit is {EntityRequests.MaxValueBytes}.");
         }
 
         string reason = result.Reason[..Math.Min(result.Reason.Length, LongestReason)];

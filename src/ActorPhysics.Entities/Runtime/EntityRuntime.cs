@@ -52,6 +52,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     public HandlerServices Services { get; }
     public Action<Action> RunHandlers { get; }
     public IEventLoop Loop => _node.Loop;
+
     public RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token)
     {
         ReplicaActor replica = group.Actor!;

@@ -29,6 +29,14 @@ internal sealed class EntityType
 
         State = TypeShape.Lineage(entity).FirstOrDefault(each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(Entity<>))?.GenericTypeArguments[0]
             ?? throw new NotSupportedException("It must derive from Entity<TState>.");
+
+        // The parameters of a primary constructor become fields that end in ">P".
+        if (TypeShape.Lineage(entity).Where(each => each != typeof(Entity)).SelectMany(each => each.GetFields(TypeShape.Declared))
+            .FirstOrDefault(each => !each.IsInitOnly && !each.Name.EndsWith(">P", StringComparison.Ordinal)) is { } mutable)
+        {
+            throw new NotSupportedException($"'{mutable.Name.Split('>')[0].TrimStart('<')}' would be forgotten after each call. Move it into {State.Name}, or make it readonly.");
+        }
+
         StateCodec = ValueCodec.Of(State, JsonRole.State);
         Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(State, StateCodec);
         _create = ActivatorUtilities.CreateFactory(entity, []);
@@ -102,10 +110,9 @@ internal sealed class EntityType
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
         Outcome outcome = context.Outcome;
         outcome.Reply = new CallReply { Json = await InvokeAsync(handler, request, context, services).ConfigureAwait(false) };
-        if (context.IsDeleted)
+        if (outcome.Deleted)
         {
-            outcome.Deleted = true;
-            outcome.Timers.Clear();
+            context.RequireNoChangeAfterDelete();
         }
         else if ((state.Save(context.State) ?? (stored.IsEmpty && outcome.Timers.Any(timer => timer.Message is not null) ? state.AsLoaded : null)) is { } changed)
         {

@@ -23,7 +23,7 @@ internal sealed class Handler
     {
         if (method.GetParameters() is not [{ ParameterType: { IsAbstract: false, IsByRef: false, ContainsGenericParameters: false } message }])
         {
-            throw new NotSupportedException($"{method} must have one parameter, of a concrete type.");
+            throw new NotSupportedException($"{method} must have one parameter, of a concrete type. A handler is not cancelled, so it takes no token.");
         }
 
         (Message, _invoker) = (message, MethodInvoker.Create(method));
@@ -73,7 +73,16 @@ internal sealed class Handler
         }
 
         ServiceAnswer answer = message.Answer;
-        object? reply = answer.Body.IsEmpty ? null : JsonSerializer.Deserialize(answer.Body.Span, _serviceReply, ServiceJson);
+        object? reply = null;
+        try
+        {
+            reply = answer.Body.IsEmpty ? null : JsonSerializer.Deserialize(answer.Body.Span, _serviceReply, ServiceJson);
+        }
+        catch (JsonException fault)
+        {
+            answer = new ServiceAnswer { Failure = $"The request was accepted, but the answer is no JSON of {TypeShape.NameOf(_serviceReply)}: {fault.Message}" };
+        }
+
         return Message.GetConstructors()[0].Invoke([request, reply, answer.HasBody ? null : answer.Refusal + answer.Failure, answer.HasFailure]);
     }
 

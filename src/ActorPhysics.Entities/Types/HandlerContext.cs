@@ -1,5 +1,6 @@
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;
 
@@ -11,11 +12,13 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMilliseconds(10);
 
+    // The state when the handler called Delete; null if it has not.
+    private ByteString? _deleted;
+
     public string Id => id;
     public DateTimeOffset Now => now;
     public bool Exists => exists;
     public object State { get; set; } = state;
-    public bool IsDeleted { get; set; }
     public bool HasEnded { get; set; }
     public Outcome Outcome { get; } = new();
 
@@ -35,6 +38,21 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Due = RoundedUp(now + delay - DateTimeOffset.UnixEpoch),
             PeriodMs = RoundedUp(period ?? default),
         });
+    }
+
+    public void Delete()
+    {
+        _deleted = type.StateCodec.Encode(State, maxBytes: int.MaxValue);
+        Outcome.Deleted = true;
+        Outcome.Timers.Clear();
+    }
+
+    public void RequireNoChangeAfterDelete()
+    {
+        if (Outcome.Timers.Any(timer => timer.Message is not null) || _deleted != type.StateCodec.Encode(State, maxBytes: int.MaxValue))
+        {
+            throw new InvalidOperationException("A change of the state or a timer after Delete would be lost. To start afresh, assign a new State instead.");
+        }
     }
 
     public void CancelTimer(string name) => Outcome.Timers.Add(new TimerRow { Name = name });

@@ -13,7 +13,7 @@ namespace ActorPhysics.Entities.Types;
 /// </summary>
 internal readonly struct LoadedState
 {
-    private readonly ValueCodec _codec;
+    private readonly EntityType _type;
     private readonly ByteString _stored;
     private readonly UnreadMember[] _unknown;
 
@@ -21,10 +21,9 @@ internal readonly struct LoadedState
     /// <exception cref="EntityException">The state cannot be read without a loss.</exception>
     public LoadedState(EntityType type, ByteString stored)
     {
-        (_codec, _stored) = (type.StateCodec, stored);
-        Value = stored.IsEmpty ? Activator.CreateInstance(type.State)! : _codec.Decode(stored.Span)!;
-        AsLoaded = _codec.Encode(Value, maxBytes: int.MaxValue);
-        _unknown = stored.IsEmpty || AsLoaded == stored ? [] : UnknownMembers(_codec, stored, AsLoaded);
+        (_type, _stored) = (type, stored);
+        (Value, AsLoaded) = Load(type, stored);
+        _unknown = stored.IsEmpty || AsLoaded == stored ? [] : UnknownMembers(_type.StateCodec, stored, AsLoaded);
     }
 
     public object Value { get; }
@@ -36,15 +35,24 @@ internal readonly struct LoadedState
     /// <exception cref="EntityException">The state cannot be stored.</exception>
     public ByteString? Save(object state)
     {
-        ByteString changed = _codec.Encode(state, Math.Max(AsLoaded.Length, EntityRequests.MaxValueBytes));
-        return changed == AsLoaded ? null : _unknown is [] ? changed : WithUnknownMembers(changed);
+        ByteString changed = _type.StateCodec.Encode(state, Math.Max(AsLoaded.Length, EntityRequests.MaxValueBytes));
+
+        // An initial value such as Guid.NewGuid() must be stored once a handler has seen it.
+        bool isUnchanged = changed == AsLoaded && (changed == _stored || changed == Load(_type, _stored).Json);
+        return isUnchanged ? null : _unknown is [] ? changed : WithUnknownMembers(changed);
+    }
+
+    private static (object Value, ByteString Json) Load(EntityType type, ByteString stored)
+    {
+        object value = stored.IsEmpty ? Activator.CreateInstance(type.State)! : type.StateCodec.Decode(stored.Span)!;
+        return (value, type.StateCodec.Encode(value, maxBytes: int.MaxValue));
     }
 
     private static UnreadMember[] UnknownMembers(ValueCodec codec, ByteString stored, ByteString asLoaded)
     {
-        // A computed member is not lost if it has the same value again.
-        IReadOnlyList<UnreadMember> computed = UnreadIn(codec, asLoaded);
-        UnreadMember[] unread = [.. UnreadIn(codec, stored).Where(each => !computed.Any(same => same.Path == each.Path && same.Checksum == each.Checksum))];
+        // A member without a setter is not lost if it has the same value again.
+        IReadOnlyList<UnreadMember> rebuilt = UnreadIn(codec, asLoaded);
+        UnreadMember[] unread = [.. UnreadIn(codec, stored).Where(each => !rebuilt.Any(same => same.Path == each.Path && same.Checksum == each.Checksum))];
         var missing = new MissingMemberWalk(new(stored.Memory));
         missing.Run(codec.LayoutOf(JsonTrailer.Of(stored.Span).Form));
         if (unread is [var lost, ..] && missing.First is { } absent)
@@ -75,7 +83,9 @@ internal readonly struct LoadedState
     {
         (JsonElement stored, JsonElement before, JsonElement after) = (JsonElement.Parse(_stored.Span), JsonElement.Parse(AsLoaded.Span), JsonElement.Parse(changed.Span));
         JsonTrailer trailer = JsonTrailer.Of(changed.Span);
-        if (after.ValueKind != JsonValueKind.Object || trailer != JsonTrailer.Of(_stored.Span))
+
+        // Shared objects are numbered, and the two documents number them differently.
+        if (after.ValueKind != JsonValueKind.Object || trailer != JsonTrailer.Of(_stored.Span) || _stored.Span.IndexOf("\"#\":"u8) >= 0)
         {
             throw WouldDrop(_unknown[0]);
         }

@@ -39,15 +39,30 @@ internal abstract class ValueCodec
 
     public abstract Layout LayoutOf(JsonForm form);
 
-    private sealed class Typed<T>(JsonRole role) : ValueCodec
+    private sealed class Typed<T> : ValueCodec
     {
-        private readonly JsonCommandCodec<T> _json = role == JsonRole.Request
-            ? new JsonCommandCodec<T>(JsonPayload.ForEntities.Strict).ForRequests()
-            : new JsonCommandCodec<T>(JsonPayload.ForEntities.Lenient) { AllowsNull = role == JsonRole.Reply };
+        private readonly JsonRole _role;
+        private readonly JsonCommandCodec<T> _json;
+        private readonly bool _hasComputedMembers;
+
+        public Typed(JsonRole role)
+        {
+            _role = role;
+            _json = role == JsonRole.Request
+                ? new JsonCommandCodec<T>(JsonPayload.ForEntities.Strict).ForRequests()
+                : new JsonCommandCodec<T>(JsonPayload.ForEntities.Lenient) { AllowsNull = role == JsonRole.Reply };
+            if (role == JsonRole.State && Problem is null)
+            {
+                // Looking for shared objects takes a walk over the state, which only nested classes can need.
+                _json.KeepsSharing = LayoutOf(JsonForm.Fields).Reach.SelectMany(each => each.Members.Select(member => member.Value).Concat(each.Items).Concat(each.Subtypes.Select(subtype => subtype.Layout)))
+                    .Any(nested => nested is { Info: not null, Shape.HasIdentity: true });
+                _hasComputedMembers = ComputedMemberWalk.IsNeededFor(LayoutOf(JsonForm.Plain));
+            }
+        }
 
         public override string? Problem => _json.Problem ?? _json.UntypedMember;
 
-        private string Subject => $"The {role.ToString().ToLowerInvariant()} {TypeShape.NameOf(typeof(T))}";
+        private string Subject => $"The {_role.ToString().ToLowerInvariant()} {TypeShape.NameOf(typeof(T))}";
 
         public override ByteString Encode(object? value, int maxBytes = EntityRequests.MaxValueBytes)
         {
@@ -60,16 +75,16 @@ internal abstract class ValueCodec
             }
             catch (Exception fault) when (fault is NotSupportedException or JsonException)
             {
-                throw new EntityException(role == JsonRole.Request ? EntityFailure.InvalidRequest : EntityFailure.NotStorable, $"{Subject} cannot be written: {fault.Message}", fault);
+                throw new EntityException(_role == JsonRole.Request ? EntityFailure.InvalidRequest : EntityFailure.NotStorable, $"{Subject} cannot be written: {fault.Message}", fault);
             }
 
             _scratch = json.WrittenCount <= maxBytes ? json : throw new EntityException(EntityFailure.TooLarge, $"{Subject} has {json.WrittenCount} bytes of JSON, and the limit is {maxBytes}.");
-            return ByteString.CopyFrom(json.WrittenSpan);
+            return ByteString.CopyFrom(_hasComputedMembers ? new ComputedMemberWalk(new(json.WrittenMemory)).Run(LayoutOf(JsonTrailer.Of(json.WrittenSpan).Form)).ToArray() : json.WrittenSpan);
         }
 
         public override object? Decode(ReadOnlySpan<byte> json) => _json.TryDecode(json, out T? value, out string? refusal)
             ? value
-            : throw new EntityException(role == JsonRole.Request ? EntityFailure.UnknownRequest : EntityFailure.IncompatibleState, $"{Subject} cannot be read by this build. {refusal}");
+            : throw new EntityException(_role == JsonRole.Request ? EntityFailure.UnknownRequest : EntityFailure.IncompatibleState, $"{Subject} cannot be read by this build. {refusal}");
 
         public override Layout LayoutOf(JsonForm form) => _json.LayoutOf(form);
     }

@@ -61,6 +61,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     internal JsonSerializerOptions Options => _options;
 
+    /// <summary>Whether objects that a value shares stay shared, as a state needs. Payloads travel by value.</summary>
+    internal bool KeepsSharing { get; set; }
+
     private bool DefersRefusal { get; init; }
 
     private bool WritesRequests { get; init; }
@@ -202,9 +205,13 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         {
             RoundTrip.Serialize(value, _options, output);
         }
+        else if (KeepsSharing && new JsonRules(ValueRole.ImmutableState) is var rules && new Fingerprint(Contract, value, typeof(TValue), rules).HasSharedObjects)
+        {
+            EncodeChecked(value, output, rules);
+        }
         else if (!_isSimple.Value || !TryEncodeSimple(value, output))
         {
-            EncodeChecked(value, output);
+            EncodeChecked(value, output, JsonRules.Payload);
         }
     }
 
@@ -247,9 +254,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         }
     }
 
-    private void EncodeChecked(TValue value, IBufferWriter<byte> output)
+    private void EncodeChecked(TValue value, IBufferWriter<byte> output, JsonRules rules)
     {
-        WrittenJson written = Contract.Write(value, JsonRules.Payload);
+        WrittenJson written = Contract.Write(value, rules);
         if (written.Loss is not null && !DefersRefusal)
         {
             bool breaksOptions = written is { Bytes.IsEmpty: true, Cause: JsonException, Fingerprint.Suspect: null };

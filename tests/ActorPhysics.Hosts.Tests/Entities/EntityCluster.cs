@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
+using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
@@ -12,7 +13,7 @@ public sealed class EntityCluster : IAsyncLifetime
         new(host, nodes, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
         {
             Machines = register ?? ((_, machines) => machines.AddEntity<Wallet>("wallet")),
-            Effects = (_, effects) => effects.AddService<Charge, Receipt>("card", (charge, _, _) => charge.Card switch
+            Effects = (_, effects) => effects.Add("garbled", (_, _) => Task.FromResult(DeliveryResult.Delivered with { Answer = "OK"u8.ToArray() })).AddService<Charge, Receipt>("card", (charge, _, _) => charge.Card switch
             {
                 "stolen" => throw new RefusedException("declined"),
                 "silent" => throw new IOException("no route"),

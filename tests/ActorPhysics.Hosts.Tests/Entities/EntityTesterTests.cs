@@ -73,6 +73,24 @@ public sealed class EntityTesterTests
     }
 
     [Fact]
+    public async Task A_state_is_the_same_in_the_next_call()
+    {
+        var odd = new EntityTester<Odd, OddState>();
+
+        Guid drawn = await odd.AskAsync(new Draw());
+        Assert.Equal(drawn, await odd.AskAsync(new Draw()));
+        Assert.Equal($$"""{"drawn":"{{drawn}}","all":[],"current":null}""", odd.Json);
+        await odd.AskAsync(new Note("share"));
+        Assert.Equal(5, await odd.AskAsync(new Add(5)));
+    }
+
+    [Theory]
+    [InlineData("timer")]
+    [InlineData("state")]
+    public async Task A_change_after_a_deletion_is_refused(string what) =>
+        Assert.Contains("after Delete", (await Assert.ThrowsAsync<InvalidOperationException>(() => new EntityTester<Odd, OddState>().AskAsync(new Forget(what)))).Message);
+
+    [Fact]
     public void A_class_that_cannot_work_is_refused_when_it_is_registered()
     {
         static string Refusal<T>(string name = "a")
@@ -82,6 +100,7 @@ public sealed class EntityTesterTests
         Assert.Contains("must return Int64", Refusal<WrongReply>());
         Assert.Contains("Callback", Refusal<Empty<WithDelegate>>());
         Assert.Contains("Price cannot be indexed", Refusal<Empty<WithDecimalIndex>>());
+        Assert.Contains("'_count' would be forgotten", Refusal<WithField>());
         Assert.Contains("already", Refusal<Cart>("wallet"));
         Assert.Contains("no name", Refusal<Cart>("a/b"));
     }
@@ -117,6 +136,40 @@ public sealed class EntityTesterTests
     public sealed class Plain : Entity<PlainState>
     {
         public void Handle(Note note) => State.Add(note.Text);
+    }
+
+    public sealed class OddState
+    {
+        public Guid Drawn { get; set; } = Guid.NewGuid();
+        public List<CartState> All { get; set; } = [];
+        public CartState? Current { get; set; }
+        public long Age => Environment.TickCount64 + All.Count;
+    }
+
+    public sealed class Odd : Entity<OddState>
+    {
+        public Guid Handle(Draw _) => State.Drawn;
+        public void Handle(Note _) => State.All.Add(State.Current = new());
+
+        public long Handle(Add add)
+        {
+            State.Current!.Cents += add.Cents;
+            return State.All[0].Cents;
+        }
+
+        public void Handle(Forget forget)
+        {
+            Delete();
+            ExpireAfter(forget.Name == "timer" ? TimeSpan.Zero : null);
+            State.Current = forget.Name == "state" ? new() : null;
+        }
+    }
+
+    public sealed class WithField : Entity<CartState>
+    {
+        private long _count;
+
+        public long Handle(Add _) => ++_count;
     }
 
     public sealed class Empty<TState> : Entity<TState>

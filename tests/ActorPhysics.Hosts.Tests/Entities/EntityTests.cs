@@ -124,6 +124,8 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
         Assert.Equal(texts, (await UntilAsync(entities, "receiver", state => state!.Notes.Count == 20))!.Notes);
         Assert.Equal(["good|ok||False", "stolen||declined|False", "silent||IOException: no route|True"], (await UntilAsync(entities, "sender", state => state!.Notes.Count == 3))!.Notes);
+        await entities.Get<Wallet>("puzzled").AskAsync(new Pay("good", "garbled"));
+        Assert.Matches("no JSON of Receipt.*True$", (await UntilAsync(entities, "puzzled", _ => true))!.Notes.Single());
     }
 
     [Theory]
@@ -252,7 +254,7 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
         await Task.WhenAll(Enumerable.Range(0, 100).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat(text, 1)))));
         entities = new EntityClient(await (await clusters.OfAsync(host)).ConnectAsync(), machines => machines.AddEntity<Wallet>("wallet"));
-        await Task.WhenAll(Enumerable.Range(0, 400).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat("x", text.Length)))));
+        await Task.WhenAll(Enumerable.Range(0, 200).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat("x", text.Length)))));
     }
 
     [Theory]

@@ -13,7 +13,7 @@ public sealed record Ring(string Name, DateTimeOffset NotBefore);
 public sealed record Forget(string Name);
 public sealed record Expire(int AfterMs);
 public sealed record Close;
-public sealed record Pay(string Card);
+public sealed record Pay(string Card, string Destination = "card");
 public sealed record Charge(string Card) : IRequest<Receipt>;
 public sealed record Receipt(string Code);
 public sealed record Fill(int StateBytes, int ReplyBytes) : IRequest<string>;
@@ -69,7 +69,7 @@ public sealed class Wallet : Entity<WalletState>
     public void Handle(Forget forget) => CancelTimer(forget.Name);
     public void Handle(Expire expire) => ExpireAfter(TimeSpan.FromMilliseconds(expire.AfterMs));
     public void Handle(Close _) => Delete();
-    public void Handle(Pay pay) => Call("card", new Charge(pay.Card));
+    public void Handle(Pay pay) => Call(pay.Destination, new Charge(pay.Card));
     public string Handle(Repeat repeat) => new System.Text.StringBuilder().Insert(0, repeat.Text, repeat.Times).ToString();
     public void Handle(Tangle _) => State.Parent = State;
     public void Handle(Answer<Charge, Receipt> answer) => State.Notes.Add($"{answer.Request.Card}|{answer.Reply?.Code}|{answer.Failure}|{answer.IsInDoubt}");

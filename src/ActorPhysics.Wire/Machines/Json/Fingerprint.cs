@@ -62,6 +62,8 @@ internal sealed class Fingerprint
     /// <summary>Whether a part was skipped because a user's converter is responsible for it.</summary>
     public bool IsPartial { get; private set; }
 
+    public bool HasSharedObjects => _shared.Count > 0;
+
     public bool HasStack { get; private set; }
 
     /// <summary>See <see cref="JsonTrailer.StringOrder"/>: taken from the first sorted string collection.</summary>
