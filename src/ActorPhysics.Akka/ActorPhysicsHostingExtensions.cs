@@ -45,6 +45,7 @@ public static class ActorPhysicsHostingExtensions
         }
 
         Config application = builder.Configuration.GetOrElse(Config.Empty);
+        options.NeedsConfigGroup |= options.EntityActors.Count > 0 && (application.IsEmpty || !application.HasPath("actorphysics.groups"));
         Config config = SystemDefaults.AddTo(TypedOptions.Over(options, replaced is null ? application : SystemDefaults.ResetRoles(application)));
         HostedNode hosted = replaced ?? new HostedNode { Options = options };
         (hosted.Options, hosted.IsDefault, hosted.FormsCluster) = (options, false, application.IsEmpty || !application.HasPath("akka.actor.provider"));

@@ -74,7 +74,6 @@ public sealed class ActorPhysicsOptions
     public ActorPhysicsOptions AddEntity<TEntity>(string name)
         where TEntity : Entity
     {
-        NeedsConfigGroup = true;
         EntityActors.Add((system, registry) => registry.TryRegister<TEntity>(system.ActorOf(system.GetActorPhysics().EntityProps<TEntity>(id: null), $"actorphysics-entity-{name}")));
         return ConfigureMachines((machines, _) => machines.AddEntity<TEntity>(name));
     }

@@ -93,8 +93,11 @@ public sealed class EntityStates<TState>
     /// <summary>A page's token holds its moment, or zero, and the key before it.</summary>
     private async Task<EntityPage<TState>> ReadAsync(Scan[] scans, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
     {
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, EntityRequests.MaxPageRows);
+        if (limit is < 1 or > EntityRequests.MaxPageRows)
+        {
+            throw new EntityException(EntityFailure.InvalidRequest, $"A page has from 1 to {EntityRequests.MaxPageRows} entities, not {limit}.");
+        }
+
         byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)]
             : Base64Url.IsValid(page) && Base64Url.DecodeFromChars(page) is { Length: > sizeof(ulong) } bytes && bytes.AsSpan(sizeof(ulong)).StartsWith(scans[0].Prefix.Span) ? bytes
             : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this list.");

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Transactions;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
@@ -37,6 +38,7 @@ internal sealed class SystemClient
         {
             Nodes = [.. settings.Nodes.Select(AddressOf)],
             NearestNode = settings.Nodes.Where(node => node.Node == settings.Node).Select(node => (NodeAddress?)AddressOf(node)).FirstOrDefault(),
+            Cluster = GroupPlan.ClusterOf(settings.Options.Cluster),
             ConfigGroup = settings.ConfigGroup,
             Credentials =
             [

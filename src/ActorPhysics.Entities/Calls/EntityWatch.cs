@@ -12,18 +12,24 @@ namespace ActorPhysics.Entities.Calls;
 
 /// <summary>
 /// Notes the end of the change feed, lists the states that have not changed since, and follows the feed from there. So no state comes twice or goes back.
-/// A token is a feed offset and, during the listing, the last listed key.
+/// A token is a feed offset, during the listing the last listed key, and the id of the cluster, which a restore changes.
 /// </summary>
 /// <param name="watched">"type/", or one entity's key.</param>
 /// <param name="prefix">Null for one entity.</param>
 internal sealed class EntityWatch(EntityClient entities, ByteString watched, ByteString? prefix, string? token)
 {
-    private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token);
+    private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token?.Split('~')[0]);
 
     public async IAsyncEnumerable<(ByteString Key, ByteString State, string Token)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         (FeedOffset? offset, ByteString? listedThrough) = _start;
         EntityCaller caller = entities.Caller;
+        string cluster = caller.Client.GetCore().Cluster is { IsKnown: true } id ? $"~{id}" : "";
+        if (offset is not null && !token!.EndsWith(cluster, StringComparison.Ordinal))
+        {
+            throw new EntityException(EntityFailure.Cliff, "The token is of another cluster, or from before a restore. Watch again without a token.");
+        }
+
         ShardingKind kind = (await caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false)).Kind;
         var feed = new ReadFeed { Tag = watched };
         var source = new FeedSource(caller.Client, caller.Space, entities.Timeout, EntityRequests.MaxPageRows)
@@ -38,7 +44,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
             (List<EntityRow> rows, listedThrough) = await ListAsync(listedThrough, cancellation).ConfigureAwait(false);
             foreach (EntityRow row in rows.Where(row => row.ChangedAt <= positions.Find(each => each.Range.Contains(kind, row.Key.Span)).Position >> 64))
             {
-                yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}");
+                yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}{cluster}");
             }
         }
 
@@ -52,7 +58,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
 
             if (prefix is null || change.Stream.Span.StartsWith(prefix.Span))
             {
-                yield return (change.Stream, change.Event.Data, reader.Offset.ToString());
+                yield return (change.Stream, change.Event.Data, $"{reader.Offset}{cluster}");
             }
         }
     }

@@ -23,6 +23,7 @@ internal sealed class NodeLinkConnection : MessageConnection
     public static ClientOptions OptionsFor(NodeOptions options, TimeProvider time, Func<NodeCore?> node) => new()
     {
         Nodes = [.. options.Cluster.Nodes.Select(each => new NodeAddress(each.Address.Host, each.Address.Port))],
+        Cluster = GroupPlan.ClusterOf(options.Cluster),
         ConfigGroup = options.Config.Group,
         Clock = time,
         AttemptTimeout = TimeSpan.FromSeconds(2),

@@ -1,6 +1,12 @@
+using ActorPhysics.Akka;
+using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Machines;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Hosts.Tests.Entities.EntityCluster;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
@@ -72,6 +78,29 @@ public sealed class EntityFaultTests
         await (await DeployAsync()).Get<Wallet>("0000").AskAsync(new Add(5000));
 
         Assert.Equal("gold", Assert.Single((await (await DeployAsync()).States<NewState>().FindAsync(state => state.Balance, 5001)).Items).Value.Tier);
+    }
+
+    [Fact]
+    public async Task A_hosted_service_restores_states_and_keys_and_tells_watchers_that_it_went_back()
+    {
+        await using HostCluster old = await New(Host.Standalone, nodes: 1).StartAsync();
+        (string file, string folder) = (Path.Combine(old.Folder, "backup"), Path.Combine(old.Folder, "restored"));
+        var backup = new BackupClient(await old.ConnectAsync());
+        await old.EntitiesOf(1).Get<Wallet>("a").AskAsync(new Add(1), "first");
+        await BackupFile.SaveAsync(file, output => backup.WriteAsync(output));
+        await old.EntitiesOf(1).Get<Wallet>("a").AskAsync(new Add(10));
+        string token = (await old.EntitiesOf(1).States<WalletState>().WatchAllAsync().FirstAsync()).Token;
+
+        BackupFile.Restore(file, folder);
+        string settings = await File.ReadAllTextAsync(BackupFile.SettingsIn(folder)!) + "\nactorphysics.group-defaults.members = [1]";
+        using IHost restored = await new HostBuilder().ConfigureServices(services => services.AddEntityClient().AddAkka("shop", akka => akka.AddHocon(settings, HoconAddMode.Prepend)
+            .WithActorPhysics(physics => physics.AddEntity<Wallet>("wallet").ConnectionString = $"Data Source=\"{Path.Combine(folder, "shop.db")}\""))).StartAsync();
+        EntityClient entities = restored.Services.GetRequiredService<EntityClient>().WithTimeout(TimeSpan.FromMinutes(2));
+
+        Assert.Equal(1, await entities.Get<Wallet>("a").AskAsync(new Add(1), "first"));
+        Assert.Equal(101, await entities.Get<Wallet>("a").AskAsync(new Add(100)));
+        await FailsAsync(EntityFailure.Cliff, async () => await entities.States<WalletState>().WatchAllAsync(after: token).FirstAsync());
+        await restored.StopAsync();
     }
 
     public sealed class NewState

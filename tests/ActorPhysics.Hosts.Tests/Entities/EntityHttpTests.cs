@@ -31,16 +31,16 @@ public sealed class EntityHttpTests : IDisposable
         app.UseEntityProblemDetails();
         app.MapPost("/add/{cents}", (long cents, EntityClient entities, HttpContext http) => entities.WithTimeout(Timeout.InfiniteTimeSpan).Get<Till>("a").AskAsync(new Add(cents), http));
         app.MapPost("/atomic/{cents}", (long cents, EntityClient entities, HttpContext http) =>
-            entities.WithTimeout(Timeout.InfiniteTimeSpan).TransactAsync(http, "", transaction => transaction.Get<Till>("a").AskAsync(new Add(cents))));
+            entities.WithTimeout(Timeout.InfiniteTimeSpan).TransactAsync(http, "", transaction => transaction.Get<Till>("a").AskAsync(new Add(cents), cancellation: http.RequestAborted)));
         app.MapGet("/events", (EntityClient entities) => entities.WithTimeout(Timeout.InfiniteTimeSpan).States<WalletState>().WatchAllAsEvents(view: state => state.Cents));
-        await app.StartAsync();
+        await app.StartAsync(CancellationToken.None);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(app.Urls.Single()) };
         Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, string header, string? value) =>
-            http.SendAsync(new HttpRequestMessage(method, path) { Headers = { { header, value } } }, HttpCompletionOption.ResponseHeadersRead);
+            http.SendAsync(new HttpRequestMessage(method, path) { Headers = { { header, value } } }, HttpCompletionOption.ResponseHeadersRead, CancellationToken.None);
         async Task<string> PostAsync(string path, string key) =>
-            await SendAsync(HttpMethod.Post, path, "Idempotency-Key", key) is var response ? $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync()}" : "";
+            await SendAsync(HttpMethod.Post, path, "Idempotency-Key", key) is var response ? $"{(int)response.StatusCode} {await response.Content.ReadAsStringAsync(CancellationToken.None)}" : "";
         async Task<SseItem<string>[]> EventsAsync(string? after) =>
-            await SseParser.Create(await (await SendAsync(HttpMethod.Get, "/events", "Last-Event-ID", after)).Content.ReadAsStreamAsync()).EnumerateAsync().Take(2).ToArrayAsync();
+            await SseParser.Create(await (await SendAsync(HttpMethod.Get, "/events", "Last-Event-ID", after)).Content.ReadAsStreamAsync(CancellationToken.None)).EnumerateAsync(CancellationToken.None).Take(2).ToArrayAsync(CancellationToken.None);
 
         Assert.Equal(["200 9", "200 9"], [await PostAsync("/add/10", "k1"), await PostAsync("/add/10", "\"k1\"")]);
         SseItem<string>[] first = await EventsAsync(after: null);
@@ -55,10 +55,10 @@ public sealed class EntityHttpTests : IDisposable
         Assert.Matches("^500 (?!.*secret)", await PostAsync("/add/0", "k3"));
         if (host == Host.Akka)
         {
-            Assert.Equal(14, await app.Services.GetRequiredService<IRequiredActor<Till>>().ActorRef.Ask<long>(new ShardingEnvelope("a", new Add(2))));
+            Assert.Equal(14, await app.Services.GetRequiredService<IRequiredActor<Till>>().ActorRef.Ask<long>(new ShardingEnvelope("a", new Add(2)), CancellationToken.None));
         }
 
-        await app.StopAsync();
+        await app.StopAsync(CancellationToken.None);
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class EntityHttpTests : IDisposable
     {
         await using WebApplication app = Builder(Host.Standalone).Build();
 
-        Assert.Contains("Till needs the service Fee", (await Assert.ThrowsAsync<NodeStartException>(() => app.StartAsync())).Message);
+        Assert.Contains("Till needs the service Fee", (await Assert.ThrowsAsync<NodeStartException>(() => app.StartAsync(CancellationToken.None))).Message);
     }
 
     private WebApplicationBuilder Builder(Host host)

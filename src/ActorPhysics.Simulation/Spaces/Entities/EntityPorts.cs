@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client;
-using ActorPhysics.Effects;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
