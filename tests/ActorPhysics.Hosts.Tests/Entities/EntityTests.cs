@@ -297,7 +297,7 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
         EntityChange<WalletState> first = await states.WatchAsync("watched").FirstAsync();
 
         await Task.WhenAll(wallet.AskAsync(new Add(1)), wallet.AskAsync(new Add(1)), Assert.ThrowsAsync<RefusedException>(() => wallet.AskAsync(new Add(-9))));
-        await entities.TransactAsync(transaction => Task.WhenAll(transaction.Get<Wallet>("watched").AskAsync(new Add(10)), transaction.Get<Wallet>("watched").AskAsync(new Add(10))));
+        await entities.TransactAsync(transaction => Task.WhenAll(new object[] { new Add(10), new Close(), new Add(23) }.Select(request => transaction.Get<Wallet>("watched").AskAsync(request))));
         await wallet.AskAsync(new Close());
 
         Assert.Equal(1, first.State!.Cents);

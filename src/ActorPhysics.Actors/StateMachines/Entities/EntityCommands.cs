@@ -51,7 +51,7 @@ internal static class EntityCommands
         ByteString before = row.State;
         for (int i = 0; i < commit.Outcomes.Count; i++)
         {
-            Apply(tables, context, key, row, commit.Outcomes[i], commit.Version);
+            Apply(tables, context, key, row, commit, i);
         }
 
         if (before.IsEmpty != row.State.IsEmpty)
@@ -78,8 +78,9 @@ internal static class EntityCommands
         return Verdict.Done;
     }
 
-    private static void Apply(EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Outcome outcome, ulong version)
+    private static void Apply(EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Commit commit, int place)
     {
+        Outcome outcome = commit.Outcomes[place];
         ReadOnlySpan<byte> entity = key.Span;
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
@@ -90,9 +91,10 @@ internal static class EntityCommands
             }
         }
 
-        if (outcome.HasState || (outcome.Deleted && row.Version != 0))
+        // Watchers do not see a deletion that the same transaction undoes. Only a transaction's outcomes lack a reply.
+        if (outcome.HasState || (outcome.Deleted && row.Version != 0 && (outcome.Reply is not null || !commit.Outcomes.Skip(place).Any(static later => later.HasState))))
         {
-            (row.State, row.Version) = (outcome.State, outcome.Deleted ? 0 : version);
+            (row.State, row.Version) = (outcome.State, outcome.Deleted ? 0 : commit.Version);
             row.ChangedAt = ChangeFeed.Add(tables, context, entity, row.State.Span);
         }
 
