@@ -23,7 +23,7 @@ public sealed class ExplorerTests
         { "bounded network, a duplicate, a drop", 247 },
         { "two replicas", 6_419 },
         { "a voter replaced", 9_959 },
-        { "a voter replaced, a crash", 34_789 },
+        { "a voter replaced, a crash", 35_333 },
     };
 
     [Theory]
