@@ -17,7 +17,7 @@ const events = new EventSource("shows/hamlet/seats");
 events.addEventListener("reset", () => seats.replaceChildren());
 events.onopen = () => status.textContent = "";
 events.onerror = () => status.textContent = "Reconnecting…";
-events.onmessage = event => {
+events.onmessage = (/** @type {MessageEvent<string>} */ event) => {
   const { id, state } = /** @type {{ id: string, state: string }} */ (JSON.parse(event.data));
   Object.assign(document.getElementById(id) ?? addSeat(id), { className: state, textContent: `${id.split("/")[1]}\n${state}` });
 };
