@@ -17,6 +17,9 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
     /// <param name="IsFinal">Waiting does not remove it.</param>
     private sealed record Obstacle(string Reason, bool IsFinal = false);
 
+    /// <summary>Any replica may be the first to report it, so the chosen one may still be halted where it was.</summary>
+    private (LogIndex At, ReplicaId Replica) LastAcceptance => survey.Reports.Values.Select(report => report.Accepted).DefaultIfEmpty().MaxBy(accepted => accepted.At);
+
     /// <returns>The node whose state the group goes on with.</returns>
     public async Task<NodeId> RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -28,7 +31,7 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
             {
                 await AdvanceAsync(deadline.IsPast, cancellation).ConfigureAwait(false);
             }
-            else if (survey.Reports[accepted] is { DiffersAt.Value: > 0 } chosen && (chosen.SplitsTransaction || chosen.DiffersAt > chosen.Accepted.At))
+            else if (survey.Reports[accepted] is { DiffersAt.Value: > 0 } chosen && (chosen.SplitsTransaction || chosen.DiffersAt > LastAcceptance.At))
             {
                 throw new RequestRefusedException(ResponseOutcome.Refused, $"The acceptance is logged, but group {group.Value} has halted again: " + (chosen.SplitsTransaction
                     ? SplitReason(chosen)
@@ -46,7 +49,7 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
     /// <summary>The node that this run has had accepted; or that of an earlier run, if it has gone on since.</summary>
     private NodeId? FindAccepted()
     {
-        (LogIndex at, ReplicaId replica) = survey.Reports.Values.Select(report => report.Accepted).DefaultIfEmpty().MaxBy(accepted => accepted.At);
+        (LogIndex at, ReplicaId replica) = LastAcceptance;
         (NodeId node, QuarantineReport? own) = survey.Reports.FirstOrDefault(pair => pair.Value.Replica == replica);
         return own is not null && at >= entry && (at > _logEnd || (own.DiffersAt == LogIndex.Zero && own.Applied >= at)) ? node : null;
     }
