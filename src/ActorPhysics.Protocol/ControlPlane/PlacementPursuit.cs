@@ -54,14 +54,12 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     {
         foreach (NodeRecord node in desk.State.Nodes.Values)
         {
-            MonotonicTime heard = desk.Sight.Nodes.TryGetValue(node.Node, out NodeSight? sight) ? MonotonicTime.Max(sight.LastHeard, _inOfficeSince) : _inOfficeSince;
-            TimeSpan silence = desk.Now - heard;
+            NodeSight? sight = desk.Sight.Nodes.GetValueOrDefault(node.Node);
+            TimeSpan silence = SilenceOf(sight);
             TimeSpan patience = sight is { IsDoubted: true } && DoubtedPatience < desk.Policy.AbsentAfter ? DoubtedPatience : desk.Policy.AbsentAfter;
             if (node.AbsentSince is null && silence > patience)
             {
-                ulong ago = (ulong)silence.TotalMilliseconds;
-                var since = new LogTime(desk.WallTime.UnixMilliseconds > ago ? desk.WallTime.UnixMilliseconds - ago : 0);
-                desk.Propose(new NoteNode(node.Node, since), node.Node.Value);
+                desk.Propose(new NoteNode(node.Node, WallTimeBefore(silence)), node.Node.Value);
             }
         }
     }
@@ -162,6 +160,18 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     private static bool IsStillOpen(PlacementMove move, GroupConfiguration configuration) =>
         move is TransferLeader || !MoveTarget.IsReached(move, configuration.Members);
 
-    private static NodeCondition ConditionOf(NodeRecord node) =>
-        node.AbsentSince is { } since ? new NodeAbsent(since) : node.Draining ? NodeDraining.Instance : NodeAlive.Instance;
+    private NodeCondition ConditionOf(NodeRecord node) =>
+        node.AbsentSince is { } logged ? new NodeAbsent(AbsentSince(node.Node, logged)) : node.Draining ? NodeDraining.Instance : NodeAlive.Instance;
+
+    /// <summary>Wall clocks jump and differ, so the logged time counts only for the part of an absence that this leader has not measured itself.</summary>
+    private LogTime AbsentSince(NodeId node, LogTime logged)
+    {
+        NodeSight? sight = desk.Sight.Nodes.GetValueOrDefault(node);
+        LogTime measured = WallTimeBefore(SilenceOf(sight));
+        return sight is null && logged < measured ? logged : measured;
+    }
+
+    private TimeSpan SilenceOf(NodeSight? sight) => desk.Now - (sight is null ? _inOfficeSince : MonotonicTime.Max(sight.LastHeard, _inOfficeSince));
+
+    private LogTime WallTimeBefore(TimeSpan span) => new(desk.WallTime.UnixMilliseconds - Math.Min(desk.WallTime.UnixMilliseconds, (ulong)span.TotalMilliseconds));
 }

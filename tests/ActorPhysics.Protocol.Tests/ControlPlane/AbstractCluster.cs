@@ -64,6 +64,9 @@ internal sealed class AbstractCluster
     /// <summary>Whether the groups' machines can divide their states.</summary>
     public bool MachinesDivide { get; set; } = true;
 
+    /// <summary>How far the config leader's wall clock is ahead of its monotonic one.</summary>
+    public TimeSpan WallOffset { get; set; }
+
     public ConfigState State { get; private set; } = ConfigState.Empty;
 
     public List<PlacementMove> Begun { get; } = [];
@@ -163,7 +166,7 @@ internal sealed class AbstractCluster
             if (_wake <= _now)
             {
                 _wake = MonotonicTime.Never;
-                Step(new TimeCame(_now, new LogTime((ulong)(_now.Microseconds / 1000))));
+                Step(new TimeCame(_now, new LogTime((ulong)((_now + WallOffset).Microseconds / 1000))));
             }
 
             if (_random.OneIn(5))

@@ -103,6 +103,32 @@ public sealed class ConfigControllerTests
         Assert.True(cluster.IsSettled);
     }
 
+    [Theory]
+    [InlineData(-1, false, 70)]
+    [InlineData(1, false, 70)]
+    [InlineData(-1, true, 110)]
+    [InlineData(0, true, 70)]
+    public void The_wait_for_a_lost_node_outlasts_a_jump_of_the_wall_clock_and_a_new_leader(int jumpHours, bool hasNewLeader, int repairedAtSecond)
+    {
+        AbstractCluster cluster = Serving(new ConfigPolicy { Placement = new PlacementPolicy { RepairAfter = TimeSpan.FromSeconds(60), Zones = ZoneRule.Preferred } });
+        var lost = new NodeId(2);
+        cluster.WallOffset = TimeSpan.FromDays(1);
+        cluster.Crash(lost);
+        cluster.Run(TimeSpan.FromSeconds(40));
+        Assert.NotNull(cluster.State.Nodes[lost].AbsentSince);
+
+        cluster.WallOffset += TimeSpan.FromHours(jumpHours);
+        if (hasNewLeader)
+        {
+            cluster.TakeOffice();
+        }
+
+        cluster.Run(TimeSpan.FromSeconds(15));
+        Assert.DoesNotContain(cluster.Begun, move => move.Reason == PlacementReason.LostReplica);
+        cluster.Run(TimeSpan.FromSeconds(repairedAtSecond - 55));
+        Assert.Contains(cluster.Begun, move => move.Reason == PlacementReason.LostReplica);
+    }
+
     [Fact]
     public void A_node_that_is_drained_ends_empty_and_can_be_removed()
     {
