@@ -30,7 +30,11 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
     public void Begin(GroupId group, NodeId leaving = default)
     {
         GroupConfiguration current = run.Find(group)!.Observatory.Book.NewestOnTrunk.Configuration;
-        SimulatedNode[] free = [.. run.InService.Where(node => node.Known.All(known => known.Stream.Group != group) && current.Members.All(member => member.Node != node.Node))];
+        SimulatedNode[] outside = [.. run.InService.Where(node => current.Members.All(member => member.Node != node.Node))];
+        SimulatedNode[] unused = Array.FindAll(outside, node => node.Known.All(known => known.Stream.Group != group));
+
+        // A node that must leave may find only former members to take its place.
+        SimulatedNode[] free = unused.Length == 0 && leaving != default ? outside : unused;
         if (_moves.Exists(move => !move.IsOver && move.Group == group) || free.Length == 0 || current.Stage != MembershipStage.Settled)
         {
             return;
@@ -54,7 +58,7 @@ internal sealed class ReplicaMover(SpaceRun run, SeededRandom random)
             return;
         }
 
-        if (current.Stage == MembershipStage.Settled && run.LeaderOf(move.Group) is { } leader && run.Cluster[move.Coming.Node].Find(move.Group) is not null)
+        if (current.Stage == MembershipStage.Settled && run.LeaderOf(move.Group) is { } leader && run.Cluster[move.Coming.Node].Find(move.Group)?.Subject.Id == move.Coming.Replica)
         {
             ImmutableArray<Member> members = [.. current.Members.Where(member => member.Node != move.Leaving), move.Coming];
             leader.Node.ChangeMembers(move.Group, current.Epoch, new MembershipTarget(members, new MajorityRule([.. members.Select(member => member.Replica)])));

@@ -49,8 +49,10 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
         {
             Report(headless, Symptom.NoLeader, $"{waited} nobody leads {headless.Founding.Group}: {Describe(headless)}");
         }
-        else if (UnfinishedPart is var (symptom, unfinished))
+        else if (UnfinishedPart is var (symptom, _))
         {
+            // Clients that are merely busy are unfinished too, and must not hide the part that is stuck.
+            string unfinished = string.Join("; ", run.Parts.Select(part => part.Unfinished?.What).OfType<string>());
             Report(run.Groups.First(), symptom, $"{waited} {unfinished}{(driver.IsIdle ? "" : $"; under way: {driver.Describe()}")}");
         }
         else if (!driver.IsIdle)

@@ -11,6 +11,7 @@ using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Spaces;
+using ActorPhysics.Simulation.Spaces.Control;
 using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Wire.ControlPlane;
 
@@ -153,6 +154,23 @@ public sealed class StagedWorldTests
         free[0].Start(ProcessVersion.Same);
 
         world.Until(() => free[0].Subject!.Role == LineRole.Retired);
+    });
+
+    [Fact]
+    public void A_node_that_leaves_can_give_its_place_to_a_former_member() => StagedWorld.Play(new GroupShape(4), voters: 3, world =>
+    {
+        ReplicaMover mover = ((ConfigDriver)world.Run.Driver).Mover;
+        NodeId[] founders = [.. world.Configuration.Members.Select(member => member.Node)];
+        NodeId other = world.Run.Nodes.Select(node => node.Node).Except(founders).Single();
+
+        foreach (NodeId leaving in new[] { founders[0], other })
+        {
+            mover.Begin(Group, leaving);
+            world.Until(() => mover.IsIdle);
+        }
+
+        Assert.Equal(2, mover.Moved);
+        Assert.Equal(founders.Order(), world.Configuration.Members.Select(member => member.Node).Order());
     });
 
     [Fact]
