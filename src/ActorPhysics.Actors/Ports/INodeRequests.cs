@@ -69,4 +69,18 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
 
     /// <summary>Nothing was sent, or nobody answered.</summary>
     public static PeerAnswer Failed(ResponseOutcome outcome, string detail) => new(outcome, default, detail);
+
+    /// <summary>The reverse of <see cref="Of"/>, without the request's id and the proof.</summary>
+    internal ClientResponse ToResponse() => new()
+    {
+        Outcome = Outcome,
+        Result = Result.Span,
+        Detail = Encoding.UTF8.GetBytes(Detail),
+        Coordinate = Coordinate,
+        Frontier = Frontier,
+        LeaderNode = Leader.Node,
+        LeaderEpoch = Leader.Epoch,
+        LeaderAddress = Encoding.UTF8.GetBytes(LeaderAddress),
+        RetryAfterMs = (uint)RetryAfter.TotalMilliseconds,
+    };
 }

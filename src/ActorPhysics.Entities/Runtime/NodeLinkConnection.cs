@@ -1,4 +1,3 @@
-using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Connections;
@@ -57,21 +56,7 @@ internal sealed class NodeLinkConnection : MessageConnection
         }
     }
 
-    private void OnAnswer(RequestId request, PeerAnswer answer) => Receive(
-        new ClientResponse
-        {
-            RequestId = request,
-            Outcome = answer.Outcome,
-            Result = answer.Result.Span,
-            Detail = Encoding.UTF8.GetBytes(answer.Detail),
-            Coordinate = answer.Coordinate,
-            Frontier = answer.Frontier,
-            LeaderNode = answer.Leader.Node,
-            LeaderEpoch = answer.Leader.Epoch,
-            LeaderAddress = Encoding.UTF8.GetBytes(answer.LeaderAddress),
-            RetryAfterMs = (uint)answer.RetryAfter.TotalMilliseconds,
-        },
-        answer.Proof);
+    private void OnAnswer(RequestId request, PeerAnswer answer) => Receive(answer.ToResponse() with { RequestId = request }, answer.Proof);
 
     private readonly record struct Request(RequestId Id, GroupId Group, RequestKind Kind, byte[] Operation, TimeSpan Timeout);
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -49,21 +48,7 @@ internal sealed class RelayHandler(NodeCore node)
         }
     }
 
-    private void Respond(RequestToken token, PeerAnswer answer) => node.Router.Respond(
-        token,
-        new ClientResponse
-        {
-            Outcome = answer.Outcome,
-            Result = answer.Result.Span,
-            Detail = Encoding.UTF8.GetBytes(answer.Detail),
-            Coordinate = answer.Coordinate,
-            Frontier = answer.Frontier,
-            LeaderNode = answer.Leader.Node,
-            LeaderEpoch = answer.Leader.Epoch,
-            LeaderAddress = Encoding.UTF8.GetBytes(answer.LeaderAddress),
-            RetryAfterMs = (uint)answer.RetryAfter.TotalMilliseconds,
-        },
-        answer.Proof);
+    private void Respond(RequestToken token, PeerAnswer answer) => node.Router.Respond(token, answer.ToResponse(), answer.Proof);
 
     private Origin OriginOf(NodeId id)
     {
