@@ -23,7 +23,7 @@ public sealed class EntityTester<TEntity, TState>
     /// <param name="services">For the entity's constructor. A <see cref="TimeProvider"/> there reads the virtual time.</param>
     /// <param name="start">Midnight UTC on 1 January 2030 by default.</param>
     public EntityTester(string id = "test", IServiceProvider? services = null, DateTimeOffset? start = null) =>
-        (_id, _services, Now) = (Names.Require(id, "entity's id"), new HandlerServices(services, new VirtualClock(this)), start ?? new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+        (_id, _services, Now) = (Names.RequireId(id), new HandlerServices(services, new VirtualClock(this)), start ?? new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
     public DateTimeOffset Now { get; private set; }
 

@@ -60,7 +60,7 @@ internal sealed class EntityType
     public ValueCodec StateCodec { get; }
     public StateIndex[] Indexes { get; }
 
-    public ByteString KeyOf(string id) => ByteString.CopyFromUtf8($"{Name}/{Names.Require(id, "entity's id")}");
+    public ByteString KeyOf(string id) => ByteString.CopyFromUtf8($"{Name}/{Names.RequireId(id)}");
 
     public string IdOf(ByteString key) => Encoding.UTF8.GetString(key.Span[(Name.Length + 1)..]);
 

@@ -45,7 +45,7 @@ internal sealed class StateIndex
     {
         value = value is int number && _value == typeof(long) ? (long)number : value;
         return value.GetType() == _value
-            ? IndexRows.ValueOf(_isCollection ? JsonSerializer.SerializeToUtf8Bytes(value, _value, JsonPayload.Lenient) : _member.Serialize(value))
+            ? IndexRows.ValueOf(_isCollection ? JsonSerializer.SerializeToUtf8Bytes(value, _value, JsonPayload.ForEntities.Lenient) : _member.Serialize(value))
             : throw new ArgumentException($"{Name} holds {_value.Name}, not {value.GetType().Name}.", nameof(value));
     }
 }

@@ -35,9 +35,10 @@ public static class JsonPayload
     /// <summary>For results, answers and states: members that the reading build does not know are passed over.</summary>
     public static JsonSerializerOptions Lenient { get; } = Seal(new JsonSerializerOptions(), LenientDepth);
 
-    /// <summary>The same two, with hashed collections: one process writes an entity's bytes for all replicas.</summary>
-    internal static (JsonSerializerOptions Strict, JsonSerializerOptions Lenient) ForEntities { get; } =
-        (Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict), StrictDepth), Seal(new JsonSerializerOptions(), LenientDepth));
+    /// <summary>The same two, with enums by name. They allow hashed collections: one process writes an entity's bytes for all replicas.</summary>
+    internal static (JsonSerializerOptions Strict, JsonSerializerOptions Lenient) ForEntities { get; } = (
+        Seal(new JsonSerializerOptions(JsonSerializerOptions.Strict) { Converters = { new EnumsByName() } }, StrictDepth),
+        Seal(new JsonSerializerOptions { Converters = { new EnumsByName() } }, LenientDepth));
 
     internal static bool AllowsHashOrder(JsonSerializerOptions options) => options == ForEntities.Strict || options == ForEntities.Lenient;
 

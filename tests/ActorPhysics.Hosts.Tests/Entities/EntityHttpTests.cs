@@ -32,6 +32,7 @@ public sealed class EntityHttpTests : IDisposable
         app.MapPost("/add/{cents}", (long cents, EntityClient entities, HttpContext http) => entities.WithTimeout(Timeout.InfiniteTimeSpan).Get<Till>("a").AskAsync(new Add(cents), http));
         app.MapPost("/atomic/{cents}", (long cents, EntityClient entities, HttpContext http) =>
             entities.WithTimeout(Timeout.InfiniteTimeSpan).TransactAsync(http, "", transaction => transaction.Get<Till>("a").AskAsync(new Add(cents), cancellation: http.RequestAborted)));
+        app.MapPost("/show/{id}", (string id, EntityClient entities) => entities.States<WalletState>().GetAsync(id, CancellationToken.None));
         app.MapGet("/events", (EntityClient entities) => entities.WithTimeout(Timeout.InfiniteTimeSpan).States<WalletState>().WatchAllAsEvents(view: state => state.Cents));
         await app.StartAsync(CancellationToken.None);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri(app.Urls.Single()) };
@@ -53,6 +54,7 @@ public sealed class EntityHttpTests : IDisposable
         Assert.StartsWith("422", await PostAsync("/atomic/6", "k1"));
         Assert.Matches("^409 .*\"detail\":\"no refunds\",\"mayHaveTakenEffect\":false", await PostAsync("/add/-1", "k2"));
         Assert.Matches("^500 (?!.*secret)", await PostAsync("/add/0", "k3"));
+        Assert.Matches("^400 .*does not decode", await PostAsync("/show/a%2Fb", "k4"));
         if (host == Host.Akka)
         {
             Assert.Equal(14, await app.Services.GetRequiredService<IRequiredActor<Till>>().ActorRef.Ask<long>(new ShardingEnvelope("a", new Add(2)), CancellationToken.None));

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities;
 using ActorPhysics.Wire.Machines;
@@ -73,6 +74,32 @@ public sealed class EntityTesterTests
     }
 
     [Fact]
+    public async Task An_enum_keeps_its_meaning_when_its_values_move_and_is_refused_when_one_is_gone()
+    {
+        var earlier = new EntityTester<Order<Stage>, OrderState<Stage>>();
+        await earlier.AskAsync(new Note("Paid"));
+        await earlier.AskAsync(new Note("Sent"));
+
+        var later = new EntityTester<Order<LaterStage>, OrderState<LaterStage>> { Json = earlier.Json };
+
+        Assert.Equal((LaterStage.Shipped, LaterStage.Paid), (later.State!.Stage, later.State.Before));
+        Assert.Equal([LaterStage.Shipped, LaterStage.Paid], later.State.History);
+        await later.AskAsync(new Note("Held"));
+        earlier.Json = later.Json;
+        await FailsAsync(EntityFailure.IncompatibleState, () => earlier.AskAsync(new Note("Paid")));
+    }
+
+    [Fact]
+    public async Task An_enum_keeps_a_converter_of_its_own()
+    {
+        var order = new EntityTester<Order<NumberedStage>, OrderState<NumberedStage>>();
+
+        await order.AskAsync(new Note("Paid"));
+
+        Assert.Contains("\"stage\":7", order.Json);
+    }
+
+    [Fact]
     public async Task A_state_is_the_same_in_the_next_call()
     {
         var odd = new EntityTester<Odd, OddState>();
@@ -136,6 +163,31 @@ public sealed class EntityTesterTests
     public sealed class Plain : Entity<PlainState>
     {
         public void Handle(Note note) => State.Add(note.Text);
+    }
+
+    public enum Stage { Open, Paid, Sent }
+
+    public enum LaterStage { Open, Held, Paid, [JsonStringEnumMemberName("Sent")] Shipped }
+
+    [JsonConverter(typeof(JsonNumberEnumConverter<NumberedStage>))]
+    public enum NumberedStage { Open = 0, Paid = 7 }
+
+    public sealed class OrderState<TStage>
+        where TStage : struct, Enum
+    {
+        public TStage Stage { get; set; }
+        public TStage? Before { get; set; }
+        public Stack<TStage> History { get; } = [];
+    }
+
+    public sealed class Order<TStage> : Entity<OrderState<TStage>>
+        where TStage : struct, Enum
+    {
+        public void Handle(Note note)
+        {
+            (State.Before, State.Stage) = (State.Stage, Enum.Parse<TStage>(note.Text));
+            State.History.Push(State.Stage);
+        }
     }
 
     public sealed class OddState

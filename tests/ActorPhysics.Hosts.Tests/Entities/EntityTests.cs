@@ -254,7 +254,7 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
 
         await Task.WhenAll(Enumerable.Range(0, 100).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat(text, 1)))));
         entities = new EntityClient(await (await clusters.OfAsync(host)).ConnectAsync(), machines => machines.AddEntity<Wallet>("wallet"));
-        await Task.WhenAll(Enumerable.Range(0, 200).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat("x", text.Length)))));
+        await Task.WhenAll(Enumerable.Range(0, 400).Select(async i => Assert.Equal(text, await entities.Get<Wallet>($"large{i}").AskAsync(new Repeat("x", text.Length)))));
     }
 
     [Theory]
@@ -267,10 +267,14 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
         await Task.WhenAll(Enumerable.Range(10, 20).Select(i => entities.Get<Wallet>($"found/{i}").AskAsync(new Own(i % 2 == 0 ? "zoë" : null, [$"t{i % 5}", "all"]))));
         await entities.Get<Wallet>("found/10").AskAsync(new Close());
         await entities.Get<Wallet>("found/12").AskAsync(new Own("other", []));
+        await entities.Get<Wallet>("found/13").AskAsync(new Plan([DayOfWeek.Monday]));
+        await entities.Get<Wallet>("found/15").AskAsync(new Plan([DayOfWeek.Sunday, DayOfWeek.Monday], DayOfWeek.Sunday));
 
         Assert.Equal("11 12 13 14 15 16 17 18 19", await AllAsync(page => states.ListAsync("found/1", page, limit: 2)));
         Assert.Equal("14 16 18 20 22 24 26 28", await AllAsync(page => states.FindAsync(state => state.Owner, "zoë", page, limit: 3)));
         Assert.Equal("17 22 27", await AllAsync(page => states.FindAsync(state => state.Tags, "t2", page, asOfOneMoment: true)));
+        Assert.Equal("13", await AllAsync(page => states.FindAsync(state => state.Payday, DayOfWeek.Friday, page)));
+        Assert.Equal("13 15", await AllAsync(page => states.FindAsync(state => state.OpenOn, DayOfWeek.Monday, page)));
         await Assert.ThrowsAsync<ArgumentException>(() => states.FindAsync(state => state.Cents, 1));
         await FailsAsync(EntityFailure.InvalidRequest, () => states.ListAsync(page: "nonsense"));
         if (host == Host.Standalone)

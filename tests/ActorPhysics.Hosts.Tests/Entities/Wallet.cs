@@ -7,6 +7,7 @@ public sealed record Add(long Cents) : IRequest<long>;
 public sealed record Draw : IRequest<Guid>;
 public sealed record Note(string Text);
 public sealed record Own(string? Owner, string[] Tags);
+public sealed record Plan(DayOfWeek[] OpenOn, DayOfWeek? Payday = DayOfWeek.Friday);
 public sealed record Pass(string To, string[] Texts);
 public sealed record Remind(string Name, int AfterMs, int? PeriodMs = null);
 public sealed record Ring(string Name, DateTimeOffset NotBefore);
@@ -34,6 +35,12 @@ public sealed class WalletState
 
     [Indexed]
     public HashSet<string> Tags { get; set; } = [];
+
+    [Indexed]
+    public DayOfWeek? Payday { get; set; }
+
+    [Indexed]
+    public DayOfWeek[] OpenOn { get; set; } = [];
 }
 
 public sealed class Wallet : Entity<WalletState>
@@ -65,6 +72,7 @@ public sealed class Wallet : Entity<WalletState>
     }
 
     public void Handle(Own own) => (State.Owner, State.Tags) = (own.Owner, [.. own.Tags]);
+    public void Handle(Plan plan) => (State.OpenOn, State.Payday) = plan;
     public void Handle(Pass pass) => Array.ForEach(pass.Texts, text => Send<Wallet>(pass.To, new Note(text)));
     public void Handle(Forget forget) => CancelTimer(forget.Name);
     public void Handle(Expire expire) => ExpireAfter(TimeSpan.FromMilliseconds(expire.AfterMs));
