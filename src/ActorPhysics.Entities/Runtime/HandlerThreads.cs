@@ -6,13 +6,15 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal sealed class HandlerThreads
 {
-    private const int MaxThreads = 2048;
     private const int TickMs = 2;
     private const int QuietTicksUntilPause = 50;
     private const int IdleMsUntilExit = 20_000;
 
     private readonly Queue<(Action Work, long Tick)> _queue = new();
     private readonly ManualResetEventSlim _isMonitoring = new();
+    private readonly ThreadLimit _limit = new(Environment.ProcessorCount, ThreadLimit.CountRunnableThreads);
+    private readonly HashSet<Worker> _workers = [];
+    private long _ended;
     private long _tick;
     private long _lastQueuedAt;
 
@@ -44,7 +46,7 @@ internal sealed class HandlerThreads
 
     private void WakeUpTo(int threads)
     {
-        for (; _awake < Math.Min(threads, MaxThreads); _awake++)
+        for (; _awake < Math.Min(threads, _limit.Value); _awake++)
         {
             if (_idle > _permits)
             {
@@ -63,6 +65,7 @@ internal sealed class HandlerThreads
         using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
         while (!never.Wait(TickMs))
         {
+            ReviseLimit();
             lock (_queue)
             {
                 (_tick, _busy) = (_tick + 1, (0, _busy.Current, _busy.Last + _busy.Blocked));
@@ -81,11 +84,40 @@ internal sealed class HandlerThreads
         }
     }
 
+    private void ReviseLimit()
+    {
+        int waiting;
+        long ended;
+        lock (_queue)
+        {
+            if (_queue.Count == 0 || _awake < _limit.Value)
+            {
+                _limit.Relax(_busy.Blocked);
+                return;
+            }
+
+            (waiting, ended) = (_workers.Count(worker => worker.IsWaitingInHandler), _ended);
+        }
+
+        _limit.Press(TimeSpan.FromMilliseconds(Environment.TickCount64), waiting, ended);
+    }
+
     private void RunWorker()
     {
+        var worker = new Worker(Thread.CurrentThread);
+        lock (_queue)
+        {
+            _workers.Add(worker);
+        }
+
         for (long? began = null; Take(ref began) is { } work;)
         {
-            work();
+            worker.Run(work);
+        }
+
+        lock (_queue)
+        {
+            _workers.Remove(worker);
         }
     }
 
@@ -97,6 +129,7 @@ internal sealed class HandlerThreads
             if (_tick - began is { } ticks)
             {
                 (ticks == 0 ? ref _busy.Current : ref ticks == 1 ? ref _busy.Last : ref _busy.Blocked)--;
+                _ended++;
             }
 
             while (_queue.Count == 0)
@@ -119,6 +152,20 @@ internal sealed class HandlerThreads
             began = _tick;
             _busy.Current++;
             return _queue.Dequeue().Work;
+        }
+    }
+
+    private sealed class Worker(Thread thread)
+    {
+        private volatile bool _isInHandler;
+
+        public bool IsWaitingInHandler => _isInHandler && thread.ThreadState.HasFlag(ThreadState.WaitSleepJoin);
+
+        public void Run(Action work)
+        {
+            _isInHandler = true;
+            work();
+            _isInHandler = false;
         }
     }
 }

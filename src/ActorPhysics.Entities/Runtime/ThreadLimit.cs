@@ -1,0 +1,60 @@
+using System.Diagnostics;
+using ThreadState = System.Diagnostics.ThreadState;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>
+/// How many threads may run handlers. More of them help when handlers block. When handlers compute, more only take the processors from the node's loop,
+/// and its groups lose their leaders. One thread revises it, and any may read it.
+/// </summary>
+/// <param name="countRunnable">Counts the threads of the process that run or wait for a processor.</param>
+internal sealed class ThreadLimit(int processors, Func<int> countRunnable)
+{
+    private const int Most = 2048;
+    private const int LeastPerProcessor = 4;
+
+    // Counting threads takes milliseconds.
+    private static readonly TimeSpan CountInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Stall = TimeSpan.FromSeconds(1);
+
+    private TimeSpan? _countedAt;
+    private (TimeSpan Since, long Ended) _stall;
+    private volatile int _extra;
+
+    public int Value => Math.Min(Most, (LeastPerProcessor * processors) + _extra);
+
+    public static int CountRunnableThreads()
+    {
+        using var process = Process.GetCurrentProcess();
+        return process.Threads.Cast<ProcessThread>().Count(thread => thread.ThreadState is ThreadState.Running or ThreadState.Ready or ThreadState.Standby);
+    }
+
+    /// <summary>Call while no work waits for the limit.</summary>
+    /// <param name="slow">Threads whose handler has run for a while.</param>
+    public void Relax(int slow) => (_extra, _countedAt) = (Math.Min(_extra, 2 * slow), null);
+
+    /// <summary>Call while work waits for the limit.</summary>
+    /// <param name="waiting">Threads in a wait that the runtime knows. One in a system call is not among them.</param>
+    /// <param name="ended">How many handlers have ended so far.</param>
+    public void Press(TimeSpan now, int waiting, long ended)
+    {
+        _extra = Math.Max(_extra, 2 * waiting);
+        _stall = _countedAt is null || ended != _stall.Ended ? (now, ended) : _stall;
+        _countedAt ??= now;
+        if (now - _countedAt < CountInterval)
+        {
+            return;
+        }
+
+        _countedAt = now;
+        if (countRunnable() <= 2 * processors)
+        {
+            _extra = Math.Min(Most, _extra + Value);
+        }
+        else if (now - _stall.Since >= Stall)
+        {
+            // Handlers that spin for good must not stop all others.
+            (_extra, _stall) = (Math.Min(Most, _extra + processors), (now, ended));
+        }
+    }
+}

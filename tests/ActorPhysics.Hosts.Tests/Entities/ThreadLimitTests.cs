@@ -1,0 +1,44 @@
+using ActorPhysics.Entities.Runtime;
+
+namespace ActorPhysics.Hosts.Tests.Entities;
+
+public sealed class ThreadLimitTests
+{
+    private readonly ThreadLimit _limit;
+    private int _runnable;
+
+    public ThreadLimitTests() => _limit = new ThreadLimit(processors: 2, () => _runnable);
+
+    [Fact]
+    public void Handlers_that_compute_get_no_more_threads() => Assert.Equal(8, PressFor(milliseconds: 10_000, runnable: 9, doEnd: true));
+
+    [Fact]
+    public void Handlers_that_spin_for_good_are_passed_slowly() => Assert.Equal(14, PressFor(milliseconds: 3000, runnable: 9));
+
+    [Fact]
+    public void Handlers_in_system_calls_double_the_threads_while_processors_are_free() => Assert.Equal(128, PressFor(milliseconds: 400, runnable: 2, doEnd: true));
+
+    [Fact]
+    public void Handlers_that_wait_get_threads_at_once_even_in_a_busy_process_and_give_them_back()
+    {
+        Assert.Equal(2048, PressFor(milliseconds: 20, runnable: 9, doWait: true));
+
+        _limit.Relax(slow: 0);
+
+        Assert.Equal(8, _limit.Value);
+    }
+
+    [Fact]
+    public void The_system_counts_the_thread_that_asks_as_runnable() => Assert.InRange(ThreadLimit.CountRunnableThreads(), 1, int.MaxValue);
+
+    private int PressFor(int milliseconds, int runnable, bool doEnd = false, bool doWait = false)
+    {
+        _runnable = runnable;
+        for (int now = 0; now <= milliseconds; now += 2)
+        {
+            _limit.Press(TimeSpan.FromMilliseconds(now), doWait ? _limit.Value : 0, doEnd ? now / 100 : 0);
+        }
+
+        return _limit.Value;
+    }
+}
