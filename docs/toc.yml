@@ -23,6 +23,7 @@
 - { name: Effects, href: operations/effects.md }
 - name: Run
 - { name: In Akka.NET, href: akka.md }
+- { name: The Akka cluster, href: akka-cluster.md }
 - { name: Storage on Akka.NET, href: akka-storage.md }
 - { name: Call from Akka.NET, href: akka-client.md }
 - { name: Persistent actors, href: akka-persistence.md }
@@ -66,15 +67,18 @@
 - { name: Continuous integration, href: ci.md }
 - name: Design notes
   items:
+    - href: design/akka-cluster.md
     - href: design/akka-fencing.md
     - href: design/akka-io.md
     - href: design/backup.md
     - href: design/bad-commands.md
+    - href: design/broken-links.md
     - href: design/byzantine.md
     - href: design/causal.md
     - href: design/checking.md
     - href: design/deployments.md
     - href: design/disk-storage.md
+    - href: design/entities.md
     - href: design/escrow.md
     - href: design/exploration.md
     - href: design/group-loops.md
