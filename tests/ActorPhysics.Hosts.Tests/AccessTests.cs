@@ -5,6 +5,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Client.Streams;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
@@ -78,6 +79,38 @@ public sealed class AccessTests : IDisposable
         await DeniedAsync("only nodes", DecideAsync(admin, new NoteNode(new NodeId(1), AbsentSince: null)));
         await DeniedAsync("has not proved to be n1", ReportAsync(admin, cluster));
         Assert.Contains("has no role", (await Assert.ThrowsAsync<ClusterUnreachableException>(() => ConnectAsync(cluster, "stranger"))).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_consumer_keeps_its_position_and_changes_nothing_else(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1, $$"""
+            spaces = [ { name = events, machine = stream, replicas = 1 }, { name = audit, machine = stream, replicas = 1 } ]
+            access.grants = [
+              { client = billing, role = consume, space = events }
+              { client = billing, role = consume, group = main }
+              { client = billing, role = read, space = audit }
+              { client = shop, role = write }
+            ]
+            {{TlsSettings()}}
+            """).StartAsync();
+        await using ActorPhysicsClient shop = await ConnectAsync(cluster, "shop");
+        await using ActorPhysicsClient billing = await ConnectAsync(cluster, "billing");
+        await HostCluster.UntilAsync(async () => (await new ControlClient(shop).SpacesAsync()).Count(space => space.Stage == SpaceStage.Serving) == 2);
+        (StreamClient written, StreamClient consumed) = (new(shop, "events"), new(billing, "events"));
+        await written.AppendAsync("orders", [new NewEvent(Value), new NewEvent(Value)]);
+
+        const string Denial = "role write in space 'events'";
+        await DeniedAsync(Denial, consumed.SetRetentionAsync("orders", new StreamRetention { MaxEvents = 1 }));
+        await DeniedAsync(Denial, consumed.DeleteConsumerAsync("orders", "billing"));
+        await DeniedAsync("role consume", new StreamClient(billing, "audit").OpenConsumerAsync("orders", "billing"));
+        await DeniedAsync("role write in group 'main'", new KvClient(billing, new GroupId(1)).PutAsync("0", Value).AsTask());
+
+        StreamConsumer consumer = await consumed.OpenConsumerAsync("orders", "billing");
+        Assert.Equal(2, await consumer.ReadAsync().CountAsync());
+        await consumer.CommitAsync(2);
+        Assert.Equal(2, (await written.OpenConsumerAsync("orders", "billing")).Position);
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -5,12 +7,13 @@ using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Access;
 
 /// <summary>Returns why a client may not send the request, or null.</summary>
-internal delegate string? AccessRule(AccessPolicy client, in ClientRequest request, string? group);
+internal delegate string? AccessRule(AccessPolicy client, in ClientRequest request, string? group, StateMachineDefinition? machine);
 
 /// <summary>What one client may ask for. A kind of command that is not listed here needs the admin role.</summary>
 internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants, GroupId configGroup)
@@ -28,24 +31,32 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
 
     /// <summary>Returns why the request is refused, or null.</summary>
     /// <param name="group">The name of the request's group; null if this node does not host it.</param>
-    public string? Check(in ClientRequest request, string? group) => RequestTable.Of(request.Kind).Access(this, request, group);
+    /// <param name="machine">That group's machine. Only commands need it.</param>
+    public string? Check(in ClientRequest request, string? group, StateMachineDefinition? machine = null) => RequestTable.Of(request.Kind).Access(this, request, group, machine);
 
-    public static AccessRule Anywhere(AccessRole role) => (policy, in _, _) => policy.RequireAnywhere(role);
+    public static AccessRule Anywhere(AccessRole role) => (policy, in _, _, _) => policy.RequireAnywhere(role);
 
-    public static AccessRule InGroup(AccessRole role) => (policy, in _, group) => policy.RequireInGroup(role, group);
+    public static AccessRule InGroup(AccessRole role) => (policy, in _, group, _) => policy.RequireInGroup(role, group);
 
-    public static AccessRule InCluster(AccessRole role) => (policy, in _, _) => policy.Require(role);
+    public static AccessRule InCluster(AccessRole role) => (policy, in _, _, _) => policy.Require(role);
 
-    public static AccessRule NoRole => (_, in _, _) => NodesOnly;
+    public static AccessRule NoRole => (_, in _, _, _) => NodesOnly;
 
     /// <summary>Every client reads the config group, to find leaders and shards.</summary>
-    public static AccessRule ReadsGroup => (policy, in request, group) =>
+    public static AccessRule ReadsGroup => (policy, in request, group, _) =>
         request.Group == policy.ConfigGroup ? policy.RequireAnywhere(AccessRole.Read) : policy.RequireInGroup(AccessRole.Read, group);
 
-    public static AccessRule ByCommand => (policy, in request, group) =>
+    public static AccessRule ByCommand => (policy, in request, group, machine) =>
         !CommandView.TryRead(request.Operation, out CommandView command, out _) ? policy.Require(AccessRole.Admin)
         : request.Group == policy.ConfigGroup ? policy.CheckConfigCommand(command)
-        : policy.RequireInGroup(RoleFor(command.Kind), group);
+        : policy.CheckCommand(command, group, machine);
+
+    private static bool Includes(AccessRole held, AccessRole needed) => held == needed || needed switch
+    {
+        AccessRole.Read => held is AccessRole.Consume or AccessRole.Write or AccessRole.Admin,
+        AccessRole.Consume => held is AccessRole.Write or AccessRole.Admin,
+        _ => held is AccessRole.Admin,
+    };
 
     private static AccessRole RoleFor(CommandKind kind) => kind switch
     {
@@ -55,6 +66,28 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
             or CommandKind.Finish or CommandKind.Probe or CommandKind.Settle or CommandKind.Conclude => AccessRole.Write,
         _ => AccessRole.Admin,
     };
+
+    private static bool IsConsumerCommand(in CommandView command) => command.Kind switch
+    {
+        CommandKind.OpenSession or CommandKind.CloseSession or CommandKind.KeepAlive => true,
+        CommandKind.User => StreamRequests.IsConsumerCommand(command.Payload),
+        _ => false,
+    };
+
+    private string? CheckCommand(in CommandView command, string? group, StateMachineDefinition? machine)
+    {
+        // The usual role is tried first, so that a writer's commands are not decoded here.
+        if (RequireInGroup(RoleFor(command.Kind), group) is not { } denial)
+        {
+            return null;
+        }
+
+        // To another machine the same bytes could mean anything.
+        bool mayHoldStreams = group is null || (machine is { IsBuiltIn: true } && machine.Name == StreamMachine.Definition.Name);
+        return !mayHoldStreams || !IsConsumerCommand(command) ? denial
+            : RequireInGroup(AccessRole.Consume, group) is null ? null
+            : $"{denial} (a stream's consumer needs only the role consume)";
+    }
 
     private string? CheckConfigCommand(in CommandView command) => command.Kind switch
     {
@@ -85,7 +118,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         foreach (AccessGrant grant in grants)
         {
             bool covers = grant.Space is not null ? !space.IsEmpty && space.SequenceEqual(grant.Space) : grant.Group is null || grant.Group == group;
-            if (covers && grant.Role >= role)
+            if (covers && Includes(grant.Role, role))
             {
                 return null;
             }
@@ -94,7 +127,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         return $"{Lacks(role)} in {(group is not null ? $"group '{group}'" : space.IsEmpty ? "the whole cluster" : $"space '{space}'")}";
     }
 
-    private string? RequireAnywhere(AccessRole role) => Array.Exists(grants, grant => grant.Role >= role) ? null : Lacks(role);
+    private string? RequireAnywhere(AccessRole role) => Array.Exists(grants, grant => Includes(grant.Role, role)) ? null : Lacks(role);
 
     private string Lacks(AccessRole role) => $"the client ({client}) lacks the role {role.ToString().ToLowerInvariant()}";
 }

@@ -3,12 +3,15 @@ using ActorPhysics.Hosting.Configuration.Binding;
 
 namespace ActorPhysics.Hosting.Configuration;
 
-/// <summary>Each role includes those before it.</summary>
+/// <summary>In the order read, consume, write, admin, each role includes those before it. The numbers do not give that order.</summary>
 public enum AccessRole
 {
     Read,
     Write,
     Admin,
+
+    /// <summary>Reads, and opens and commits named consumers of streams.</summary>
+    Consume,
 }
 
 /// <summary>What clients may do. Without grants, every client that may connect may do everything.</summary>

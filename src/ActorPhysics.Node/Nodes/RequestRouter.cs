@@ -95,7 +95,9 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
     private string? DenialOf(Requester requester, in ClientRequest request) => RequestTable.Of(request.Kind).NodesOnly && requester.Node == default
         ? AccessPolicy.NodesOnly
-        : requester.Access?.Check(request, node.Replicas.Find(request.Group)?.Name);
+        : requester.Access is not { } access ? null
+        : node.Replicas.Find(request.Group) is { } group ? access.Check(request, group.Name, group.Settings.Machine)
+        : access.Check(request, group: null);
 
     private void Run(Requester requester, in ClientRequest request, RequestToken token)
     {

@@ -38,7 +38,7 @@ internal static class RequestTable
         new(RequestKind.Relay, NoRole, (node, requester, in request, token) => node.Relays.Accept(requester, request, token), NodesOnly: true, ServesByzantine: true),
 
         // A node that joins reports as a client. The handler checks that its certificate names that node.
-        new(RequestKind.NodeReport, (_, in _, _) => null, ToNode(TakeReport)),
+        new(RequestKind.NodeReport, (_, in _, _, _) => null, ToNode(TakeReport)),
 
         // These handlers check the role that the operation needs in its space or group.
         new(RequestKind.Causal, Anywhere(Read), (node, requester, in request, token) => node.Causal.Requests.Accept(requester, request, token), IsRead: CausalRequests.IsRead),

@@ -34,6 +34,10 @@ internal static class StreamRequests
     public static string? CheckCommand(ReadOnlySpan<byte> encoded) =>
         AppendView.TryRead(encoded, out AppendView append) ? Check(append) : TryRead(encoded, isQuery: false, out _, out string? refusal) ? null : refusal;
 
+    /// <summary>Whether it is a valid command that only opens a consumer or commits its position.</summary>
+    public static bool IsConsumerCommand(ReadOnlySpan<byte> encoded) =>
+        TryRead(encoded, isQuery: false, out StreamRequest? request, out _) && request.OperationCase is Operation.OpenConsumer or Operation.Commit;
+
     /// <summary>Reads any request but an append, which is for <see cref="AppendView"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> encoded, bool isQuery, [NotNullWhen(true)] out StreamRequest? request, [NotNullWhen(false)] out string? refusal)
     {

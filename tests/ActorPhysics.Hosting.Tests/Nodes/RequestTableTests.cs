@@ -15,10 +15,10 @@ namespace ActorPhysics.Hosting.Tests.Nodes;
 [Collection(NodeTestCollection.Name)]
 public sealed class RequestTableTests
 {
-    private const string Everybody = "none read:other write:other admin:other read:main write:main admin:main read write admin open node";
-    private const string AnyReader = "read:other write:other admin:other read:main write:main admin:main read write admin open node";
+    private const string Everybody = "none read:other write:other admin:other read:main write:main admin:main read consume write admin open node";
+    private const string AnyReader = "read:other write:other admin:other read:main write:main admin:main read consume write admin open node";
     private const string AnyWriter = "write:other admin:other write:main admin:main write admin open node";
-    private const string GroupReader = "read:main write:main admin:main read write admin open node";
+    private const string GroupReader = "read:main write:main admin:main read consume write admin open node";
     private const string GroupWriter = "write:main admin:main write admin open node";
     private const string GroupAdmin = "admin:main admin open node";
     private const string ClusterAdmin = "admin open node";
