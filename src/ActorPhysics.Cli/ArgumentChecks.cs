@@ -8,7 +8,6 @@ namespace ActorPhysics.Cli;
 /// <summary>Checks that apply to the arguments of every command.</summary>
 internal static class ArgumentChecks
 {
-    // Fits in a TimeSpan, as seconds or as minutes.
     private const double MaxNumber = 1e10;
 
     public static IReadOnlyList<string> ErrorsOf(ParseResult parsed, string[] arguments) =>
@@ -36,10 +35,6 @@ internal static class ArgumentChecks
                 if (double.IsNaN(number) || Math.Abs(number) > MaxNumber)
                 {
                     yield return $"{given.Option.Name}: '{text}' is out of range; the maximum is 1e10";
-                }
-                else if ((given.Option.Name, number) is ("--timeout", <= 0) or ("--seconds", < 0))
-                {
-                    yield return $"{given.Option.Name} must be greater than 0";
                 }
             }
         }

@@ -31,10 +31,10 @@ internal sealed class ClusterAccess
         Description = "Use this space instead of a group. The key selects the shard.",
     };
 
-    public Option<double> TimeoutSeconds { get; } = new("--timeout")
+    public DurationOption RequestTimeout { get; } = new("--timeout")
     {
-        Description = "Timeout of each request, including retries, in seconds.",
-        DefaultValueFactory = _ => 10,
+        Description = "Timeout of each request, including retries. A bare number is seconds.",
+        DefaultValueFactory = _ => "10s",
     };
 
     public void AddTo(Command command, bool withGroup = true)
@@ -44,7 +44,7 @@ internal sealed class ClusterAccess
         PublicKeys.Recursive = _signingKey.Recursive = Nodes.Recursive;
         command.Options.Add(PublicKeys);
         command.Options.Add(_signingKey);
-        command.Options.Add(TimeoutSeconds);
+        command.Options.Add(RequestTimeout);
         if (withGroup)
         {
             command.Options.Add(Group);
@@ -77,7 +77,7 @@ internal sealed class ClusterAccess
     public ClientOptions OptionsOf(ParseResult parsed)
     {
         const int PartsOfTimeout = 4;
-        var timeout = TimeSpan.FromSeconds(parsed.GetValue(TimeoutSeconds));
+        TimeSpan timeout = RequestTimeout.Of(parsed);
         var options = new ClientOptions { Nodes = ParseNodes(parsed.GetValue(Nodes)!), Name = "actorphysics-cli", RequestTimeout = timeout, Tls = _tls.OptionsOf(parsed) };
         options = (parsed.GetValue(PublicKeys) ?? "", parsed.GetValue(_signingKey) ?? "") switch
         {

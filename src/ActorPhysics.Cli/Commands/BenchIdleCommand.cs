@@ -12,7 +12,7 @@ internal static class BenchIdleCommand
     {
         var groups = new Option<int>("--groups") { Description = "How many groups.", DefaultValueFactory = _ => 10_000 };
         var nodes = new Option<int>("--nodes") { Description = "How many node processes; each holds a replica of every group.", DefaultValueFactory = _ => 3 };
-        var seconds = new Option<double>("--seconds") { Description = "How long to measure, in seconds.", DefaultValueFactory = _ => 30 };
+        var seconds = new DurationOption("--seconds") { Description = "How long to measure. A bare number is seconds.", DefaultValueFactory = _ => "30s", Minimum = TimeSpan.Zero };
         var writes = new Option<int>("--writes") { Description = "The number of idle groups to write to, one after another.", DefaultValueFactory = _ => 200 };
         var machine = new Option<string>("--machine") { Description = "The groups' state machine.", DefaultValueFactory = _ => "kv" };
         var basePort = new Option<int>("--base-port") { Description = "The first node's port; the others follow.", DefaultValueFactory = _ => 7401 };
@@ -27,7 +27,7 @@ internal static class BenchIdleCommand
         {
             string folder = parsed.GetValue(data) ?? Directory.CreateTempSubdirectory("actorphysics-idle-").FullName;
             var plan = new IdlePlan(
-                Math.Clamp(parsed.GetValue(groups), 1, 1_000_000), Math.Clamp(parsed.GetValue(nodes), 1, 15), TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+                Math.Clamp(parsed.GetValue(groups), 1, 1_000_000), Math.Clamp(parsed.GetValue(nodes), 1, 15), seconds.Of(parsed),
                 Math.Clamp(parsed.GetValue(writes), 1, parsed.GetValue(groups)), parsed.GetValue(machine)!, parsed.GetValue(basePort), folder, parsed.GetValue(verbose));
             IdleReport report = await new IdleRun(plan, Console.Error.WriteLine).RunAsync(cancellation).ConfigureAwait(false);
             if (parsed.GetValue(data) is null)

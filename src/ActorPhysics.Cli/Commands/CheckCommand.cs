@@ -48,7 +48,7 @@ internal static class CheckCommand
         var independent = new Option<bool>("--independent") { Description = "Each value is a [key value] pair, as in Jepsen's independent tests; check each key separately." };
         var json = new Option<bool>("--json") { Description = "Print the verdict and the witness as JSON." };
         var memory = new Option<int?>("--memory") { Description = "Memory for the history and the search, in MiB. Default: what the container allows, with at most 2048 for the search." };
-        var timeout = new Option<int>("--timeout") { Description = "Timeout of the search, in seconds; 0 means none.", DefaultValueFactory = _ => 0 };
+        var timeout = new DurationOption("--timeout") { Description = "Timeout of the search; 0 means none. A bare number is seconds.", DefaultValueFactory = _ => "0", Minimum = TimeSpan.MinValue };
         var command = new Command(
             Name,
             "Check a recorded history for consistency. Example: actorphysics check --model register history.jsonl. Exit codes: 0 holds, 1 violated, 2 undecided, 3 unreadable, 64 wrong command line")
@@ -72,7 +72,7 @@ internal static class CheckCommand
                 PartsAtOnce = Environment.ProcessorCount,
             };
             var check = new HistoryCheck(judge, options, parsed.GetValue(independent));
-            TimeSpan limit = parsed.GetValue(timeout) is > 0 and var seconds ? TimeSpan.FromSeconds(seconds) : TimeSpan.MaxValue;
+            TimeSpan limit = timeout.Of(parsed) is { Ticks: > 0 } duration ? duration : TimeSpan.MaxValue;
             CheckReport report = check.Run(parsed.GetValue(file)!, new CheckMemory(parsed.GetValue(memory)), limit);
             if (report.Fault is { } unknown)
             {

@@ -14,10 +14,11 @@ internal sealed class ControlCommandLine
 {
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON; progress goes to standard error." };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show the planned change without making it." };
-    private readonly Option<double> _wait = new("--wait")
+    private readonly DurationOption _wait = new("--wait")
     {
-        Description = "How long to wait for the change, in seconds. The change continues after that.",
-        DefaultValueFactory = _ => 60,
+        Description = "How long to wait for the change, which continues after that. A bare number is seconds.",
+        DefaultValueFactory = _ => "60s",
+        Minimum = TimeSpan.MinValue,
     };
 
     private readonly ClusterAccess _access = new();
@@ -49,7 +50,7 @@ internal sealed class ControlCommandLine
 
     public bool IsDry(CommandResult result) => result.GetValue(_dryRun);
 
-    public TimeSpan WaitOf(ParseResult parsed) => TimeSpan.FromSeconds(parsed.GetValue(_wait));
+    public TimeSpan WaitOf(ParseResult parsed) => _wait.Of(parsed);
 
     public Task<ActorPhysicsClient> ConnectAsync(ParseResult parsed, CancellationToken cancellation) => _access.ConnectAsync(parsed, cancellation);
 

@@ -24,10 +24,12 @@ internal static class DiagnoseCommand
         model.AcceptOnlyFromAmong([.. CheckModels.Names]);
         var level = new Option<string?>("--level") { Description = "The level that the history must have. Default: the model's strongest." };
         var receiver = new Option<string?>("--receiver") { Description = "A receiver's history of effects: JSON Lines with key, and optionally token, body and executed." };
-        var days = new Option<ushort>("--certificate-days")
+        var days = new DurationOption("--certificate-days")
         {
-            Description = "Report certificates that expire within this many days.",
-            DefaultValueFactory = _ => (ushort)ClusterDiagnosis.Empty.CertificateWarning.Days,
+            Description = "Report certificates that expire within this time. A bare number is days.",
+            DefaultValueFactory = _ => $"{ClusterDiagnosis.Empty.CertificateWarning.Days}d",
+            BareUnit = TimeSpan.FromDays(1),
+            Minimum = TimeSpan.Zero,
         };
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var access = new ClusterAccess();
@@ -60,7 +62,7 @@ internal static class DiagnoseCommand
 
             if (parts.Count == 0 || parsed.GetResult(access.Nodes) is { Implicit: false })
             {
-                parts.Insert(0, await WatchAsync(access.OptionsOf(parsed), TimeSpan.FromDays(parsed.GetValue(days)), cancellation));
+                parts.Insert(0, await WatchAsync(access.OptionsOf(parsed), days.Of(parsed), cancellation));
             }
             else
             {

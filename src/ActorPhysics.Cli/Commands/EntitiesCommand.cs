@@ -19,7 +19,7 @@ internal static class EntitiesCommand
     {
         var access = new ClusterAccess();
         access.Nodes.Recursive = true;
-        access.TimeoutSeconds.Recursive = true;
+        access.RequestTimeout.Recursive = true;
         var command = new Command("entities", "Show stored entities. Example: actorphysics entities list") { List(access), Get(access) };
         access.AddTo(command, withGroup: false);
         return command;

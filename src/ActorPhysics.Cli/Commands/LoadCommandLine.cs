@@ -12,8 +12,14 @@ internal sealed class LoadCommandLine
 {
     private readonly Option<int> _clients = new("--clients") { Description = "The number of concurrent requests; with --rate, the maximum.", DefaultValueFactory = _ => 64 };
     private readonly Option<int> _connections = new("--connections") { Description = "The number of connections, each with its own session.", DefaultValueFactory = _ => 1 };
-    private readonly Option<double> _seconds = new("--seconds") { Description = "How long to measure, after the warm-up.", DefaultValueFactory = _ => 5 };
-    private readonly Option<double> _warmUp = new("--warmup", "--warm-up-seconds") { Description = "How long to run before measuring, in seconds.", DefaultValueFactory = _ => 1 };
+    private readonly DurationOption _seconds = new("--seconds") { Description = "How long to measure, after the warm-up.", DefaultValueFactory = _ => "5s", Minimum = TimeSpan.Zero };
+    private readonly DurationOption _warmUp = new("--warmup", "--warm-up-seconds")
+    {
+        Description = "How long to run before measuring. A bare number is seconds.",
+        DefaultValueFactory = _ => "1s",
+        Minimum = TimeSpan.MinValue,
+    };
+
     private readonly Option<double?> _rate = new("--rate")
     {
         Description = "Send this many requests per second (open loop). Latency counts from the scheduled time. Refused requests are not retried.",
@@ -49,7 +55,7 @@ internal sealed class LoadCommandLine
     private async Task<int> RunAsync(ParseResult parsed, IWorkload workload, CancellationToken cancellation)
     {
         var plan = new LoadPlan(
-            parsed.GetValue(_clients), parsed.GetValue(_connections), TimeSpan.FromSeconds(parsed.GetValue(_warmUp)), TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
+            parsed.GetValue(_clients), parsed.GetValue(_connections), _warmUp.Of(parsed), _seconds.Of(parsed),
             parsed.GetValue(_rate));
         var run = new LoadRun(plan, workload);
         LoadRun.UseOneThread();

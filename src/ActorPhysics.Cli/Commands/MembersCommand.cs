@@ -18,10 +18,11 @@ internal sealed class MembersCommand
     private readonly Argument<ulong> _group = new("group") { Description = "The group's number." };
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON; progress goes to standard error.", Recursive = true };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Show the current and resulting members without changing them.", Recursive = true };
-    private readonly Option<double> _wait = new("--wait")
+    private readonly DurationOption _wait = new("--wait")
     {
-        Description = "How long to wait for the change, in seconds. The change continues after that.",
-        DefaultValueFactory = _ => 60,
+        Description = "How long to wait for the change, which continues after that. A bare number is seconds.",
+        DefaultValueFactory = _ => "60s",
+        Minimum = TimeSpan.MinValue,
         Recursive = true,
     };
 
@@ -30,7 +31,7 @@ internal sealed class MembersCommand
     private MembersCommand()
     {
         _access.Nodes.Recursive = true;
-        _access.TimeoutSeconds.Recursive = true;
+        _access.RequestTimeout.Recursive = true;
     }
 
     public static Command Create() => new MembersCommand().Build();
@@ -153,7 +154,7 @@ internal sealed class MembersCommand
             return refusal is null ? ExitCodes.Done : ExitCodes.Failed;
         }
 
-        TimeSpan wait = TimeSpan.FromSeconds(parsed.GetValue(_wait));
+        TimeSpan wait = _wait.Of(parsed);
         if (move is not null && members.Group.CompareTo(GroupCharter.FirstMadeGroup) >= 0)
         {
             PlacementMove asked = move(members.Group, await members.DescribeAsync(cancellation).ConfigureAwait(false));

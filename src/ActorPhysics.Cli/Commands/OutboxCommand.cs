@@ -18,7 +18,7 @@ internal static class OutboxCommand
     {
         var access = new ClusterAccess();
         access.Nodes.Recursive = true;
-        access.TimeoutSeconds.Recursive = true;
+        access.RequestTimeout.Recursive = true;
         var group = new Option<ulong?>("--group", "-g") { Description = "Only this group. Default: all groups.", Recursive = true };
         var dead = new Option<bool>("--dead") { Description = "Show dead effects, whose delivery was given up, instead of pending ones." };
         var most = new Option<int>("--most") { Description = "The maximum number of effects to show per group.", DefaultValueFactory = _ => 100 };

@@ -1,13 +1,12 @@
 using System.CommandLine;
 using ActorPhysics.Client;
-using ActorPhysics.Hosting.Configuration.Binding;
 
 namespace ActorPhysics.Cli.Commands;
 
 /// <summary>The <c>--level</c> option of commands that read, with the bounds of bounded staleness.</summary>
 internal sealed class ReadLevelOption : Option<string>
 {
-    private readonly Option<string?> _within = new("--within") { Description = "With --level bounded: how stale the answer may be, such as 2s or 500ms." };
+    private readonly DurationOption _within = new("--within") { Description = "With --level bounded: how stale the answer may be, such as 2s or 500ms.", BareUnit = null, Maximum = TimeSpan.MaxValue };
     private readonly Option<ulong?> _entries = new("--within-entries") { Description = "With --level bounded: by how many entries the replica may lag." };
 
     public ReadLevelOption(bool withCausal = true)
@@ -26,11 +25,11 @@ internal sealed class ReadLevelOption : Option<string>
     }
 
     /// <exception cref="ArgumentException">The options do not fit together.</exception>
-    public ReadLevel Of(ParseResult parsed) => (parsed.GetValue(this), parsed.GetValue(_within), parsed.GetValue(_entries)) switch
+    public ReadLevel Of(ParseResult parsed) => (parsed.GetValue(this), _within.Find(parsed), parsed.GetValue(_entries)) switch
     {
         (_, _, 0) => throw new ArgumentException("--within-entries must be at least 1"),
-        ("bounded", { } time, { } entries) => ReadLevel.Within(DurationOf(time), entries),
-        ("bounded", { } time, null) => ReadLevel.Within(DurationOf(time)),
+        ("bounded", { } time, { } entries) => ReadLevel.Within(time, entries),
+        ("bounded", { } time, null) => ReadLevel.Within(time),
         ("bounded", null, { } entries) => ReadLevel.WithinEntries(entries),
         ("bounded", null, null) => throw new ArgumentException("--level bounded needs a bound: --within 2s, --within-entries 100, or both"),
         (_, not null, _) or (_, _, not null) => throw new ArgumentException("--within and --within-entries need --level bounded"),
@@ -40,8 +39,4 @@ internal sealed class ReadLevelOption : Option<string>
         ("follower", _, _) => ReadLevel.Follower,
         _ => ReadLevel.Strong,
     };
-
-    private static TimeSpan DurationOf(string text) => text is [.., var last] && char.IsLetter(last) && UnitText.TryParseDuration(text, out decimal ticks) && ticks >= 1
-        ? TimeSpan.FromTicks((long)Math.Min(ticks, long.MaxValue))
-        : throw new ArgumentException($"--within: '{text}' is not a positive duration with a unit, such as 2s or 500ms");
 }

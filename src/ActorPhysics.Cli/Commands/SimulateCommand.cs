@@ -25,7 +25,7 @@ internal static class SimulateCommand
     {
         var seed = new Option<string?>("--seed") { Description = "Run this one seed." };
         var seeds = new Option<string?>("--seeds") { Description = "Run the seeds A..B, stopping at the first failure." };
-        var minutes = new Option<double?>("--minutes") { Description = "Run random seeds for this many minutes." };
+        var minutes = new DurationOption("--minutes") { Description = "Run random seeds for this long. A bare number is minutes.", BareUnit = TimeSpan.FromMinutes(1), Maximum = TimeSpan.FromMinutes(1e10) };
         var scenario = new Option<string?>("--scenario") { Description = "Run this .scenario file and check its expected result." };
         var threads = new Option<int>("--threads") { Description = "The number of seeds or mutants to run in parallel.", DefaultValueFactory = _ => Environment.ProcessorCount };
         var measured = new Option<bool>("--measured") { Description = "Run each seed at one fixed size: five nodes, 60 simulated seconds, every kind of fault." };
@@ -150,18 +150,13 @@ internal static class SimulateCommand
                 return SingleRun.OfSpace(drawSpace(SeedRange.Parse(one).Single), story, parsed.GetValue(json));
             }
 
-            SeedRange range = RangeOf(parsed.GetValue(seed), parsed.GetValue(seeds), parsed.GetValue(minutes));
+            SeedRange range = RangeOf(parsed.GetValue(seed), parsed.GetValue(seeds), minutes.Find(parsed));
             if (parsed.GetValue(trace) is not null || parsed.GetValue(shrink) is not null)
             {
                 return SingleRun.OfSeed(draw(range.Single), parsed.GetValue(trace), parsed.GetValue(shiviz), parsed.GetValue(shrink), parsed.GetValue(json));
             }
 
-            if (parsed.GetValue(minutes) is <= 0)
-            {
-                throw new ArgumentException("--minutes must be greater than 0");
-            }
-
-            TimeSpan? limit = parsed.GetValue(minutes) is { } given ? TimeSpan.FromMinutes(given) : null;
+            TimeSpan? limit = minutes.Find(parsed);
             if (parsed.GetValue(byzantine))
             {
                 string flags = liars is null ? " --byzantine" : $" --byzantine --faulty {liars}";
@@ -204,7 +199,7 @@ internal static class SimulateCommand
         return withLogCache ? Swarm.WithLogCache(plan) : plan;
     }
 
-    private static SeedRange RangeOf(string? seed, string? seeds, double? minutes) => (seed, seeds, minutes) switch
+    private static SeedRange RangeOf(string? seed, string? seeds, TimeSpan? minutes) => (seed, seeds, minutes) switch
     {
         ({ } one, null, null) => SeedRange.Of(SeedRange.Parse(one).Single),
         (null, { } many, _) => SeedRange.Parse(many),

@@ -37,7 +37,8 @@ internal static class StreamsCommand
     private static Command Retention()
     {
         var access = new StreamAccess("retention", "Replace a stream's retention. Events beyond it are removed for good. Example: actorphysics streams retention clicks --max-age 7d");
-        var age = new Option<string?>("--max-age") { Description = "Keep events this long, such as 90s, 12h or 7d." };
+        // A forgotten unit could empty the stream.
+        var age = new DurationOption("--max-age") { Description = "Keep events this long, such as 90s, 12h or 7d.", BareUnit = null, Maximum = TimeSpan.MaxValue };
         var bytes = new Option<string?>("--max-bytes") { Description = "Keep this much event data, such as 4096 or 10GiB." };
         var events = new Option<long?>("--max-events") { Description = "Keep this many events." };
         var unlimited = new Option<bool>("--unlimited") { Description = "Keep everything.", Arity = ArgumentArity.Zero };
@@ -52,7 +53,7 @@ internal static class StreamsCommand
 
         async Task<int> SetAsync(ParseResult parsed, StreamClient streams, CancellationToken cancellation)
         {
-            var retention = new StreamRetention { MaxAge = ParseAge(parsed.GetValue(age)), MaxBytes = ParseBytes(parsed.GetValue(bytes)), MaxEvents = parsed.GetValue(events) };
+            var retention = new StreamRetention { MaxAge = age.Find(parsed), MaxBytes = ParseBytes(parsed.GetValue(bytes)), MaxEvents = parsed.GetValue(events) };
             await streams.SetRetentionAsync(access.StreamOf(parsed), retention, cancellation).ConfigureAwait(false);
             return await PrintAsync(streams, access.StreamOf(parsed), access.IsJson(parsed), cancellation).ConfigureAwait(false);
         }
@@ -74,11 +75,6 @@ internal static class StreamsCommand
             return ExitCodes.Failed;
         });
     }
-
-    // A bare number would be milliseconds, and a forgotten unit would empty the stream.
-    private static TimeSpan? ParseAge(string? text) => text is null ? null
-        : UnitText.TryParseDuration(text, out decimal ticks) && char.IsAsciiLetter(text[^1]) && ticks is >= 1 and <= long.MaxValue ? TimeSpan.FromTicks((long)ticks)
-        : throw new FormatException($"--max-age: '{text}' is not a positive duration with a unit, such as 90s, 12h or 7d");
 
     private static long? ParseBytes(string? text) => text is null ? null
         : UnitText.TryParseBytes(text, out decimal bytes) && bytes is >= 1 and <= long.MaxValue ? (long)bytes
