@@ -14,6 +14,12 @@ public sealed class ActorPhysicsOptions
     /// <summary>Part of all stored data, so it never changes. <c>local</c> by default.</summary>
     public string? ClusterId { get; set; }
 
+    /// <summary>
+    /// The folder that <c>actorphysics restore --data</c> wrote, or this node's copy of it. Nodes with empty storage start from that backup, and its new
+    /// cluster id overrides <see cref="ClusterId"/>. To remove the folder later, put that id into <see cref="ClusterId"/> instead.
+    /// </summary>
+    public string? RestoreFrom { get; set; }
+
     /// <summary>This node's number, from 1. It belongs to the node's database and is never given to another node. Required in a cluster of several.</summary>
     public long? NodeId { get; set; }
 

@@ -27,9 +27,11 @@ internal static class TypedOptions
         string members = string.Join(", ", Enumerable.Range(1, founders));
         bool hasGroups = options.HasGroups;
         (string Name, string Machine, long Id)[] groups = hasGroups ? [.. options.Groups, ("config", ConfigSettings.MachineName, ConfigGroup)] : [];
+        var restore = RestoreSettings.Of(options);
         (string Key, string? Value)[] settings =
         [
-            ("cluster.id", Text(options.ClusterId)),
+            ("cluster.id", Text(restore?.ClusterId ?? options.ClusterId)),
+            ("cluster.restore-from", Text(restore?.Folder)),
             ("cluster.discovery", Text(options.DiscoveryService)),
             ("cluster.nodes", List(nodes, node => $"id = {node.Id}, address = {Quote(node.Address)}")),
             ("node.id", options.NodeId is null ? null : $"{self}"),
@@ -72,7 +74,8 @@ internal static class TypedOptions
             { Journal: { } kind } when !Enum.IsDefined(kind) => "Journal must be Sql or Wal",
             { Founders: < 1 or > MaxFounders } => $"Founders must be from 1 to {MaxFounders}",
             _ when listsNodes && options.Founders > options.Nodes.Count => $"Founders is {options.Founders}, and Nodes has only {options.Nodes.Count}",
-            _ when (hasGroups && application.HasPath("actorphysics.groups")) || (options.Spaces.Count > 0 && application.HasPath("actorphysics.spaces")) =>
+            _ when (hasGroups && application.HasPath("actorphysics.groups") && !RestoreSettings.RepeatsGroupsOf(options, application))
+                || (options.Spaces.Count > 0 && application.HasPath("actorphysics.spaces")) =>
                 "groups and spaces are defined both here and in HOCON; keep one of the two",
             _ when options.Groups.Exists(group => group.Name == options.LeaseGroup && group.Machine != "kv") => $"leases need a kv group, which '{options.LeaseGroup}' is not",
             _ => null,

@@ -20,6 +20,8 @@ internal class RestoreFolder(string path)
 
     public virtual bool IsPresent => Directory.Exists(path);
 
+    public string Location => path;
+
     private string SettingsPath => path + ".conf";
 
     private string ManifestPath => Path.Combine(path, "manifest");

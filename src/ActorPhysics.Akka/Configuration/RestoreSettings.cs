@@ -1,0 +1,42 @@
+using ActorPhysics.Hosting.Backup;
+using Akka.Configuration;
+
+namespace ActorPhysics.Akka.Configuration;
+
+/// <summary>What a service that defines its groups in code needs of an unpacked backup. The import checks those groups against the backup's.</summary>
+/// <param name="Folder">The value of <c>cluster.restore-from</c>.</param>
+internal sealed record RestoreSettings(string ClusterId, string Folder)
+{
+    /// <summary>Null if the option is not set. The path in restore.conf is not used, because the folder may be a copy.</summary>
+    /// <exception cref="PhysicsConfigurationException">The folder holds no finished restore.</exception>
+    public static RestoreSettings? Of(ActorPhysicsOptions options)
+    {
+        if (options.RestoreFrom is not { Length: > 0 } path)
+        {
+            return null;
+        }
+
+        try
+        {
+            var folder = RestoreFolder.In(path);
+            return folder.FindSettings() is not null && folder.IsPresent
+                ? new RestoreSettings(folder.ReadManifest().Cluster, folder.Location)
+                : throw Refusal($"'{Path.GetFullPath(path)}' is not a folder that 'actorphysics restore FILE --data FOLDER' wrote. "
+                    + "If the restored cluster serves already, set ClusterId to its id instead.");
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            throw Refusal(fault.Message);
+        }
+    }
+
+    /// <summary>Whether the groups in HOCON are those of restore.conf and only repeat those in code, so that replacing them loses no setting.</summary>
+    public static bool RepeatsGroupsOf(ActorPhysicsOptions options, Config application) =>
+        RestoreFolder.GenerationOf(application.GetString("actorphysics.cluster.id", "")) is not null
+        && application.GetValue("actorphysics.groups").GetArray().Select(group => group.ToConfig()).All(group =>
+            group.AsEnumerable().All(field => field.Key is "id" or "name" or "machine" or "storage")
+            && (!group.HasPath("storage") || group.GetString("storage") == application.GetString("actorphysics.group-defaults.storage"))
+            && (group.GetLong("id") == TypedOptions.ConfigGroup || options.Groups.Contains((group.GetString("name"), group.GetString("machine"), group.GetLong("id")))));
+
+    private static PhysicsConfigurationException Refusal(string reason) => new($"{nameof(ActorPhysicsOptions)}.{nameof(ActorPhysicsOptions.RestoreFrom)}: {reason}");
+}
