@@ -1,4 +1,13 @@
+using System.Text.Json.Nodes;
 using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
+using ActorPhysics.Client.Causal;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
@@ -6,6 +15,26 @@ namespace ActorPhysics.Hosts.Tests;
 
 public sealed class RestoreCommandTests
 {
+    [Fact]
+    public async Task Verify_lists_groups_and_spaces_of_every_kind()
+    {
+        const string Spaces = "spaces = [ { name = events, machine = stream, shards = 2, replicas = 1 }, { name = carts, mode = causal, replicas = 1 } ]";
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, Spaces).StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await HostCluster.UntilAsync(async () => (await new ControlClient(client).SpacesAsync()).Any(space => space is { Settings.Name: "events", Stage: SpaceStage.Serving }));
+        await new StreamClient(client, "events").AppendAsync("log", [new NewEvent(new byte[100_000])]);
+        await new CausalSpaceClient(client, "carts").UpdateAsync(CrdtUpdate.Increment("likes"));
+        string file = Path.Combine(cluster.Folder, "backup");
+        await BackupFile.SaveAsync(file, output => new BackupClient(client).WriteAsync(output));
+
+        JsonArray contents = JsonNode.Parse((await CommandLine.RunAsync("restore", file, "--verify", "--json")).Output)!["contents"]!.AsArray();
+
+        Assert.Equal(
+            ["causal space/carts//1", "group/config/config/1", "group/main/kv/1", "space/events/stream/2"],
+            contents.Select(item => $"{item!["kind"]}/{item["name"]}/{item["machine"]}/{item["groups"]}"));
+        Assert.InRange((long)contents[^1]!["bytes"]!, 100_000, 110_000);
+    }
+
     [Fact]
     public async Task The_cluster_command_serves_a_restored_folder_and_a_damaged_backup_is_refused()
     {

@@ -7,6 +7,7 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Backup;
+using Spectre.Console;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -42,7 +43,7 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("file") { Description = "A file that 'backup' wrote." };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
-        var verify = new Option<bool>("--verify") { Description = "Only check the file." };
+        var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
         {
@@ -53,7 +54,7 @@ internal static class BackupCommands
             string path = parsed.GetValue(file)!;
             return (parsed.GetValue(data), parsed.GetValue(verify)) switch
             {
-                (null, true) => Report("verified", path, BackupFile.Verify(path), folder: null, parsed.GetValue(json)),
+                (null, true) => Verify(path, parsed.GetValue(json)),
                 ({ Length: > 0 } folder, false) => Report("restored", path, BackupFile.Restore(path, folder), folder, parsed.GetValue(json)),
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
@@ -61,7 +62,13 @@ internal static class BackupCommands
         return command;
     }
 
-    private static int Report(string verb, string path, BackupSummary summary, string? folder, bool asJson)
+    private static int Verify(string path, bool asJson)
+    {
+        var contents = BackupContents.Read(path);
+        return Report("verified", path, contents.Summary, folder: null, asJson, contents);
+    }
+
+    private static int Report(string verb, string path, BackupSummary summary, string? folder, bool asJson, BackupContents? contents = null)
     {
         long bytes = new FileInfo(path).Length;
         string takenAt = summary.TakenAt.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
@@ -77,6 +84,7 @@ internal static class BackupCommands
                 ["settings"] = settings,
                 ["incomplete"] = !summary.Gaps.IsEmpty,
                 ["gaps"] = JsonText.ArrayOf(summary.Gaps, gap => new JsonObject { ["space"] = gap.Space, ["node"] = gap.Node == default ? null : gap.Node.Value, ["reason"] = gap.Reason }),
+                ["contents"] = contents is null ? null : JsonText.ArrayOf(contents.Items, JsonOf),
             });
             return ExitCodes.Done;
         }
@@ -87,13 +95,42 @@ internal static class BackupCommands
             Console.WriteLine($"incomplete: {gap}");
         }
 
+        if (contents is not null)
+        {
+            Tables.Print(TableOf(contents));
+        }
+
         if (settings is not null)
         {
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
+            Console.WriteLine("Under Akka.Hosting, set the option RestoreFrom to the folder.");
         }
 
         return ExitCodes.Done;
     }
+
+    private static JsonObject JsonOf(BackupItem item) => new()
+    {
+        ["kind"] = item.Kind,
+        ["name"] = item.Name,
+        ["machine"] = item.Machine.Name,
+        ["storage"] = StorageOf(item),
+        ["groups"] = item.Groups,
+        ["bytes"] = item.SizeBytes,
+    };
+
+    private static Table TableOf(BackupContents contents)
+    {
+        Table table = new Table().AddColumns("kind", "name", "machine", "storage", "groups", "bytes");
+        foreach (BackupItem item in contents.Items)
+        {
+            table.AddRow(item.Kind, Markup.Escape(item.Name), Markup.Escape(item.Machine.Name), StorageOf(item), $"{item.Groups}", $"{item.SizeBytes:N0}");
+        }
+
+        return table;
+    }
+
+    private static string StorageOf(BackupItem item) => item.Machine.Storage.ToString().ToLowerInvariant();
 
     /// <summary>Prints a line to standard error every second, and one at the end.</summary>
     private sealed class ProgressLines : IProgress<BackupProgress>

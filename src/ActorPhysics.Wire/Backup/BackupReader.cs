@@ -39,16 +39,20 @@ internal sealed class BackupReader(Stream input, string name) : IDisposable
         return BackupManifest.Decode(manifest.ToArray()) ?? throw Damaged("its manifest cannot be read");
     }
 
-    public void CopySection(Stream output, long maxBytes = long.MaxValue)
+    /// <returns>The section's length in bytes.</returns>
+    public long CopySection(Stream output, long maxBytes = long.MaxValue)
     {
+        long total = 0;
         while (ReadNumber() is var length and > 0)
         {
-            maxBytes = length <= maxBytes ? maxBytes - length : throw Damaged("a length is impossible");
+            total += length <= maxBytes - total ? length : throw Damaged("a length is impossible");
             for (long left = length; left > 0; left -= _buffer.Length)
             {
                 output.Write(Read((int)Math.Min(left, _buffer.Length)));
             }
         }
+
+        return total;
     }
 
     public void Complete()

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using ActorPhysics.Actors.ControlPlane;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Backup;
+
+namespace ActorPhysics.Hosting.Backup;
+
+/// <summary>A space or a configured group in a backup.</summary>
+/// <param name="Kind"><c>group</c>, <c>space</c> or <c>causal space</c>.</param>
+/// <param name="Machine">Its name is empty if there is none, or it is not known.</param>
+internal sealed record BackupItem(string Kind, string Name, MachineName Machine, int Groups, long SizeBytes);
+
+/// <summary>Lists what a backup holds. The manifest names only configured groups; the names of spaces are in the config group's state.</summary>
+internal sealed record BackupContents(BackupSummary Summary, ImmutableArray<BackupItem> Items)
+{
+    /// <inheritdoc cref="BackupFile.Verify"/>
+    public static BackupContents Read(string path)
+    {
+        Dictionary<GroupId, long> sizes = [];
+        using var state = new MemoryStream();
+        BackupManifest manifest = BackupFile.Read(path, (group, reader) =>
+            sizes[group.Id] = group.Machine == ConfigMachine.Name ? reader.CopySection(state, Array.MaxLength) : reader.CopySection(Stream.Null));
+        ConfigState config = ConfigIn(state);
+        IEnumerable<BackupItem> items = manifest.Groups
+            .GroupBy(group => OwnerOf(group, config))
+            .Select(owned => new BackupItem(owned.Key.Kind, owned.Key.Name, owned.Key.Machine, owned.Count(), owned.Sum(group => sizes[group.Id])));
+        return new BackupContents(manifest.Summary, [.. items.OrderBy(item => item.Kind, StringComparer.Ordinal).ThenBy(item => item.Name, StringComparer.Ordinal)]);
+    }
+
+    private static ConfigState ConfigIn(MemoryStream state)
+    {
+        try
+        {
+            state.Position = 0;
+            return state.Length == 0 ? ConfigState.Empty : ((ConfigMachine)ReplicatedState.Restore(ConfigMachine.Definition, state, out _).Machine).State;
+        }
+        catch (InvalidDataException)
+        {
+            // The checksum has matched, so a later release wrote this state. Its groups are listed by their ids.
+            return ConfigState.Empty;
+        }
+    }
+
+    private static (string Kind, string Name, MachineName Machine) OwnerOf(BackupGroup group, ConfigState config)
+    {
+        if (config.Groups.TryGetValue(group.Id, out GroupRecord? shard) && shard.Charter.Keys is { } keys && config.Find(keys.Space)?.Description.Settings is { } space)
+        {
+            return ("space", space.Name, new MachineName(space.Specification, space.Storage));
+        }
+
+        var machine = MachineName.Parse(group.Machine);
+        return config.CausalSpaces.Values.FirstOrDefault(each => each.Group == group.Id) is { } causal
+            ? ("causal space", causal.Name, machine)
+            : ("group", group.Name.Length > 0 ? group.Name : $"{group.Id}", machine);
+    }
+}
