@@ -102,7 +102,8 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         switch (message)
         {
             case UseSqlite use:
-                (_node, _sqlite) = (Sender.Path, SqliteGroupCommit.Supports(_start.Config) ? new SqliteGroupCommit(use.Database, _databaseTimeout) : null);
+                _node = Sender.Path;
+                _sqlite = SqliteGroupCommit.Supports(_start.Config) ? new SqliteGroupCommit(use.Database, _databaseTimeout, SqliteGroupCommit.WritesTags(_start.Config)) : null;
                 return true;
 
             // All writes of an actor take one route, or their replies could overtake each other.

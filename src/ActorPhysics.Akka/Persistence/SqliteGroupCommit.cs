@@ -11,7 +11,8 @@ namespace ActorPhysics.Akka.Persistence;
 /// A prepared statement on an open connection takes a fraction of the CPU time of the plugin's streams and generated queries. Used within the journal actor.
 /// </summary>
 /// <param name="timeout">How long to wait for the database's lock.</param>
-internal sealed class SqliteGroupCommit(PluginDatabase journal, TimeSpan timeout) : IDisposable
+/// <param name="writesTags">See <see cref="WritesTags"/>.</param>
+internal sealed class SqliteGroupCommit(PluginDatabase journal, TimeSpan timeout, bool writesTags = true) : IDisposable
 {
     private const int MaxTransactionBytes = 4 * 1024 * 1024;
 
@@ -19,8 +20,8 @@ internal sealed class SqliteGroupCommit(PluginDatabase journal, TimeSpan timeout
     private readonly SqliteConnection _connection = SqliteStatement.ConnectionTo(journal);
     private readonly Dictionary<string, SqliteStatement> _statements = new(StringComparer.Ordinal);
 
-    private readonly string _insert = $"INSERT INTO [{journal.Table}] (created, persistence_id, sequence_number, manifest, message, deleted, tags, identifier, writer_uuid) "
-        + $"VALUES (?1, ?2, ?3, ?4, ?5, 0, '', {PhysicsSerializer.Id}, '{Guid.NewGuid():N}')";
+    private readonly string _insert = $"INSERT INTO [{journal.Table}] (created, persistence_id, sequence_number, manifest, message, deleted, {(writesTags ? "tags, " : "")}identifier, writer_uuid) "
+        + $"VALUES (?1, ?2, ?3, ?4, ?5, 0, {(writesTags ? "'', " : "")}{PhysicsSerializer.Id}, '{Guid.NewGuid():N}')";
 
     public int Count => _waiting.Count;
 
@@ -34,6 +35,9 @@ internal sealed class SqliteGroupCommit(PluginDatabase journal, TimeSpan timeout
                 ["table-mapping", "table-compatibility-mode", "default.schema-name", "default.journal.use-writer-uuid-column"],
                 key => plugin.GetString(key) is not { } value || value == defaults.GetString(key));
     }
+
+    /// <summary>With a tag table alone, the plugin makes its journal without the column for tags. Replicas tag nothing, so the tag table stays empty.</summary>
+    public static bool WritesTags(Config plugin) => !string.Equals(plugin.GetString("tag-write-mode"), "TagTable", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Replicas persist their events singly, so none has to be atomic with another.</summary>
     public void Add(WriteMessages request) => _waiting.Enqueue((request, request.Events()));
