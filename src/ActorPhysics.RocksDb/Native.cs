@@ -167,6 +167,21 @@ internal static unsafe partial class Native
     [LibraryImport(Library, EntryPoint = "rocksdb_checkpoint_create", StringMarshalling = StringMarshalling.Utf8)]
     public static partial void CheckpointCreate(nint checkpoint, string folder, ulong logBytesForFlush, ref nint error);
 
+    [LibraryImport(Library, EntryPoint = "rocksdb_compactoptions_create")]
+    public static partial nint CompactoptionsCreate();
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compactoptions_destroy")]
+    public static partial void CompactoptionsDestroy(nint options);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compactoptions_set_bottommost_level_compaction")]
+    public static partial void CompactoptionsSetBottommostLevelCompaction(nint options, byte mode);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_compact_range_opt")]
+    public static partial void CompactRangeOpt(nint database, nint options, byte* from, nuint fromLength, byte* to, nuint toLength);
+
+    [LibraryImport(Library, EntryPoint = "rocksdb_disable_manual_compaction")]
+    public static partial void DisableManualCompaction(nint database);
+
     private static nint Load()
     {
         // The package keeps its build for musl beside the one for glibc.

@@ -10,6 +10,9 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
     private const int MaxPageBytes = 512 * 1024;
     private const int ShortKeyBytes = 128;
 
+    // RocksDB's kForceOptimized: the last level is rewritten too, except for the files that this compaction has made.
+    private const byte RewritesLastLevel = 3;
+
     // Every native call holds it for reading, so that none runs on a closed database. Finalizers use it too, so it is never disposed.
     private readonly ReaderWriterLockSlim _gate = new(LockRecursionPolicy.SupportsRecursion);
     private readonly ConcurrentDictionary<nint, bool> _snapshots = [];
@@ -93,8 +96,18 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         Native.Check(error);
     }
 
+    public void Rewrite() => IfOpen(static open =>
+    {
+        nint options = Native.CompactoptionsCreate();
+        Native.CompactoptionsSetBottommostLevelCompaction(options, RewritesLastLevel);
+        Native.CompactRangeOpt(open, options, from: null, 0, to: null, 0);
+        Native.CompactoptionsDestroy(options);
+    });
+
     public void Dispose()
     {
+        // A rewrite holds the gate until it ends.
+        IfOpen(Native.DisableManualCompaction);
         _gate.EnterWriteLock();
         try
         {
@@ -142,6 +155,22 @@ internal sealed unsafe class RocksDatabase(nint database, nint readLatest, nint 
         Native.IterGetError(iterator, ref error);
         Native.Check(error);
         return false;
+    }
+
+    private void IfOpen(Action<nint> call)
+    {
+        _gate.EnterReadLock();
+        try
+        {
+            if (_database != 0)
+            {
+                call(_database);
+            }
+        }
+        finally
+        {
+            _gate.ExitReadLock();
+        }
     }
 
     private void Release(nint snapshot)

@@ -88,6 +88,45 @@ public sealed class DiskStorageTests
         Assert.Contains(".sst' is damaged", (await CommandLine.RunAsync("verify", data)).Output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Large_values_that_small_ones_replaced_leave_the_disk()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, "group-defaults.storage = disk, snapshots.every-log-bytes = 5 MB").StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        var kv = new KvClient(client, Main);
+        byte[] value = new byte[900_000];
+        new Random(1).NextBytes(value);
+        await HostCluster.UntilAsync(async () =>
+        {
+            await PutAllAsync(value);
+            return (await LocalsAsync(client)).Any(replica => replica.TrimmedThrough != default);
+        });
+        await PutAllAsync([1]);
+
+        // A node that is short of room compacts with short pauses.
+        await cluster.KillAsync(1);
+        cluster.Overrides = _ => "actorphysics.quota.min-free-disk-bytes = 1000000 GiB";
+        await cluster.StartAsync(1);
+
+        await HostCluster.UntilAsync(() => Task.FromResult(TableBytesIn(cluster.DataOf(1)) < value.Length));
+        Assert.Equal(1, (await kv.GetAsync("0")).Result.Value?.Length);
+
+        Task PutAllAsync(byte[] bytes) => Task.WhenAll(Enumerable.Range(0, 6).Select(key => kv.PutAsync($"{key}", bytes).AsTask()));
+    }
+
+    /// <summary>Null if a file was deleted meanwhile.</summary>
+    private static long? TableBytesIn(string folder)
+    {
+        try
+        {
+            return new DirectoryInfo(folder).EnumerateFiles("*.sst", SearchOption.AllDirectories).Sum(file => file.Length);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
     private static async Task<IEnumerable<ReplicaStatus>> LocalsAsync(ActorPhysicsClient client) => (await client.StatusAsync())
         .SelectMany(report => report.Status?.Groups ?? []).Where(group => group.Group == Main).SelectMany(group => group.Replicas).Where(replica => replica.IsLocal);
 }

@@ -13,6 +13,9 @@ public sealed partial class ReplicatedState
     /// <summary>The built-in machines have formats of their own.</summary>
     internal bool MayUseJson => !Definition.IsBuiltIn;
 
+    /// <summary>Null for a state in memory.</summary>
+    internal StateDatabase? Database => Definition.DatabaseOf(_machine);
+
     /// <summary>Restores one of the replica's snapshots.</summary>
     internal static ReplicatedState RestoreSnapshot(StateMachineDefinition definition, ISnapshotReader snapshot)
     {
@@ -32,15 +35,17 @@ public sealed partial class ReplicatedState
     /// <summary>As <see cref="CaptureStrict"/>, for <see cref="ReplicatedStateCapture.SaveTo"/>.</summary>
     internal ReplicatedStateCapture CaptureSnapshot(ReadOnlyMemory<byte> configuration)
     {
+        // The capture pins the database. Deletions that reached it later would free nothing in the merge that the checkpoint sets off.
+        Database?.WriteChanges();
         ReplicatedStateCapture capture = CaptureStrict(configuration);
-        capture.Checkpoint = Definition.DatabaseOf(_machine)?.BeginCheckpoint();
+        capture.Checkpoint = Database?.BeginCheckpoint();
         return capture;
     }
 
     /// <summary>Deletes the working files of a state that is no longer used. It does not block.</summary>
     internal void Close()
     {
-        if (Definition.DatabaseOf(_machine) is { } database)
+        if (Database is { } database)
         {
             ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), database, preferLocal: false);
         }

@@ -33,4 +33,10 @@ internal interface IEmbeddedDatabase : IDisposable
 
     /// <summary>Makes a new folder of fsynced files that opens as a database with the present contents.</summary>
     void Checkpoint(string folder);
+
+    /// <summary>
+    /// Rewrites all files without the deleted and replaced values that no pin holds. It blocks, and other calls go on. A failure shows at the next write.
+    /// Disposal ends it early, and after that it does nothing.
+    /// </summary>
+    void Rewrite();
 }

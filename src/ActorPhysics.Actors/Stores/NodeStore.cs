@@ -20,6 +20,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     private readonly HashSet<StateDatabase> _open = [];
     private readonly ConditionalWeakTable<IReplicatedStateMachine, StateDatabase> _byMachine = [];
     private volatile int _openCount;
+    private Task _lastRewrite = Task.CompletedTask;
     private FileLock? _lock;
     private bool _isDisposed;
 
@@ -91,6 +92,15 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     }
 
     public StateDatabase? DatabaseOf(IReplicatedStateMachine machine) => _byMachine.TryGetValue(machine, out StateDatabase? database) ? database : null;
+
+    /// <summary>Rewrites one database at a time, on a thread of its own: it can take minutes.</summary>
+    public Task RewriteAsync(IEmbeddedDatabase database)
+    {
+        lock (_gate)
+        {
+            return _lastRewrite = _lastRewrite.ContinueWith(_ => database.Rewrite(), CancellationToken.None, TaskContinuationOptions.LongRunning, TaskScheduler.Default);
+        }
+    }
 
     public void OnClosed(StateDatabase database)
     {

@@ -16,6 +16,9 @@ internal sealed class StateDatabase : IDisposable
 
     private const long UsualBatchBytes = 512 * 1024;
 
+    // More than a file takes for an entry besides its key and value.
+    private const int EntryOverheadBytes = 32;
+
     private readonly NodeStore _node;
     private readonly GroupId _group;
     private readonly string _folder;
@@ -24,7 +27,7 @@ internal sealed class StateDatabase : IDisposable
     private readonly Lock _closing = new();
 
     // The immutable files of the last checkpoint, which the next one need not read.
-    private Dictionary<string, CheckpointFile> _measured;
+    private volatile Dictionary<string, CheckpointFile> _measured;
     private PendingCheckpoint? _pending;
     private volatile InvariantViolationException? _fault;
 
@@ -62,13 +65,25 @@ internal sealed class StateDatabase : IDisposable
     /// <summary>What has arrived of a range from another shard.</summary>
     public StateStore Incoming => _tables[2];
 
+    /// <summary>The most that the present entries need in files.</summary>
+    public long LiveBytes => _tables.Sum(table => table.SizeBytes + (table.Count * EntryOverheadBytes));
+
+    /// <summary>The size of the last checkpoint's table files.</summary>
+    public long FileBytes => _measured.Values.Sum(file => file.LengthBytes);
+
     private IEmbeddedDatabase Sound => _fault is { } fault ? throw fault : _database;
+
+    /// <summary>Passes the changes that wait in memory to the database.</summary>
+    public void WriteChanges() => Array.ForEach(_tables, table => table.WriteBatch());
+
+    /// <summary>Drops deleted and replaced values from the files, except those that a fork still reads. Earlier checkpoints keep their files.</summary>
+    public Task RewriteAsync() => _node.RewriteAsync(_database);
 
     /// <summary>Fixes the contents of the next checkpoint. Later changes wait in memory until its files exist.</summary>
     public PendingCheckpoint BeginCheckpoint()
     {
         _pending?.CreateFiles();
-        Array.ForEach(_tables, table => table.WriteBatch());
+        WriteChanges();
         return _pending = new PendingCheckpoint(this, $"{_folder}-{Guid.NewGuid():N}", [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
     }
 

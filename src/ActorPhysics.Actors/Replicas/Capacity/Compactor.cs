@@ -27,6 +27,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
     private static readonly TimeSpan MinMeasurePause = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxMeasurePause = TimeSpan.FromHours(1);
 
+    private readonly DiskReclaimer? _reclaimer = settings.Machine.Disk is null ? null : new();
     private long _peakBytes = engine.Stepper.SnapshotBytes;
     private long _snapshotBytes = engine.Stepper.SnapshotBytes;
     private long _olderSnapshotBytes = engine.Stepper.SnapshotBytes;
@@ -45,6 +46,9 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
 
     private bool IsOnDisk => settings.Machine.Disk is not null;
 
+    /// <summary>The most that is reserved for files that the store rewrites.</summary>
+    private long RewriteBytes => CompactionBytes + (_snapshotBytes / 4);
+
     private bool HasNewEntries => engine.Boundaries.Applied > engine.Boundaries.SnapshotThrough;
 
     /// <summary>Call at the end of each batch.</summary>
@@ -60,6 +64,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
         ReserveDisk(size, now);
         Plan(size, isTight, now);
         BoundLog(now);
+        Reclaim(now);
         if (_owedEntries > 0 || (_owedSnapshots > 0 && HasNewEntries))
         {
             TimeSpan pause = isTight ? PauseWhenTight : Pause;
@@ -115,12 +120,29 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
             (_peakBytes, _logFloorBytes, _measurePause) = (size, log, MinMeasurePause);
 
             // On disk, the first checkpoints still have the files that the deletions are about to replace.
-            int snapshots = settings.KeptSnapshots + (IsOnDisk ? 2 : 0);
-
-            // Followers compact at their own pace, so the leader writes some more entries than it needs itself.
-            (_owedSnapshots, _owedEntries) = (snapshots, snapshots + 2);
+            Owe(settings.KeptSnapshots + (IsOnDisk ? 2 : 0));
+            _reclaimer?.OnShrunk(now);
         }
     }
+
+    /// <summary>Waits for the end of a compaction, whose last checkpoint shows what the store has freed by itself.</summary>
+    private void Reclaim(MonotonicTime now)
+    {
+        if (_reclaimer is not { IsActive: true } || _owedEntries > 0 || engine.State.Database is not { } database)
+        {
+            return;
+        }
+
+        timer.Start(Pause);
+        if (_reclaimer.Review(database, Math.Min(RewriteBytes, capacity.Reading.FreeDiskBytes / 2), now))
+        {
+            // The first step may find no new entry to take a snapshot at.
+            Owe(settings.KeptSnapshots + 1);
+        }
+    }
+
+    /// <summary>Followers compact at their own pace, so the leader writes some more entries than it needs itself.</summary>
+    private void Owe(int snapshots) => (_owedSnapshots, _owedEntries) = (snapshots, snapshots + 2);
 
     private void Step(long size, MonotonicTime now)
     {
@@ -132,6 +154,11 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
             }
 
             _owedSnapshots--;
+        }
+        else if (IsOnDisk && _owedSnapshots > 0 && engine.Boundaries.Appended > engine.Boundaries.Applied)
+        {
+            // A slow commit must not use up the entries: one old checkpoint keeps all the deleted values.
+            return;
         }
 
         if (_owedEntries > 0 && --_owedEntries > 0)
@@ -178,7 +205,7 @@ internal sealed class Compactor(ReplicaEngine engine, INodeCapacity capacity, Re
         }
 
         // Checkpoints share their files, except those that compactions have rewritten since.
-        Reserve(IsOnDisk ? Math.Min(size, CompactionBytes + (_snapshotBytes / 4))
+        Reserve(IsOnDisk ? Math.Min(size, RewriteBytes)
             : size + Math.Max(0, size - _snapshotBytes) + ((settings.KeptSnapshots - 1) * Math.Max(0, size - _olderSnapshotBytes)));
     }
 
