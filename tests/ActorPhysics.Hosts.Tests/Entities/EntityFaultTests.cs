@@ -115,6 +115,8 @@ public sealed class EntityFaultTests
         public WalletState? Parent { get; set; }
         public string? Owner { get; set; }
         public HashSet<string> Tags { get; set; } = [];
+        public DayOfWeek? Payday { get; set; }
+        public DayOfWeek[] OpenOn { get; set; } = [];
     }
 
     public sealed class NewWallet : Entity<NewState>
