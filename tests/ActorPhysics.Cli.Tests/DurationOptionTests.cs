@@ -13,7 +13,6 @@ public sealed class DurationOptionTests
     [InlineData("bench write", "--warmup", 2)]
     [InlineData("bench idle", "--seconds", 2)]
     [InlineData("check --model register history.jsonl", "--timeout", 2)]
-    [InlineData("simulate", "--minutes", 120)]
     [InlineData("diagnose", "--certificate-days", 172_800)]
     [InlineData("get k", "--within", null)]
     [InlineData("streams retention s", "--max-age", null)]
@@ -37,7 +36,7 @@ public sealed class DurationOptionTests
     {
         var root = new Command("actorphysics")
         {
-            NodesCommand.CreateDrain(), MembersCommand.Create(), BenchCommand.Create(), CheckCommand.Create(), SimulateCommand.Create(), DiagnoseCommand.Create(),
+            NodesCommand.CreateDrain(), MembersCommand.Create(), BenchCommand.Create(), CheckCommand.Create(), DiagnoseCommand.Create(),
             KeyCommands.Get(), StreamsCommand.Create(),
         };
         ParseResult parsed = root.Parse($"{command} {flag} {text}");
