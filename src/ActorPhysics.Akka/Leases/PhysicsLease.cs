@@ -67,33 +67,12 @@ public sealed class PhysicsLease : Lease
     public override bool CheckLease() => Held is not null;
 
     /// <summary>As <see cref="Acquire(Action{Exception})"/>. For the lease of Akka's <c>lease-majority</c> resolver, which asks only once, it waits until a dead holder's time is up.</summary>
-    public override Task<bool> Acquire() => _resolver?.RunAsync(() => Acquire(leaseLostCallback: null), () => _claim.Seen) ?? Acquire(leaseLostCallback: null);
+    public override Task<bool> Acquire() => _resolver?.RunAsync(limit => AcquireAsync(onLost: null, limit), () => _claim.Seen) ?? Acquire(leaseLostCallback: null);
 
     /// <summary>False while another holds the lease. After a holder has died, it is false for <c>heartbeat-timeout</c> from this instance's next attempt.</summary>
     /// <param name="leaseLostCallback">Called once if the lease ends without <see cref="Release"/>. While the lease is held, a new callback replaces the old.</param>
     /// <exception cref="LeaseException">The group did not answer within <c>lease-operation-timeout</c>, or refused, or another member has leases of its own.</exception>
-    public override Task<bool> Acquire(Action<Exception>? leaseLostCallback)
-    {
-        lock (_gate)
-        {
-            Task<bool>? call = null;
-            return call = EnqueueAsync("acquired", async cancellation =>
-            {
-                await (_guard?.CheckAsync(cancellation) ?? ValueTask.CompletedTask).ConfigureAwait(false);
-                LeaseTerm? term = await _claim.AcquireAsync(cancellation).ConfigureAwait(false);
-                if (term is null)
-                {
-                    return false;
-                }
-
-                lock (_gate)
-                {
-                    Hold(term, call!, leaseLostCallback);
-                    return true;
-                }
-            });
-        }
-    }
+    public override Task<bool> Acquire(Action<Exception>? leaseLostCallback) => AcquireAsync(leaseLostCallback, limit: null);
 
     /// <summary>False if another holds the lease. Even if it fails, this instance no longer holds it.</summary>
     /// <inheritdoc cref="Acquire(Action{Exception})" path="/exception"/>
@@ -123,6 +102,29 @@ public sealed class PhysicsLease : Lease
         return times.OperationTimeout > TimeSpan.Zero && times.HeartbeatInterval >= TimeSpan.FromMilliseconds(1) && times.HeartbeatInterval < claim.Validity
             ? claim
             : throw new PhysicsConfigurationException($"lease-operation-timeout must be positive, and heartbeat-interval at least 1 ms and below {claim.Validity}, for which a heartbeat is valid");
+    }
+
+    private Task<bool> AcquireAsync(Action<Exception>? onLost, TimeSpan? limit)
+    {
+        lock (_gate)
+        {
+            Task<bool>? call = null;
+            return call = EnqueueAsync("acquired", async cancellation =>
+            {
+                await (_guard?.CheckAsync(cancellation) ?? ValueTask.CompletedTask).ConfigureAwait(false);
+                LeaseTerm? term = await _claim.AcquireAsync(cancellation).ConfigureAwait(false);
+                if (term is null)
+                {
+                    return false;
+                }
+
+                lock (_gate)
+                {
+                    Hold(term, call!, onLost);
+                    return true;
+                }
+            }, limit);
+        }
     }
 
     private void Hold(LeaseTerm term, Task acquired, Action<Exception>? onLost)
@@ -205,8 +207,10 @@ public sealed class PhysicsLease : Lease
     }
 
     /// <summary>Runs calls one at a time, in the order in which they were made. The timeout includes the wait.</summary>
-    private Task<bool> EnqueueAsync(string verb, Func<CancellationToken, Task<bool>> call)
+    /// <param name="limit">Shortens the timeout.</param>
+    private Task<bool> EnqueueAsync(string verb, Func<CancellationToken, Task<bool>> call, TimeSpan? limit = null)
     {
+        TimeSpan timeout = limit < Settings.TimeoutSettings.OperationTimeout ? limit.Value : Settings.TimeoutSettings.OperationTimeout;
         lock (_gate)
         {
             Task<bool> result = RunAfterAsync(_lastCall);
@@ -216,7 +220,7 @@ public sealed class PhysicsLease : Lease
 
         async Task<bool> RunAfterAsync(Task previous)
         {
-            using var deadline = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
+            using var deadline = new CancellationTokenSource(timeout);
             await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
             try
             {
@@ -226,7 +230,7 @@ public sealed class PhysicsLease : Lease
             {
                 string what = $"The lease '{Settings.LeaseName}' could not be {verb}";
                 throw failure is OperationCanceledException or RequestTimedOutException or OutcomeUnknownException
-                    ? new LeaseTimeoutException($"{what}: no quorum of its group answered within {Settings.TimeoutSettings.OperationTimeout}.", failure)
+                    ? new LeaseTimeoutException($"{what}: no quorum of its group answered within {timeout}.", failure)
                     : new LeaseException($"{what}: {failure.Message}", failure);
             }
         }

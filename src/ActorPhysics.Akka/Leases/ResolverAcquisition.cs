@@ -34,9 +34,10 @@ internal sealed class ResolverAcquisition(Func<MonotonicTime> clock, TimeSpan pa
             : null;
     }
 
+    /// <param name="attempt">Tries once, for at most the given time.</param>
     /// <param name="seen">The record that the last attempt saw.</param>
     /// <exception cref="LeaseException">The group does not answer, or refuses.</exception>
-    public async Task<bool> RunAsync(Func<Task<bool>> attempt, Func<LeaseRecord?> seen)
+    public async Task<bool> RunAsync(Func<TimeSpan, Task<bool>> attempt, Func<LeaseRecord?> seen)
     {
         MonotonicTime began = clock(), answered = began;
         LeaseRecord? former = null;
@@ -44,7 +45,8 @@ internal sealed class ResolverAcquisition(Func<MonotonicTime> clock, TimeSpan pa
         {
             try
             {
-                if (await attempt().ConfigureAwait(false))
+                TimeSpan left = outagePatience - clock().Since(answered);
+                if (await attempt(left > TimeSpan.Zero ? left : TimeSpan.Zero).ConfigureAwait(false))
                 {
                     return true;
                 }

@@ -104,6 +104,16 @@ public sealed class PhysicsLeaseTests : ILeaseStore
         Assert.Equal(3_000, _seconds);
     }
 
+    [Fact]
+    public async Task An_attempt_that_hangs_ends_with_the_patience_of_the_resolver()
+    {
+        (_hangs, _beforeRead) = (true, () => ++_seconds > 0);
+        var resolver = new ResolverAcquisition(
+            () => MonotonicTime.FromMilliseconds(_seconds * 1000L), TimeSpan.Zero, outagePatience: TimeSpan.FromMilliseconds(5), allyPatience: TimeSpan.Zero, _ => false);
+
+        await Assert.ThrowsAsync<LeaseTimeoutException>(() => NewLease(resolver: resolver).Acquire().WaitAsync(Patience));
+    }
+
     Task<LeaseRecord?> ILeaseStore.ReadAsync(CancellationToken cancellation) => _beforeRead() ? Task.FromResult(_record) : throw new OperationCanceledException();
 
     async Task<LeaseRecord?> ILeaseStore.CompareAndSetAsync(LeaseRecord? expected, LeaseRecord next, CancellationToken cancellation)
