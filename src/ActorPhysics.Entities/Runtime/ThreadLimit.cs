@@ -47,7 +47,7 @@ internal sealed class ThreadLimit(int processors, Func<int> countRunnable)
         }
 
         _countedAt = now;
-        if (countRunnable() <= 2 * processors)
+        if (AreProcessorsFree())
         {
             _extra = Math.Min(Most, _extra + Value);
         }
@@ -55,6 +55,19 @@ internal sealed class ThreadLimit(int processors, Func<int> countRunnable)
         {
             // Handlers that spin for good must not stop all others.
             (_extra, _stall) = (Math.Min(Most, _extra + processors), (now, ended));
+        }
+    }
+
+    private bool AreProcessorsFree()
+    {
+        try
+        {
+            return countRunnable() <= 2 * processors;
+        }
+        catch (SystemException)
+        {
+            // Counting opens files, which can fail. An exception on the monitor's thread would end the process.
+            return false;
         }
     }
 }

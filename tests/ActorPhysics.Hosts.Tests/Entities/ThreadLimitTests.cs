@@ -5,15 +5,18 @@ namespace ActorPhysics.Hosts.Tests.Entities;
 public sealed class ThreadLimitTests
 {
     private readonly ThreadLimit _limit;
-    private int _runnable;
+    private int? _runnable;
 
-    public ThreadLimitTests() => _limit = new ThreadLimit(processors: 2, () => _runnable);
+    public ThreadLimitTests() => _limit = new ThreadLimit(processors: 2, () => _runnable ?? throw new IOException("Too many open files"));
 
     [Fact]
     public void Handlers_that_compute_get_no_more_threads() => Assert.Equal(8, PressFor(milliseconds: 10_000, runnable: 9, doEnd: true));
 
     [Fact]
     public void Handlers_that_spin_for_good_are_passed_slowly() => Assert.Equal(14, PressFor(milliseconds: 3000, runnable: 9));
+
+    [Fact]
+    public void Threads_that_cannot_be_counted_are_taken_for_busy() => Assert.Equal(14, PressFor(milliseconds: 3000, runnable: null));
 
     [Fact]
     public void Handlers_in_system_calls_double_the_threads_while_processors_are_free() => Assert.Equal(128, PressFor(milliseconds: 400, runnable: 2, doEnd: true));
@@ -31,7 +34,7 @@ public sealed class ThreadLimitTests
     [Fact]
     public void The_system_counts_the_thread_that_asks_as_runnable() => Assert.InRange(ThreadLimit.CountRunnableThreads(), 1, int.MaxValue);
 
-    private int PressFor(int milliseconds, int runnable, bool doEnd = false, bool doWait = false)
+    private int PressFor(int milliseconds, int? runnable, bool doEnd = false, bool doWait = false)
     {
         _runnable = runnable;
         for (int now = 0; now <= milliseconds; now += 2)
