@@ -5,8 +5,8 @@ public sealed class FixedSeedTests
 {
     private static readonly string[] Unseeded = ["Random.Shared", "new Random()", "Config.Quick", "Config.Default", "Config.Verbose", "QuickCheck", "VerboseCheck", "\"--minutes\""];
 
-    // LocalCluster draws only free ports. The other two have these words in the source of faulty machines.
-    private static readonly string[] Exempt = ["FixedSeedTests.cs", "LocalCluster.cs", "DeterminismTests.cs", "MistakeTests.cs"];
+    // LocalCluster draws only free ports, and DurationOptionTests only parses. The other two have these words in the source of faulty machines.
+    private static readonly string[] Exempt = ["FixedSeedTests.cs", "LocalCluster.cs", "DurationOptionTests.cs", "DeterminismTests.cs", "MistakeTests.cs"];
 
     [Fact]
     public void No_test_draws_from_an_unseeded_generator() => Assert.Empty(

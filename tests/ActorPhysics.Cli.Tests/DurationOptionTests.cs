@@ -13,6 +13,7 @@ public sealed class DurationOptionTests
     [InlineData("bench write", "--warmup", 2)]
     [InlineData("bench idle", "--seconds", 2)]
     [InlineData("check --model register history.jsonl", "--timeout", 2)]
+    [InlineData("simulate", "--minutes", 120)]
     [InlineData("diagnose", "--certificate-days", 172_800)]
     [InlineData("get k", "--within", null)]
     [InlineData("streams retention s", "--max-age", null)]
@@ -37,7 +38,7 @@ public sealed class DurationOptionTests
         var root = new Command("actorphysics")
         {
             NodesCommand.CreateDrain(), MembersCommand.Create(), BenchCommand.Create(), CheckCommand.Create(), DiagnoseCommand.Create(),
-            KeyCommands.Get(), StreamsCommand.Create(),
+            KeyCommands.Get(), StreamsCommand.Create(), SimulateCommand.Create(),
         };
         ParseResult parsed = root.Parse($"{command} {flag} {text}");
         DurationOption option = parsed.CommandResult.Command.Parents.OfType<Command>().Prepend(parsed.CommandResult.Command)
