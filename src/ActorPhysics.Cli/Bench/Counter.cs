@@ -5,7 +5,7 @@ using ActorPhysics.Hosting.Configuration;
 
 namespace ActorPhysics.Cli.Bench;
 
-/// <summary>The README's typed machine. The nodes of this program know it, so that it can be measured beside <c>kv</c>.</summary>
+/// <summary>A small typed machine. The nodes of this program know it, so that it can be measured beside <c>kv</c>.</summary>
 internal sealed class Counter : StateMachine<Increment, long, Total, long>
 {
     private const string Name = "counter";
