@@ -13,6 +13,9 @@ public sealed partial class LineReplica
     /// <inheritdoc cref="Role.Assignment"/>
     internal Assignment? Assignment => _role?.Assignment;
 
+    /// <summary>Whether it is a primary that waits for no change of its in-sync set.</summary>
+    internal bool IsSettledPrimary => _role is LeaderRole { IsSettledPrimary: true };
+
     /// <inheritdoc cref="Role.Obstacle"/>
     internal string? Obstacle => _role?.Obstacle;
 

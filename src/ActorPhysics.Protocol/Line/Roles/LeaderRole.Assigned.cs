@@ -12,6 +12,8 @@ internal sealed partial class LeaderRole
 
     public override Assignment? Assignment => _inSync?.Current;
 
+    public bool IsSettledPrimary => _inSync is { IsSettled: true };
+
     public override string? Obstacle => _inSync?.Obstacle;
 
     public override void OnConfigGroupAnswered(ConfigGroupAnswered answer)

@@ -17,6 +17,10 @@ internal sealed class AssignmentJudge(SpaceRun run, ConfigBook book)
     private object? _decided;
     private LogIndex _configCommitted;
 
+    /// <summary>Whether no set can still shrink by a request that is on its way to the config group.</summary>
+    public bool AreSettled => _groups.TrueForAll(each => each.Group.Subjects.Any(subject =>
+        subject.Actor?.Engine.Stepper is { IsSettledPrimary: true } primary && primary.Assignment == each.Assignment));
+
     public void Watch()
     {
         if (!ReferenceEquals(_decided, book.State.Assignments))
