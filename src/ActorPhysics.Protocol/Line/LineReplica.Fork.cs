@@ -22,6 +22,7 @@ public sealed partial class LineReplica
         _receiver = other._receiver?.Fork(_state);
         _role = other._role?.Fork(new RoleParts(_state, this, _receiver, _snapshots, _repair));
         _runRecord = other._runRecord;
+        _announcedThrough = other._announcedThrough;
         _retired = other._retired;
     }
 
@@ -50,6 +51,7 @@ public sealed partial class LineReplica
             _receiver!.DigestTo(digest);
         }
 
+        digest.Add(_announcedThrough);
         digest.Add((ulong)RoleKind);
         _role?.DigestTo(digest);
         digest.Add(_state.Journal.Awaited(_runRecord));

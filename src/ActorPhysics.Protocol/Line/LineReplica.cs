@@ -41,6 +41,7 @@ public sealed partial class LineReplica : IRoleSwitch
     private readonly bool _isMetadataStored;
     private Role? _role;
     private RecordNumber _runRecord;
+    private ReplicaId _announcedThrough;
     private bool _retired;
 
     /// <param name="recovered">The fold of the replica's journal, or <see cref="RecoveredReplica.Fresh"/>.</param>
@@ -362,6 +363,7 @@ public sealed partial class LineReplica : IRoleSwitch
         if (fromLeader)
         {
             _role.OnLeaderMessage(message);
+            AnnounceItself();
         }
         else
         {
@@ -406,22 +408,29 @@ public sealed partial class LineReplica : IRoleSwitch
         {
             Follow(_state.Epoch, ReplicaId.None, "the run is durable");
             ((FollowerRole)_role!).Begin();
-            if (_state.Options.QuiesceAfter is not null)
-            {
-                AnnounceItself();
-            }
+            AnnounceItself();
         }
 
         _role?.OnDurable();
         _retainer.OnDurable();
     }
 
-    /// <summary>The group may be silent: whoever leads it must hear that this process waits for a leader.</summary>
+    /// <summary>
+    /// Lets each member hear this run once. A silent leader must learn that it is waited for. And a member that this replica finds only later in its log may be
+    /// the only one that can show it that its storage went back.
+    /// </summary>
     private void AnnounceItself()
     {
+        ReplicaId announced = _announcedThrough;
+        if (_state.Configuration.HighestReplica == announced || _state.Options.QuiesceAfter is null || _retired)
+        {
+            return;
+        }
+
+        _announcedThrough = _state.Configuration.HighestReplica;
         foreach (Member member in _state.Configuration.Members)
         {
-            if (member.Replica != _state.Self)
+            if (member.Replica != _state.Self && member.Replica.CompareTo(announced) > 0)
             {
                 _state.SendNow(new MembershipInquiry(_state.EnvelopeTo(member.Replica)));
             }

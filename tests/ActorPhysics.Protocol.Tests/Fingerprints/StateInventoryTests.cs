@@ -129,7 +129,7 @@ public sealed class StateInventoryTests
         "LeaderRole._authority", "LeaderRole._latestTime", "LeaderRole._peers", "LeaderRole._reads", "LeaderRole._repairs", "LeaderRole._silence", "LeaderRole._transfer", "LeaderRole._wet",
         "LeaderSilence.IsAsleep", "LeaderSilence._busyAt", "LeaderSilence._isOffered", "LeaderSilence._offeredAt", "LeaderSilence._round", "LeaderSilence._wordDue",
         "LeadershipTransfer.Deadline", "LeadershipTransfer.Request", "LeadershipTransfer.Target",
-        "LineReplica._applier", "LineReplica._gateway", "LineReplica._receiver", "LineReplica._repair", "LineReplica._retainer", "LineReplica._role", "LineReplica._runRecord",
+        "LineReplica._announcedThrough", "LineReplica._applier", "LineReplica._gateway", "LineReplica._receiver", "LineReplica._repair", "LineReplica._retainer", "LineReplica._role", "LineReplica._runRecord",
         "LineReplica._snapshots", "LineReplica._state",
         "LogReceiver.Epoch", "LogReceiver._match", "LogReceiver._newest", "LogReceiver._unproven",
         "PeerProgress.ChunkUnderWay", "PeerProgress.CommitHeard", "PeerProgress.CommitInRound", "PeerProgress.CommitSent", "PeerProgress.ConfirmedRound", "PeerProgress.Connected",
