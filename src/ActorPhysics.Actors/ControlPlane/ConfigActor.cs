@@ -41,6 +41,7 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
     private readonly ReplicaActor _replica;
     private readonly ConfigHost _host;
     private readonly ConfigController _controller;
+    private readonly GroupWaker _waker;
     private readonly List<ConfigEffect> _effects = [];
 
     // Which nodes told everything since this office began.
@@ -61,6 +62,7 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
         _replica = replica;
         _host = host;
         _controller = new ConfigController(policy);
+        _waker = new GroupWaker(host.Requests);
     }
 
     /// <inheritdoc/>
@@ -122,6 +124,7 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
                 break;
             case TimeMail:
                 _controller.Step(new TimeCame(now, _host.Clock.WallTime), _effects);
+                _waker.OnTime(now, _seen);
                 break;
             default:
                 throw new InvariantViolationException("ClosedInputs", $"no handler for {message.GetType().Name}");

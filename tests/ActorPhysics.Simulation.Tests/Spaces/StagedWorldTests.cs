@@ -41,6 +41,56 @@ public sealed class StagedWorldTests
     });
 
     [Fact]
+    public void A_wiped_founder_is_found_out_by_a_member_that_it_did_not_know_at_its_start() => StagedWorld.Play(new GroupShape(4), voters: 3, quiesces: true, plot: world =>
+    {
+        (SimulatedNode wiped, SimulatedNode newcomer) = (world.Leader, world.Run.Nodes.Single(node => node.Find(Group) is null));
+        SimulatedNode[] others = [.. world.Run.Nodes.Except([wiped, newcomer])];
+        (SimulatedNode restarted, SimulatedNode gone, ReplicaId lost) = (others[0], others[1], wiped.Subject!.Id);
+        Add(world, newcomer, MemberRole.Voter);
+        world.ChangeMembers([.. world.Configuration.Members.Where(member => member.Node != gone.Node)]);
+        world.Run.Remove(gone);
+        wiped.Crash();
+        restarted.Crash();
+        restarted.Start(ProcessVersion.Same);
+        Task transfer = world.Connect(restarted).TransferLeadershipAsync(Group, restarted.Node);
+        world.Until(() => transfer.IsCompleted);
+        Assert.Same(restarted, world.Leader);
+
+        wiped.Restore(new NodeDisk(wiped.Condition));
+        wiped.Start(ProcessVersion.Same);
+
+        world.Until(() => world.Configuration.Find(lost) is null);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_merge_wakes_an_idle_group_whose_leader_fell_silent(int shard) => StagedWorld.Play(new GroupShape(3), voters: 3, quiesces: true, plot: world =>
+    {
+        var control = new ControlClient(world.Connect([.. world.Run.Nodes]));
+        world.Await(control.CreateSpaceAsync(world.Run.OtherSpace));
+        world.Pass(TimeSpan.FromSeconds(10));
+        ShardMap map = world.State.Spaces["other"].Map;
+        GroupId idle = map.Shards[shard].Group;
+        Assert.All(world.Run.ReplicasOf(idle), replica => Assert.True(replica.Actor!.IsQuiescent));
+
+        world.Run.LeaderOf(idle)!.Node.Pause(ForGood);
+
+        Assert.Equal(ControlOutcome.Done, world.Await(control.MergeAsync("other", map.Shards[0].Id, timeout: TimeSpan.FromSeconds(10))).Outcome);
+    });
+
+    [Fact]
+    public void No_outage_begins_while_another_node_is_paused() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
+    {
+        var driver = (ConfigDriver)world.Run.Driver;
+        Assert.True(driver.IsSound);
+
+        world.Run.Nodes[0].Pause(ForGood);
+
+        Assert.False(driver.IsSound);
+    });
+
+    [Fact]
     public void A_read_that_the_simulator_misdirects_to_a_silent_node_is_sent_again() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
     {
         var control = new ControlClient(world.Connect(world.Leader, misdirectedPercent: 100));
