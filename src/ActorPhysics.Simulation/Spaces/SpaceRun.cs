@@ -341,6 +341,12 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
 
     private bool Endure(Outage outage, ConfigDriver driver)
     {
+        // An idle node may not have begun its pause yet, which would be a second fault.
+        foreach (SimulatedNode node in Nodes)
+        {
+            node.Clock.StallAtNextLook = TimeSpan.Zero;
+        }
+
         Replacements?.IsHeld = true;
         var life = new SpaceLife(this, _clients, driver, Events.Now);
         if (Await(() => life.IsServed && driver.IsSound && Replacements?.UnderWay is null, life, Events.Now + Plan.World.LivenessLimit))

@@ -71,7 +71,7 @@ internal sealed class ConfigDriver : ISpaceDriver
     private IEnumerable<NodeRecord> InService => _run.InService.Select(node => State.Nodes.GetValueOrDefault(node.Node)).OfType<NodeRecord>();
 
     /// <summary>A pause can outlast the healing.</summary>
-    private bool AreAllPresent => InService.Count() == _run.InService.Count && !_run.InService.Any(node => node.IsPaused || node.Clock.StallAtNextLook > TimeSpan.Zero);
+    private bool AreAllPresent => InService.Count() == _run.InService.Count && !_run.InService.Any(node => node.IsPaused);
 
     public void PlanAll()
     {
