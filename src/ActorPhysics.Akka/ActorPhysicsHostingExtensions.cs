@@ -85,12 +85,19 @@ public static class ActorPhysicsHostingExtensions
             node.JoinCluster();
         }
 
-        if (ServicesOf(system).GetService(typeof(IHostApplicationLifetime)) is { } application)
+        IHostApplicationLifetime? application = ServicesOf(system).GetService<IHostApplicationLifetime>();
+        if (application is not null)
         {
             MonitoredNodes.ByApplication.AddOrUpdate(application, node);
         }
 
-        await node.Started.ConfigureAwait(false);
+        // A stop does not wait for a long recovery. The actors are registered all the same, since the application's later start-up steps may ask for them.
+        await node.Started.WaitAsync(application?.ApplicationStopping ?? default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (node.Started.IsCompleted)
+        {
+            await node.Started.ConfigureAwait(false);
+        }
+
         options.EntityActors.ForEach(register => register(system, registry));
         foreach (MachineRegistration machine in options.MachineClasses.Values)
         {

@@ -44,6 +44,12 @@ public sealed class ActorPhysicsOptions
     /// <summary>The <c>host:port</c> at which the node serves the command line and <c>ActorPhysicsClient</c>.</summary>
     public string? ClientAddress { get; set; }
 
+    /// <summary>The <c>host:port</c> at which <c>AddActorPhysicsMonitoring</c> serves metrics and the dashboard.</summary>
+    public string? HttpAddress { get; set; }
+
+    /// <summary>Turns TLS on for <see cref="ClientAddress"/> and <see cref="HttpAddress"/>, which need it off loopback.</summary>
+    public ActorPhysicsTlsOptions? Tls { get; set; }
+
     /// <summary>The node's database. By default the SQLite file actorphysics.db in the current directory.</summary>
     public string? ConnectionString { get; set; }
 

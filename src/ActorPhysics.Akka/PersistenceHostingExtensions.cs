@@ -1,7 +1,10 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Plugins;
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
+using Akka.Persistence;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka;
@@ -31,7 +34,10 @@ public sealed class ActorPhysicsPersistenceOptions
 /// <summary>The Akka.Persistence plugins for Akka.Hosting.</summary>
 public static class PersistenceHostingExtensions
 {
-    /// <summary>Keeps the events and snapshots of persistent actors in ActorPhysics. Call it after any calls that configure remoting or clustering.</summary>
+    /// <summary>
+    /// Keeps the events and snapshots of persistent actors in ActorPhysics, and adds the health check <c>actorphysics.persistence</c>. Call it after any calls
+    /// that configure remoting or clustering.
+    /// </summary>
     /// <exception cref="PhysicsConfigurationException">The options contradict each other. Other mistakes fail the start of the host.</exception>
     public static AkkaConfigurationBuilder WithActorPhysicsPersistence(this AkkaConfigurationBuilder builder, Action<ActorPhysicsPersistenceOptions>? configure = null)
     {
@@ -58,7 +64,19 @@ public static class PersistenceHostingExtensions
             UseNode(builder, options.Node, config);
         }
 
+        builder.WithHealthCheck("actorphysics.persistence", (system, _, cancellation) => CheckAsync(system, cancellation), tags: options.IsDefaultPlugin ? ["persistence", "ready"] : ["persistence"]);
         return builder.WithExtension<ActorPhysicsPersistence>();
+    }
+
+    private static async Task<HealthCheckResult> CheckAsync(ActorSystem system, CancellationToken cancellation)
+    {
+        PersistenceHealthCheckResult result = await ActorPhysicsPersistence.Get(system).Of(ActorPhysicsPersistence.JournalId).CheckHealthAsync(cancellation).ConfigureAwait(false);
+        return result.Status switch
+        {
+            PersistenceHealthStatus.Healthy => HealthCheckResult.Healthy(result.Description),
+            PersistenceHealthStatus.Degraded => HealthCheckResult.Degraded(result.Description),
+            _ => HealthCheckResult.Unhealthy(result.Description, result.Exception),
+        };
     }
 
     private static void UseNode(AkkaConfigurationBuilder builder, ActorPhysicsOptions? given, Config config)

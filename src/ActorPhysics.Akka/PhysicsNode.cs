@@ -71,15 +71,16 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
             Settings = Settings with { SqliteJournal = databases.Value.Apply(system, Settings) };
         }
 
+        StorageFailed = Settings.Wal?.Failure ?? Persistence.RollbackCheck.LossOf(system) ?? new TaskCompletionSource<string>().Task;
         _rules = new FoundingRules(Settings.Options);
         (PhysicsSettings settings, FoundingRules rules, TaskCompletionSource<bool> started, TaskCompletionSource ended) = (Settings, _rules, _started, _ended);
-        Func<string> clusterSplit = () => _clusterSplit;
+        var findings = new HostFindings(() => _clusterSplit, () => StorageFailure ?? SingleNode?.Conflict);
 
         // The node's actor and the client need each other, and the actor may ask first.
         var client = new TaskCompletionSource<ActorPhysicsClient>();
         IServiceProvider? services = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue ? ActorPhysicsHostingExtensions.ServicesOf(system) : null;
         EntityHost entities = _entities = new EntityHost(setup.Machines, services, () => client.Task.Result);
-        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, entities, rules, clusterSplit, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
+        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, entities, rules, findings, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
         _client = new SystemClient(system, Settings, _actor);
         client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
@@ -96,8 +97,10 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     public PhysicsSettings Settings { get; }
 
-    /// <summary>Why the node's storage has stopped until a restart; null while it has not.</summary>
-    internal string? StorageFailure => Settings.Wal?.Failure is { IsCompleted: true } failure ? failure.Result : Persistence.RollbackCheck.LossOf(_system);
+    /// <summary>Completes, with the reason, when the node's storage has stopped until a restart.</summary>
+    internal Task<string> StorageFailed { get; }
+
+    internal string? StorageFailure => StorageFailed.IsCompleted ? StorageFailed.Result : null;
 
     /// <summary>
     /// The full client of the cluster, over Akka messages: status, admin calls, snapshot reads, scans and the typed clients. Its node addresses are those
@@ -120,6 +123,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     internal SingleNodeGuard? SingleNode { get; }
 
     Hosting.Configuration.NodeOptions IMonitoredNode.Options => Settings.Options;
+
+    string? IMonitoredNode.StorageFailure => StorageFailure;
 
     /// <summary>The actor that takes <see cref="StrongWrite"/> and <see cref="GroupRead"/> for a group and answers with <see cref="OperationReply"/>.</summary>
     public Task<IActorRef> GroupAsync(GroupId group) => Task.FromResult(ActorOnce($"group-{group.Value}", () => GroupActor.PropsOf(_client, group)));
@@ -254,6 +259,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// <summary>The status of this node, once it has started.</summary>
     /// <exception cref="TimeoutException">The node has stopped or is stuck.</exception>
     public Task<Wire.Requests.NodeStatus> GetStatusAsync() => AskCoreAsync<Wire.Requests.NodeStatus>((core, answer) => answer(core.Status.Read()), Nearby);
+
+    Task<Health> IMonitoredNode.GetHealthAsync(CancellationToken cancellation) => NodeHealthChecks.HealthAsync(this, cancellation);
 
     Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, Wire.Requests.RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
         AskCoreAsync<PeerAnswer>((core, answer) => core.Requests.Ask(node, group, kind, operation.Span, patience, answer), patience + Nearby);

@@ -53,14 +53,19 @@ internal static class AkkaNode
             .AddAkka(SystemName, akka => akka.ConfigureLoggers(logging => logging.ClearLoggers().AddLoggerFactory(loggers)).AddHocon(config, HoconAddMode.Prepend)
                 .WithActorPhysics(physics => physics.ConfigureMachines((machines, _) => Bench.Counter.AddTo(machines, options))))
             .BuildServiceProvider();
-        ActorSystem system = await StartAsync(services).ConfigureAwait(false);
+        ActorSystem system = await StartAsync(services, stop).ConfigureAwait(false);
+        if (stop.IsCompleted)
+        {
+            return await StopAsync(system).ConfigureAwait(false);
+        }
+
         http?.Watch(system.GetActorPhysics());
         NodeLogging.Announce($"node {options.OwnNode.Name} serves at {options.Node.ClientAddress ?? options.OwnNode.Address}", format);
-        Task<string> logFailure = system.GetActorPhysics().Settings.Wal?.Failure ?? new TaskCompletionSource<string>().Task;
-        Task first = await Task.WhenAny(stop, system.WhenTerminated, logFailure).ConfigureAwait(false);
-        if (first == logFailure)
+        Task<string> storageFailure = system.GetActorPhysics().StorageFailed;
+        Task first = await Task.WhenAny(stop, system.WhenTerminated, storageFailure).ConfigureAwait(false);
+        if (first == storageFailure)
         {
-            Console.Error.WriteLine($"error: {await logFailure.ConfigureAwait(false)}");
+            Console.Error.WriteLine($"error: {await storageFailure.ConfigureAwait(false)}");
             return ExitCodes.JournalFailed;
         }
 
@@ -70,6 +75,11 @@ internal static class AkkaNode
             return ExitCodes.Failed;
         }
 
+        return await StopAsync(system).ConfigureAwait(false);
+    }
+
+    private static async Task<int> StopAsync(ActorSystem system)
+    {
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
         return ExitCodes.Done;
     }
@@ -89,12 +99,17 @@ internal static class AkkaNode
         }
     }
 
-    private static async Task<ActorSystem> StartAsync(IServiceProvider services)
+    private static async Task<ActorSystem> StartAsync(IServiceProvider services, Task stop)
     {
         try
         {
             // The node is started first: Akka's hosted service would print a failure with its stack trace.
             ActorSystem system = services.GetRequiredService<ActorSystem>();
+            if (await Task.WhenAny(system.GetActorPhysics().Started, stop).ConfigureAwait(false) == stop)
+            {
+                return system;
+            }
+
             await system.GetActorPhysics().Started.ConfigureAwait(false);
             await Task.WhenAll(services.GetServices<IHostedService>().Select(service => service.StartAsync(CancellationToken.None))).ConfigureAwait(false);
             return system;

@@ -47,7 +47,7 @@ public static class DashboardEndpointExtensions
         return routes;
     }
 
-    private static IMonitoredNode? NodeOf(IServiceProvider services) =>
+    internal static IMonitoredNode? NodeOf(IServiceProvider services) =>
         services.GetService<IMonitoredNode>()
         ?? (MonitoredNodes.ByApplication.TryGetValue(services.GetRequiredService<IHostApplicationLifetime>(), out IMonitoredNode? node) ? node : null);
 

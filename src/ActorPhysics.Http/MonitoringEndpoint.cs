@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Http.Dashboard;
 using ActorPhysics.Wire.Dialing;
@@ -41,7 +42,7 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
         TlsCredentials? credentials = options.Http.UsesTls ? new TlsCredentials(options.Transport.Tls.ToOptions(), logger) : null;
         _meters = Sdk.CreateMeterProviderBuilder()
             .AddMeter(Telemetry.Name, "System.Runtime")
-            .AddView(instrument => IsOfAnotherNode(instrument.Meter) ? MetricStreamConfiguration.Drop : null)
+            .AddView(instrument => IsOfAnotherNode(instrument.Meter) ? MetricStreamConfiguration.Drop : new() { CardinalityLimit = NodeMetrics.MaxSeriesOf(instrument) })
             .AddPrometheusExporter()
             .Build();
         _host = new HostBuilder()
@@ -173,7 +174,16 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
 
         try
         {
-            Health health = Health.OfNode(await read().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false));
+            var node = read.Target as IMonitoredNode;
+            if (node?.StorageFailure is { } failure)
+            {
+                return (false, failure);
+            }
+
+            // Liveness never waits for other nodes.
+            Health health = needsReady && node is not null
+                ? await node.GetHealthAsync(cancellation).WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false)
+                : Health.OfNode(await read().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false));
             return needsReady ? (health.Level != HealthLevel.Unhealthy, health.ToString()) : (true, "alive");
         }
         catch (Exception cause) when (!cancellation.IsCancellationRequested)

@@ -207,7 +207,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         // A new leader may not have applied the first attempt of this command yet, or the deletes that made room.
         bool isTemporary = engine.Log.EpochAt(engine.Boundaries.Applied) != engine.Epoch || TryHandOver()
             || (_staleShortages.Count > 0 && ports.Clock.Now < _reportsDue);
-        return new Rejection($"Quota reached: {quota}. Reads and deletes still work.", isTemporary);
+        return new Rejection(QuotaRefusal.Of(quota), isTemporary);
     }
 
     /// <summary>One full disk must not stop the group. A follower outlives a full disk but not a full heap, so lack of memory is no reason.</summary>

@@ -38,6 +38,14 @@ internal static class TypedOptions
             ("node.takes-replicas", Switch(options.TakesReplicas)),
             ("node.independent", Switch(options.IsIndependent)),
             ("node.client-address", Text(options.ClientAddress)),
+            ("http.address", Text(options.HttpAddress)),
+            ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? "on" : null),
+            ("transport.tls.enabled", options.Tls is null ? null : "on"),
+            ("transport.tls.certificate", Text(options.Tls?.Certificate)),
+            ("transport.tls.key", Text(options.Tls?.Key)),
+            ("transport.tls.ca", Text(options.Tls?.Ca)),
+            ("transport.tls.node-name-pattern", Text(options.Tls?.NodeNamePattern)),
+            ("access.grants", List<string>([.. options.Tls?.Admins ?? []], client => $"client = {Quote(client)}, role = admin")),
             ("journal.connection-string", Text(options.ConnectionString)),
             ("journal.provider-name", Text(options.ProviderName)),
             ("persistence.journal", options.Journal is { } kind ? Quote(kind == PhysicsJournalKind.Wal ? Wal.WalSettings.Plugin : Persistence.PluginDatabase.Journal) : null),
@@ -49,6 +57,7 @@ internal static class TypedOptions
                 + $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
         ];
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;
+        config = Switch(options.Tls?.CoversRemoting) is { } ssl ? $"{Tcp}.enable-ssl = {ssl}" + config : config;
         config = options.LeaseGroup is { } leases ? WithLeases(config, leases) : config;
 
         // With Akka's default on Linux, a node that is started twice shares its port and fences the running one.
@@ -71,6 +80,7 @@ internal static class TypedOptions
             { Address: not null } when !discovers => "Address is for DiscoveryService; otherwise the node's address is its entry in Nodes",
             { Founders: null } when hasGroups && !listsNodes && (discovers || application.HasPath("actorphysics.cluster.nodes")) =>
                 "Founders must be set: nodes 1 to that number found the groups",
+            { Tls.Admins.Count: > 0 } when application.HasPath("actorphysics.access.grants") => "Tls.Admins would replace actorphysics.access.grants; keep one of the two",
             { Journal: { } kind } when !Enum.IsDefined(kind) => "Journal must be Sql or Wal",
             { Founders: < 1 or > MaxFounders } => $"Founders must be from 1 to {MaxFounders}",
             _ when listsNodes && options.Founders > options.Nodes.Count => $"Founders is {options.Founders}, and Nodes has only {options.Nodes.Count}",

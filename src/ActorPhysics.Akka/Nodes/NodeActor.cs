@@ -43,7 +43,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly PhysicsSetup _setup;
     private readonly EntityHost _entities;
     private readonly FoundingRules _rules;
-    private readonly Func<string> _clusterSplit;
+    private readonly HostFindings _findings;
     private readonly ClientAddresses _clientAddresses;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ManifestStore _manifest;
@@ -64,10 +64,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     /// <param name="started">Completed when the groups of the settings are recovered, with whether this is the first start; or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
-    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, EntityHost entities, FoundingRules rules, Func<string> clusterSplit, TaskCompletionSource<bool> started, TaskCompletionSource ended)
+    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, EntityHost entities, FoundingRules rules, HostFindings findings, TaskCompletionSource<bool> started, TaskCompletionSource ended)
     {
         _entities = entities;
-        (_settings, _setup, _rules, _clusterSplit, _started, _ended) = (settings, setup, rules, clusterSplit, started, ended);
+        (_settings, _setup, _rules, _findings, _started, _ended) = (settings, setup, rules, findings, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
         _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
@@ -417,7 +417,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
-            ClusterSplit = _clusterSplit,
+            ClusterSplit = _findings.ClusterSplit,
+            HostProblem = _findings.Problem,
             Entities = _entities.Attach,
         };
         _core = new NodeCore(_entities.Prepare(options, ports.StoreFolder), NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);

@@ -4,9 +4,15 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorPhysics.Akka.Nodes;
 
+/// <summary>Reads what the actor system adds to its node's status.</summary>
+internal sealed record HostFindings(Func<string> ClusterSplit, Func<string?> Problem);
+
 /// <summary>A node's <see cref="Health"/> for Microsoft's health checks, which report an exception as unhealthy.</summary>
 internal static class NodeHealthChecks
 {
+    // One silent node must not outlast the probe.
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>Passes without a quorum and during recovery: a restart would help with neither.</summary>
     public static async Task<HealthCheckResult> LiveAsync(PhysicsNode node, CancellationToken cancellation)
     {
@@ -25,28 +31,24 @@ internal static class NodeHealthChecks
             return HealthCheckResult.Unhealthy("the node is starting");
         }
 
-        if (node.SingleNode?.Conflict is { } conflict)
-        {
-            return HealthCheckResult.Unhealthy(conflict);
-        }
-
-        NodeStatus status = await node.GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false);
-        Health health = status.Groups.Any(group => group.Replicas.Any(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired }))
-            ? Health.OfNode(status)
-            : Health.OfCluster(
-                [.. (await node.Client.StatusAsync(cancellation: cancellation).ConfigureAwait(false)).Select(report => report.Status).OfType<NodeStatus>()],
-                node.Settings.Groups.Select(group => group.Id));
+        Health health = await HealthAsync(node, cancellation).ConfigureAwait(false);
         return health.Level switch
         {
             HealthLevel.Healthy => HealthCheckResult.Healthy(),
             HealthLevel.Degraded => HealthCheckResult.Degraded(health.ToString()),
-
-            _ when health.Problems.All(LeavesReady) => HealthCheckResult.Degraded(health.ToString()),
             _ => HealthCheckResult.Unhealthy(health.ToString()),
         };
     }
 
-    /// <summary>Full disks, and groups below min-in-sync, still serve reads. A poisoned group would take every node out of service.</summary>
-    private static bool LeavesReady(HealthProblem problem) =>
-        problem.Level != HealthLevel.Unhealthy || problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup;
+    public static async Task<Health> HealthAsync(PhysicsNode node, CancellationToken cancellation)
+    {
+        NodeStatus status = await node.GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false);
+        if (LocalReplica.AllOf(status).Any())
+        {
+            return Health.OfNode(status);
+        }
+
+        NodeStatus[] answers = [.. (await node.Client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false)).Select(report => report.Status).OfType<NodeStatus>()];
+        return Health.OfUser(status, answers, node.Settings.Groups.Select(group => group.Id));
+    }
 }

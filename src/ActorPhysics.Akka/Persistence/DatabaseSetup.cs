@@ -106,7 +106,7 @@ internal sealed class DatabaseSetup(Config early) : Setup
     /// <summary>Adds <see cref="PostgresDurability"/> to the options that the plugins would use, whoever made them.</summary>
     private static void GuardPostgres(ActorSystem system, MultiDataOptionsSetup options)
     {
-        var loss = new TaskCompletionSource<string>();
+        var loss = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         RollbackCheck? check = null;
         foreach (string id in new[] { PluginDatabase.Journal, PluginDatabase.SnapshotStore }.Select(plugin => IdOf(system, plugin)))
         {

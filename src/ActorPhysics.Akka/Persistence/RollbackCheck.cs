@@ -32,8 +32,10 @@ internal sealed class RollbackCheck(DataOptions database, TaskCompletionSource<s
 
     public static RollbackCheck? Of(DataOptions options) => ByOptions.TryGetValue(options, out RollbackCheck? check) ? check : null;
 
-    /// <summary>Why the system's storage has stopped; null while it has not.</summary>
-    public static string? LossOf(ActorSystem system) => (Of(system, PluginDatabase.Journal) ?? Of(system, PluginDatabase.SnapshotStore))?.Loss;
+    /// <summary>Completes, with the reason, when the system's storage has stopped; null without PostgreSQL.</summary>
+    public static Task<string>? LossOf(ActorSystem system) => (Of(system, PluginDatabase.Journal) ?? Of(system, PluginDatabase.SnapshotStore))?.Lost;
+
+    private Task<string> Lost => loss.Task;
 
     private string? Loss => loss.Task.IsCompleted ? loss.Task.Result : null;
 

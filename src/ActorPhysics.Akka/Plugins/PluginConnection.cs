@@ -131,14 +131,16 @@ internal sealed class PluginConnection
         }
     }
 
-    /// <summary>Healthy if every shard serves a linearizable read.</summary>
+    /// <summary>Healthy if every shard serves a linearizable read; degraded if one of them refuses writes.</summary>
     public async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellation)
     {
         try
         {
             // A health probe does not wait as long as a request.
             await CallAsync(streams => streams.FeedEndAsync(cancellation)).WaitAsync(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false);
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "Every shard has a quorum.");
+            return await FindRefusalAsync(cancellation).ConfigureAwait(false) is { } refusal
+                ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, refusal)
+                : new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "Every shard has a quorum.");
         }
         catch (Exception failure) when (failure is TimeoutException or QuorumUnavailableException)
         {
@@ -154,6 +156,14 @@ internal sealed class PluginConnection
         is RequestTimedOutException
         or OutcomeUnknownException { Cause: UnknownCause.Deadline }
         or RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup or ResponseOutcome.Unavailable };
+
+    private async Task<string?> FindRefusalAsync(CancellationToken cancellation) => (
+        from report in await _client.SurveyAsync(TimeSpan.FromMilliseconds(500), cancellation).ConfigureAwait(false)
+        from shard in report.Status?.Groups ?? []
+        where shard.LeaderNode == report.Status!.Node && shard.Name.StartsWith($"{_settings.Space.Name}/", StringComparison.Ordinal)
+        from reason in new[] { shard.QuotaReached, shard.Obstacle }
+        where reason.Length > 0
+        select $"'{shard.Name}' refuses writes: {reason}").FirstOrDefault();
 
     private Task EnsureSpaceAsync() => Task.Run(() => new SpaceSetup(_client, _settings, _log).RunAsync(_node?.Started ?? Task.CompletedTask));
 

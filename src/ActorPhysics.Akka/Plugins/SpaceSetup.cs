@@ -48,6 +48,7 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
 
             if (answer.Summary is { } found)
             {
+                WarnOfIgnoredSettings(found);
                 return found.Settings.Specification == wanted.Specification
                     ? found.Stage == SpaceStage.Serving
                     : throw new PhysicsConfigurationException($"{settings.Id}.space: '{wanted.Name}' runs the machine {found.Settings.Specification}, not {wanted.Specification}");
@@ -75,6 +76,22 @@ internal sealed class SpaceSetup(ActorPhysicsClient client, JournalSettings sett
             _obstacle = new QuorumUnavailableException(
                 wanted.Name, nodes.TrueForAll(node => node.Status is null) ? new ClusterUnreachableException(string.Join(' ', nodes.Select(node => node.Trouble))) : failure);
             return false;
+        }
+    }
+
+    /// <summary>Defaults ask for nothing, because an operator may have created the space.</summary>
+    private void WarnOfIgnoredSettings(SpaceSummary found)
+    {
+        (SpaceSettings wanted, SpaceSettings stored) = (settings.Space, found.Settings);
+        SpaceSettings declared = stored with
+        {
+            InitialShards = wanted.InitialShards > 1 ? wanted.InitialShards : stored.InitialShards,
+            Replicas = wanted.Replicas > 0 ? wanted.Replicas : stored.Replicas,
+            Storage = settings.FallsBackToMemory ? stored.Storage : wanted.Storage,
+        };
+        if (found.Stage == SpaceStage.Serving && Hosting.Configuration.IgnoredSpaceSettings.Describe(declared, found) is { } ignored)
+        {
+            log.Warning("{0}: {1}", settings.Id, ignored);
         }
     }
 

@@ -46,7 +46,17 @@ internal static class HealthCommand
     {
         NodeStatus[] answers = AnswersIn(await client.StatusAsync(cancellation: cancellation));
         Health health = Health.OfCluster(answers);
-        return health.Level == HealthLevel.Degraded ? Health.OfCluster(answers, await ExpectedGroupsAsync(client, answers, cancellation)) : health;
+        if (health.Level == HealthLevel.Unhealthy)
+        {
+            return health;
+        }
+
+        // All nodes may answer and a shard still be gone, with the disks that held it.
+        List<GroupId> expected = await ExpectedGroupsAsync(client, answers, cancellation);
+        GroupId[] missing = [.. expected.Except(GroupView.AllOf(answers).Select(group => group.Id))];
+
+        // A split may have added them since the nodes answered.
+        return missing is [] ? health : Health.OfCluster(AnswersIn(await client.StatusAsync(cancellation: cancellation)), missing);
     }
 
     /// <exception cref="ClusterUnreachableException">There are none.</exception>

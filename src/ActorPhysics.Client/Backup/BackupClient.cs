@@ -79,5 +79,6 @@ public sealed class BackupClient(ActorPhysicsClient client)
         }
 
         await writer.CompleteAsync().ConfigureAwait(false);
+        await cut.ReportCompletedAsync().ConfigureAwait(false);
     }
 }

@@ -106,6 +106,8 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     public ITimer KeepAlive() => client.Options.Clock.CreateTimer(
         state => _ = NotifyAsync(BackupStep.KeepAlive), state: null, BackupRequest.IdleTimeout / 6, BackupRequest.IdleTimeout / 6);
 
+    public Task ReportCompletedAsync() => NotifyAsync(BackupStep.Completed);
+
     public Task ReleaseAsync() => HasPaused ? NotifyAsync(BackupStep.Release) : Task.CompletedTask;
 
     private static bool IsTransient(Exception fault) => fault is (DialException or RequestException)

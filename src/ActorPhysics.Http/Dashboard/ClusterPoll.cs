@@ -64,6 +64,10 @@ internal sealed class ClusterPoll
     /// <inheritdoc cref="ClusterView.Entities"/>
     public EntityCounts[]? Entities { get; set; }
 
+    /// <summary>The slowest comes first.</summary>
+    public IEnumerable<ConsumerLag> Consumers =>
+        Nodes.SelectMany(node => node.Status?.Evidence?.Consumers ?? []).OrderByDescending(lag => lag.Events).DistinctBy(lag => (lag.Space, lag.Stream, lag.Consumer));
+
     public string NameOf(NodeId node) => Array.Find(Nodes, answer => answer.Node.Node == node)?.Node.Name ?? node.ToString();
 
     // As text, since a JavaScript number has 53 bits.
@@ -75,7 +79,15 @@ internal sealed class ClusterPoll
         answer.Status?.Software,
         answer.Trouble,
         Replicas.Sum(group => group.Count(replica => replica.Answer.Node == answer.Node)),
-        groups.Count(group => group.Leader == answer.Node.Name));
+        groups.Count(group => group.Leader == answer.Node.Name),
+        answer.Status is { } status ? CapacityOf(status, [.. status.Groups, .. status.Leaderless]) : null);
+
+    private static CapacityRow CapacityOf(NodeStatus node, GroupStatus[] replicas) => new(
+        replicas.Sum(replica => (long)replica.SizeBytes),
+        replicas.Select(replica => (long)replica.StateBytes).DefaultIfEmpty().Max(),
+        node.Evidence?.Room.DiskBytes,
+        node.Evidence?.Room.MemoryBytes,
+        replicas.Select(replica => replica.QuotaReached).Prepend(node.DiskShortage).FirstOrDefault(reason => reason.Length > 0));
 
     private CausalRow RowOf(CausalSpaceStatus space, ClusterPoll? previous)
     {

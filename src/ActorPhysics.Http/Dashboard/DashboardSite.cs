@@ -72,7 +72,11 @@ internal sealed class DashboardSite(ClusterSource source)
     private async Task ServeClusterAsync(HttpContext context, AccessPolicy? viewer)
     {
         ClusterPoll poll = await _poller.LatestAsync().ConfigureAwait(false);
-        ClusterView view = poll.View with { Entities = poll.Entities is [] || viewer?.Require(AccessRole.Read, EntityRequests.Name) is null ? poll.Entities : null };
+        ClusterView view = poll.View with
+        {
+            Entities = poll.Entities is [] || viewer?.Require(AccessRole.Read, EntityRequests.Name) is null ? poll.Entities : null,
+            Consumers = [.. poll.Consumers.Where(lag => viewer?.Require(AccessRole.Read, lag.Space) is null)],
+        };
         await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterView, contentType: null, context.RequestAborted).ConfigureAwait(false);
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Http.Dashboard;
 
@@ -13,9 +14,16 @@ internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow
 {
     /// <summary>Null if a shard did not answer, or the viewer may not read it.</summary>
     public EntityCounts[]? Entities { get; init; }
+
+    /// <summary>The slowest that the viewer may read.</summary>
+    public ConsumerLag[] Consumers { get; init; } = [];
 }
 
-internal sealed record NodeRow(string Name, string Address, string? Software, string? Trouble, int Replicas, int Leads);
+internal sealed record NodeRow(string Name, string Address, string? Software, string? Trouble, int Replicas, int Leads, CapacityRow? Capacity);
+
+/// <summary>Room is what is left until a quota; null if it is unknown.</summary>
+/// <param name="StoredBytes">The newest snapshots and the retained logs.</param>
+internal sealed record CapacityRow(long StoredBytes, long LargestStateBytes, long? DiskRoomBytes, long? MemoryRoomBytes, string? QuotaReached);
 
 /// <summary>A null figure is unknown. Rates are per second.</summary>
 internal sealed record GroupRow(string Id, string Name, string State)

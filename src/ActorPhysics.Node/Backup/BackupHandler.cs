@@ -19,6 +19,9 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
     private readonly Dictionary<ulong, (NodeCut Cut, TimerHandle Expiry)> _cuts = [];
     private readonly Dictionary<ulong, (MemberCapture Capture, TimerHandle Expiry)> _members = [];
 
+    /// <summary>Null if no backup has been completed since the node started.</summary>
+    public Core.Time.LogTime? LastCompleted { get; private set; }
+
     public void Accept(IOrderAsker asker, in ClientRequest request)
     {
         switch (BackupRequest.Decode(request.Operation))
@@ -27,7 +30,6 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
                 asker.Answer(ResponseOutcome.BadRequest, "the backup request is malformed, or of a later version");
                 break;
             case { Step: BackupStep.Describe or BackupStep.Capture } when Sources<BackupSource.Refused>().FirstOrDefault() is { } refused:
-                node.Metrics.RequestRefused(ResponseOutcome.Refused);
                 asker.Answer(ResponseOutcome.Refused, refused.Reason);
                 break;
             case { Step: BackupStep.Describe }:
@@ -123,6 +125,10 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
                 cut.Read(asker, group, request.OffsetBytes);
                 break;
             case BackupStep.KeepAlive:
+                asker.Answer([]);
+                break;
+            case BackupStep.Completed:
+                LastCompleted = node.Clock.WallTime;
                 asker.Answer([]);
                 break;
             case BackupStep.Release:

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.Bft;
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -44,15 +45,15 @@ internal sealed class BftGroups(NodeCore node)
         }
         else if (member is null)
         {
-            Refuse(token, ResponseOutcome.BadRequest, $"the public keys do not fit: {(isByzantine ? $"{node.Id} is not a member" : $"group {request.Group.Value} is not a Byzantine group")}");
+            node.Router.Respond(token, ResponseOutcome.BadRequest, $"the public keys do not fit: {(isByzantine ? $"{node.Id} is not a member" : $"group {request.Group.Value} is not a Byzantine group")}");
         }
         else if (BftCodec.DecodeMessage(request.Operation) is not BftMessage.Request { Signed: var signed })
         {
-            Refuse(token, ResponseOutcome.BadRequest, "the signed request is malformed");
+            node.Router.Respond(token, ResponseOutcome.BadRequest, "the signed request is malformed");
         }
         else if (Submit(requester, member, signed, token) is var (outcome, reason))
         {
-            Refuse(token, outcome, reason);
+            node.Router.Respond(token, outcome, reason);
         }
     }
 
@@ -83,7 +84,7 @@ internal sealed class BftGroups(NodeCore node)
 
         if (member.QuotaReached is { } quota && member.Keys.Rules.IsValid(request) && MayGrow(driver, request))
         {
-            return (ResponseOutcome.BadRequest, $"Quota reached: {quota}. Reads and deletes still work.");
+            return (ResponseOutcome.BadRequest, QuotaRefusal.Of(quota));
         }
 
         return driver.Submit(request, Answer) switch
@@ -115,12 +116,6 @@ internal sealed class BftGroups(NodeCore node)
         }
 
         string? reason = BftRefusals.Of(request);
-        Refuse(token, reason is null ? ResponseOutcome.NotAuthorized : request.Kind == RequestKind.Command ? ResponseOutcome.BadRequest : ResponseOutcome.Refused, reason ?? BftRefusals.Unsigned);
-    }
-
-    private void Refuse(RequestToken token, ResponseOutcome outcome, string reason)
-    {
-        node.Metrics.RequestRefused(outcome);
-        node.Router.Respond(token, outcome, reason);
+        node.Router.Respond(token, reason is null ? ResponseOutcome.NotAuthorized : request.Kind == RequestKind.Command ? ResponseOutcome.BadRequest : ResponseOutcome.Refused, reason ?? BftRefusals.Unsigned);
     }
 }

@@ -29,6 +29,7 @@ internal static class BftReports
             member.Stream.Replica, node.Id, role, IsLocal: true, at.Appended, at.Durable, at.Applied, at.Committed, at.TrimmedThrough.Index, at.StableRead, 0, null,
             member.StoppedBecause ?? (driver?.Bar is { } bar ? $"it {bar}" : ""));
         IEnumerable<ReplicaStatus> peers = role == ReplicaRole.Leader ? driver!.Replica.CatchUp.Peers.Select(peer => PeerOf(peer.Key, peer.Value.Committed, at.Committed)) : [];
+        string? fullOutbox = driver?.Executor.State.Outbox.IsFull == true ? $"Its outbox is full, so it refuses writes: {BftRefusals.Effects}." : null;
         return new GroupStatus(
             member.Stream.Group, member.Founding.Incarnation, member.Name, member.Founding.Epoch, new LeaderEpoch(state?.View ?? 0),
             GroupFounding.ReplicaOn(leader), leader, LeaderAddress: "", [own, .. peers])
@@ -36,7 +37,7 @@ internal static class BftReports
             Configuration = member.Founding,
             IsConfigurationCommitted = true,
             Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key" : "",
-            Warnings = [.. new[] { driver?.Executor.State.QueryMistake, driver?.SnapshotRefusal }.OfType<string>()],
+            Warnings = [.. new[] { driver?.Executor.State.QueryMistake, driver?.SnapshotRefusal, fullOutbox }.OfType<string>()],
             SizeBytes = (ulong)(driver?.SizeBytes ?? 0),
             StateBytes = (ulong)member.StateBytes,
             QuotaReached = member.QuotaReached ?? "",

@@ -16,7 +16,6 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     private const long MaxPauseMs = 1000;
 
     private readonly string?[] _folders;
-    private readonly long _maxMemoryBytes;
     private readonly long _minFreeDiskBytes;
     private readonly IResourceMeter _meter;
     private readonly ILogger _logger;
@@ -29,7 +28,7 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     {
         QuotaSettings quota = options.Quota;
         MaxStateBytes = quota.MaxStateBytes ?? long.MaxValue;
-        _maxMemoryBytes = quota.MaxMemoryBytes ?? (long)(meter.MaxHeapBytes * DefaultHeapShare);
+        MaxMemoryBytes = quota.MaxMemoryBytes ?? (long)(meter.MaxHeapBytes * DefaultHeapShare);
         _minFreeDiskBytes = quota.MinFreeDiskBytes ?? Math.Max(options.Journal.SegmentBytes, options.Journal.DiskReserveBytes);
         _folders = _minFreeDiskBytes == 0 ? [null] : [folder, options.Store.Dir];
         (_meter, _logger) = (meter, logger);
@@ -39,6 +38,8 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     public CapacityReading Reading => _reading;
 
     public long MaxStateBytes { get; }
+
+    public long MaxMemoryBytes { get; }
 
     public void Start() => Measure();
 
@@ -53,14 +54,18 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
         long pauseMs = MinPauseMs;
         try
         {
-            long live = _meter.MeasureLiveBytes(_maxMemoryBytes), free = _folders.Min(_meter.FreeDiskBytes), reserved = Interlocked.Read(ref _reservedBytes);
+            long live = _meter.MeasureLiveBytes(MaxMemoryBytes), free = _folders.Min(_meter.FreeDiskBytes), reserved = Interlocked.Read(ref _reservedBytes);
             long diskRoom = free - reserved - _minFreeDiskBytes;
             Publish(new CapacityReading(
-                live < _maxMemoryBytes ? null : $"the node uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {_maxMemoryBytes / Mebibyte} MiB",
+                live < MaxMemoryBytes ? null : $"the node uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {MaxMemoryBytes / Mebibyte} MiB",
                 diskRoom > 0 ? null : $"the disk has {free / Mebibyte} MiB free, snapshots need {reserved / Mebibyte} MiB, and quota.min-free-disk-bytes is {_minFreeDiskBytes / Mebibyte} MiB",
-                IsTight: live >= _maxMemoryBytes / 3 * 2 || diskRoom < _minFreeDiskBytes,
-                free));
-            pauseMs = Math.Clamp(Math.Min(_maxMemoryBytes - _meter.HeapBytes, diskRoom) / FastestGrowthBytesPerMs, MinPauseMs, MaxPauseMs);
+                IsTight: live >= MaxMemoryBytes / 3 * 2 || diskRoom < _minFreeDiskBytes,
+                free)
+            {
+                MemoryRoomBytes = Math.Max(0, MaxMemoryBytes - live),
+                DiskRoomBytes = free == long.MaxValue ? null : Math.Max(0, diskRoom),
+            });
+            pauseMs = Math.Clamp(Math.Min(MaxMemoryBytes - _meter.HeapBytes, diskRoom) / FastestGrowthBytesPerMs, MinPauseMs, MaxPauseMs);
         }
         catch (OutOfMemoryException)
         {

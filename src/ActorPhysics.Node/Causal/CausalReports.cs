@@ -37,6 +37,7 @@ internal static class CausalReports
         return new GroupStatus(hosted.Id, default, hosted.Name, default, default, ReplicaId.None, default, "", [own, .. laggards ?? []])
         {
             SizeBytes = (ulong)(hosted.Driver?.Storage is { } storage ? storage.CheckpointBytes + storage.JournalBytes : 0),
+            StateBytes = (ulong)(hosted.Driver?.Storage.StateBytes ?? 0),
             QuotaReached = hosted.QuotaReached ?? "",
         };
     }

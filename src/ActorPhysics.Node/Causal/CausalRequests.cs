@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Causal;
@@ -48,7 +49,6 @@ internal sealed class CausalRequests(NodeCore node)
         }
         else if (Denial(requester, asked, item) is { } denial)
         {
-            node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
             node.Router.Respond(token, ResponseOutcome.NotAuthorized, denial);
         }
         else if (asked.Inspect is { } inspect)
@@ -118,7 +118,7 @@ internal sealed class CausalRequests(NodeCore node)
         }
         else if (asked.Call.Replicas > 0 && hosted.QuotaReached is { } quota && MayGrow(asked.Call))
         {
-            node.Router.Respond(token, ResponseOutcome.Refused, $"Quota reached: {quota}. Reads and deletes still work.");
+            node.Router.Respond(token, ResponseOutcome.Refused, QuotaRefusal.Of(quota));
         }
         else
         {

@@ -1,6 +1,9 @@
 using System.Security.Cryptography.X509Certificates;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Access;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Requests;
@@ -8,18 +11,27 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Diagnostics;
 
-/// <summary>Adds to a node's status what a diagnosis needs. It wakes no group and reads no state. Used on the loop.</summary>
+/// <summary>Adds to a node's status what a diagnosis needs. It wakes no group. Used on the loop.</summary>
 internal sealed class EvidenceCollector(NodeCore node)
 {
+    private const int MaxConsumers = 20;
+
     private readonly TlsCredentials? _credentials = CredentialsOf(node);
 
     public JournalLatency Journal { get; } = new(node.Ports.Time, node.Metrics.FsyncDuration);
 
-    public NodeEvidence Read(GroupId only, StatusOperation asked) => node.AllReplicas(only).Aggregate(
+    /// <summary>The certificate that expires first; null without TLS. From any thread.</summary>
+    public (string Subject, TimeSpan Left)? Certificate => _credentials is null ? null : FirstToExpire(_credentials.Current);
+
+    /// <param name="asker">Null if it may see everything.</param>
+    public NodeEvidence Read(GroupId only, StatusOperation asked, AccessPolicy? asker) => node.AllReplicas(only).Aggregate(
         new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
         {
             SlowWrite = Journal.SlowWrite,
-            Certificate = _credentials is null ? null : FirstToExpire(_credentials.Current),
+            Certificate = Certificate,
+            Room = (node.Capacity.Reading.MemoryRoomBytes, node.Capacity.Reading.DiskRoomBytes),
+            Consumers = only != default ? []
+                : [.. ConsumerLags.Read(node).Where(lag => asker?.Require(AccessRole.Read, lag.Space) is null).OrderByDescending(lag => lag.Events).Take(MaxConsumers)],
         },
         (evidence, replica) => replica.AddTo(evidence, asked));
 

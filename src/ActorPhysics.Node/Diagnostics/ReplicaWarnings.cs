@@ -31,6 +31,7 @@ internal sealed partial class ReplicaWarnings(HostedGroup group)
             replica.Engine.State.QueryMistake,
             _refusal is var (reason, through) && through == replica.Boundaries.SnapshotThrough ? reason : null,
             UnknownDestinations(replica),
+            replica.Outbox.IsFull ? "Its outbox is full, so it refuses writes. 'actorphysics outbox' lists the effects that wait: mend their receiver." : null,
         ];
         return [.. all.OfType<string>()];
     }

@@ -43,6 +43,7 @@ internal enum ProblemKind
     BelowMinInSync,
     Warning,
     ClusterSplit,
+    NotServing,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -73,12 +74,13 @@ public sealed class Health
             .. Behind(replicas),
             .. status.Groups.Where(group => group.Fitness == ReplicaFitness.Rejoining).Select(group =>
                 new HealthProblem(HealthLevel.Unhealthy, $"group '{group.Name}' on {status.Node} has lost its storage, and has not rejoined yet") { Kind = ProblemKind.Starting, Node = status.Node }),
-            .. replicas.SelectMany(replica => Leaderless([replica], replica.Group.Fitness == ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
+            .. replicas.SelectMany(replica => Leaderless([replica], replica.Group is { Fitness: ReplicaFitness.Poisoned } or { AwaitsFounders: true } ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
             .. Divergences(replicas),
             .. Warnings(replicas),
             .. Splits(status),
+            .. NodeProblems(status, HealthLevel.Unhealthy),
         ]);
     }
 
@@ -106,11 +108,26 @@ public sealed class Health
             .. groups.SelectMany(group => MissingMembers(group, answers)),
             .. answers.SelectMany(Shortages),
             .. answers.SelectMany(Splits),
+            .. answers.SelectMany(status => NodeProblems(status, HealthLevel.Degraded)),
             .. Divergences(replicas),
             .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
             .. Outages(replicas, _ => HealthLevel.Degraded),
         ]);
+    }
+
+    /// <summary>
+    /// A node without replicas is as healthy as the cluster that it uses. It stays ready while that serves reads, and beside a poisoned group, which would
+    /// take every node out of service.
+    /// </summary>
+    internal static Health OfUser(NodeStatus own, NodeStatus[] answers, IEnumerable<GroupId> groups)
+    {
+        // If all others wait, as for the first spaces of a new cluster, this node cannot serve either.
+        NodeStatus[] hosts = [.. answers.Where(status => LocalReplica.OfAllKinds(status).Any())];
+        NodeStatus[] decisive = hosts.All(status => status.Problems.Any(problem => problem.BlocksReadiness)) ? [own, .. hosts] : [own];
+        return new Health(decisive.SelectMany(status => NodeProblems(status, HealthLevel.Unhealthy))
+            .UnionBy(OfCluster(answers, groups).Problems, problem => problem.Description, StringComparer.Ordinal)
+            .Select(problem => problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup ? problem with { Level = HealthLevel.Degraded } : problem));
     }
 
     /// <summary>The level, then the worst problems, one per line.</summary>
@@ -163,6 +180,9 @@ public sealed class Health
     // The groups are not affected, so the node stays ready.
     private static IEnumerable<HealthProblem> Splits(NodeStatus status) =>
         status.ClusterSplit.Length > 0 ? [new(HealthLevel.Degraded, status.ClusterSplit) { Kind = ProblemKind.ClusterSplit, Node = status.Node }] : [];
+
+    private static IEnumerable<HealthProblem> NodeProblems(NodeStatus status, HealthLevel blocking) => status.Problems.Select(problem =>
+        new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description) { Kind = ProblemKind.NotServing, Node = status.Node });
 
     private static string Because(string? reason) => string.IsNullOrEmpty(reason) ? "" : $": {reason}";
 

@@ -15,8 +15,10 @@ internal sealed class NodeGauges(NodeCore node)
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private Task<Sample[]>? _samples;
+    private Task<NodeSample>? _samples;
     private long _sampledAt;
+
+    private long? MaxStateBytes => node.Options.Quota.MaxStateBytes;
 
     public void AddTo(Meter meter)
     {
@@ -31,12 +33,22 @@ internal sealed class NodeGauges(NodeCore node)
         Add("diverged", "{replica}", "Replicas whose state differs from their peers', or whose results differed from the log's.", Enumerable.Sum, sample => sample.DivergedSeconds is null ? 0 : 1);
         Add("diverged.age", "s", "How long ago that was first seen.", Enumerable.Max, sample => sample.DivergedSeconds ?? 0);
         Add("warnings", "{warning}", "Mistakes of the application that degrade a replica's health.", Enumerable.Sum, sample => sample.Status.Warnings.Length);
+        Add("quota.reached", "{replica}", "Replicas that refuse growth when they lead.", Enumerable.Sum, sample => sample.Status.QuotaReached.Length > 0 ? 1 : 0);
+        meter.CreateObservableGauge("actorphysics.quota.room", QuotaRoom, "By", "What is left until each quota.");
+        meter.CreateObservableGauge("actorphysics.quota.limit", () => Quotas(node.Capacity.MaxMemoryBytes, MaxStateBytes, disk: null), "By", "The quotas of memory, and of each group's state.");
+        meter.CreateObservableGauge("actorphysics.consumer.lag", ConsumerLag, "{event}", "On a leader, how far a named consumer is behind in its slowest stream.");
+        AddOfNode("health", "{level}", "0 is healthy, 1 degraded, and 2 not ready.", sample => (int)sample.Health);
+        AddOfNode("certificate.expiry", "s", "The time until a certificate of the node's chain expires.", sample => sample.CertificateLeft?.TotalSeconds);
+        AddOfNode("backup.timestamp", "s", "The Unix time of the last backup since the node started.", sample => sample.LastBackup?.UnixMilliseconds / 1000);
         meter.CreateObservableGauge("actorphysics.disk.available", DiskAvailable, "By", "Free space on the volume of the node's data.");
         meter.CreateObservableGauge("actorphysics.memory.used", () => Environment.WorkingSet, "By", "The working set of the process.");
         meter.CreateObservableGauge("actorphysics.memory.limit", () => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, "By", "The memory that the heap may take.");
 
         void Add(string name, string unit, string description, Func<IEnumerable<double>, double> total, Func<Sample, double> value) =>
             meter.CreateObservableGauge($"actorphysics.{name}", () => Measure(Read(), total, value), unit, description);
+
+        void AddOfNode(string name, string unit, string description, Func<NodeSample, double?> value) => meter.CreateObservableGauge(
+            $"actorphysics.{name}", IEnumerable<Measurement<double>> () => ReadNode() is { } sample && value(sample) is { } known ? [new(known)] : [], unit, description);
     }
 
     private static IEnumerable<Measurement<long>> Boundaries(Sample sample)
@@ -47,6 +59,20 @@ internal sealed class NodeGauges(NodeCore node)
         return frontiers.Select(frontier => new Measurement<long>((long)frontier.Index.Value, sample.Tag, new KeyValuePair<string, object?>("frontier", frontier.Name)));
     }
 
+    private static IEnumerable<Measurement<long>> Quotas(long memory, long? state, long? disk) =>
+        from quota in new (string Name, long? Bytes)[] { ("memory", memory), ("state", state), ("disk", disk) }
+        where quota.Bytes is not null
+        select new Measurement<long>(Math.Max(0, quota.Bytes.GetValueOrDefault()), new KeyValuePair<string, object?>("quota", quota.Name));
+
+    private IEnumerable<Measurement<long>> QuotaRoom() => ReadNode() is not { } sample ? [] : Quotas(
+        node.Capacity.Reading.MemoryRoomBytes,
+        MaxStateBytes - sample.Replicas.Where(replica => replica.Status.Group != node.Options.Config.Group).Max(replica => (long?)replica.Status.StateBytes),
+        node.Capacity.Reading.DiskRoomBytes);
+
+    // Streams are too many for a label.
+    private IEnumerable<Measurement<long>> ConsumerLag() => (ReadNode()?.Consumers ?? []).GroupBy(lag => (lag.Space, lag.Consumer), lag => lag.Events).Select(lags =>
+        new Measurement<long>(lags.Max(), new KeyValuePair<string, object?>("space", lags.Key.Space), new KeyValuePair<string, object?>("consumer", lags.Key.Consumer)));
+
     private IEnumerable<Measurement<double>> Measure(Sample[] samples, Func<IEnumerable<double>, double> total, Func<Sample, double> value) =>
         node.Options.Metrics.PerGroup || samples.Length == 0
             ? samples.Select(sample => new Measurement<double>(value(sample), sample.Tag))
@@ -55,8 +81,10 @@ internal sealed class NodeGauges(NodeCore node)
     private IEnumerable<Measurement<long>> DiskAvailable() =>
         node.Ports.DataFolder is { } folder && Directory.Exists(folder) ? [new(new DriveInfo(Path.GetFullPath(folder)).AvailableFreeSpace)] : [];
 
-    /// <summary>Empty while the loop does not answer: a gap says more than a stale value.</summary>
-    private Sample[] Read()
+    private Sample[] Read() => ReadNode()?.Replicas ?? [];
+
+    /// <summary>Null while the loop does not answer: a gap says more than a stale value.</summary>
+    private NodeSample? ReadNode()
     {
         if (node.Loop.IsCurrent)
         {
@@ -67,18 +95,20 @@ internal sealed class NodeGauges(NodeCore node)
         {
             if (_samples is null || (_samples.IsCompleted && node.Ports.Time.GetElapsedTime(_sampledAt) > MaxAge))
             {
-                var call = new LoopInvocation<Sample[]>(Take);
+                var call = new LoopInvocation<NodeSample>(Take);
                 node.Loop.Post(call);
                 _samples = call.Task;
                 Task.WaitAny([_samples], MaxWait);
                 _sampledAt = node.Ports.Time.GetTimestamp();
             }
 
-            return _samples.IsCompletedSuccessfully ? _samples.Result : [];
+            return _samples.IsCompletedSuccessfully ? _samples.Result : null;
         }
     }
 
-    private Sample[] Take() =>
+    private NodeSample Take() => new(SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted);
+
+    private Sample[] SampleReplicas() =>
     [
         .. from replica in node.AllReplicas()
            let status = replica.Status(asked: default)
@@ -88,6 +118,8 @@ internal sealed class NodeGauges(NodeCore node)
     ];
 
     private double? SecondsSince(LogTime? time) => time is { } since ? Math.Max(0, (double)node.Clock.WallTime.UnixMilliseconds - since.UnixMilliseconds) / 1000 : null;
+
+    private sealed record NodeSample(Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup);
 
     private sealed record Sample(GroupStatus Status, bool NeedsLeader, double? OutboxAgeSeconds, double? DivergedSeconds)
     {

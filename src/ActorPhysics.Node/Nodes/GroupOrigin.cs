@@ -28,6 +28,9 @@ internal sealed class GroupOrigin
     /// <summary>Null for a group of the settings.</summary>
     public GroupCharter? Charter { get; }
 
+    /// <summary>Null for a group outside any space.</summary>
+    public string? Space => Charter is not null && Name.LastIndexOf('/') is > 0 and var slash ? Name[..slash] : null;
+
     /// <summary>How the group began anew; null while it is what it was founded as.</summary>
     public GroupRecovery? Recovery { get; }
 

@@ -56,6 +56,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Byzantine = new BftGroups(this);
         Startup = new StagedStart(this);
         PoisonedPeers = new PoisonedPeers(this);
+        DeclaredSpaces = new DeclaredSpaces(this);
         Status = new StatusReporter(this);
         Metrics = new NodeMetrics(this);
         Evidence = new EvidenceCollector(this);
@@ -148,6 +149,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public PoisonedPeers PoisonedPeers { get; }
 
+    public DeclaredSpaces DeclaredSpaces { get; }
+
     public StatusReporter Status { get; }
 
     public NodeMetrics Metrics { get; }
@@ -216,6 +219,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Causal.Start();
         Byzantine.Start();
         PoisonedPeers.Start();
+        DeclaredSpaces.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))

@@ -1,6 +1,8 @@
 using System.Diagnostics.Metrics;
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -10,6 +12,10 @@ public sealed class NodeMetrics : IDisposable
 {
     /// <summary>The name of the meter to listen to.</summary>
     public const string MeterName = Telemetry.Name;
+
+    // OpenTelemetry allocates all series of a metric in advance.
+    private const int MaxGroups = 5000;
+    private const int MaxSeriesPerGroup = 6;
 
     private static readonly InstrumentAdvice<double> Seconds = new()
     {
@@ -47,6 +53,14 @@ public sealed class NodeMetrics : IDisposable
 
     internal Histogram<double>? FsyncDuration { get; }
 
+    /// <summary>The series that an exporter should allow; null where its default is enough.</summary>
+    internal static int? MaxSeriesOf(Instrument instrument) => instrument switch
+    {
+        { Meter.Name: not MeterName } or Histogram<double> => null,
+        { Name: "actorphysics.boundary" or "actorphysics.roles.entered" } => MaxGroups * MaxSeriesPerGroup,
+        _ => MaxGroups,
+    };
+
     internal void Applied(string group, int entries, int commands)
     {
         if (_entries.Enabled || _commands.Enabled)
@@ -57,8 +71,15 @@ public sealed class NodeMetrics : IDisposable
         }
     }
 
-    internal void RequestRefused<TReason>(TReason reason)
-        where TReason : struct, Enum => _refused.Add(1, new KeyValuePair<string, object?>("reason", Enum.GetName(reason)));
+    internal void RequestRefused(Refusal reason) => CountRefusal(Enum.GetName(reason));
+
+    internal void Responded(ResponseOutcome outcome, string detail)
+    {
+        if (outcome != ResponseOutcome.Ok)
+        {
+            CountRefusal(QuotaRefusal.Is(detail) ? "Quota" : Enum.GetName(outcome));
+        }
+    }
 
     internal void MessageDropped() => _dropped.Add(1);
 
@@ -72,6 +93,8 @@ public sealed class NodeMetrics : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
+
+    private void CountRefusal(string? reason) => _refused.Add(1, new KeyValuePair<string, object?>("reason", reason));
 
     private ReadOnlySpan<KeyValuePair<string, object?>> Tags(string group) => _perGroup ? new KeyValuePair<string, object?>[] { new("group", group) } : [];
 }

@@ -78,6 +78,9 @@ internal sealed record NodePorts(
     /// <summary>Reads <see cref="NodeStatus.ClusterSplit"/>; null without Akka.Cluster.</summary>
     public Func<string>? ClusterSplit { get; init; }
 
+    /// <summary>Why the host cannot serve, whatever its replicas say; the result is null while it can.</summary>
+    public Func<string?>? HostProblem { get; init; }
+
     /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
     public Func<NodeCore, IEntityRuntime>? Entities { get; init; }
 }

@@ -60,7 +60,6 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
         else if (DenialOf(requester, request) is { } denial)
         {
-            node.Metrics.RequestRefused(ResponseOutcome.NotAuthorized);
             Respond(token, ResponseOutcome.NotAuthorized, denial);
         }
         else if (!Flow.TryHold(requester, request, token))
@@ -179,6 +178,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         int bytes = response.Result.Length;
         if (!TryDefer(request, bytes, mustWait: false) && Complete(request, bytes) is { } requester)
         {
+            node.Metrics.Responded(response.Outcome, detail: "");
             requester.Respond(response, proof);
             FlowControl.OnSent(requester, bytes);
         }
@@ -223,7 +223,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             Refusal.BadMembership => (0u, detail ?? "the group cannot be configured like that"),
             _ => (NoLeaderRetryMs, detail ?? "leadership could not be confirmed, or the replica is not in service"),
         };
-        Respond(request, ResponseOutcomes.Of(refusal), reason, leader, retryAfterMs);
+        Send(request, ResponseOutcomes.Of(refusal), reason, leader, retryAfterMs);
     }
 
     public void MembershipChanged(RequestToken request, Coordinate coordinate, GroupConfiguration configuration) =>
@@ -240,6 +240,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return;
         }
 
+        node.Metrics.Responded(outcome, detail);
+        Send(request, outcome, detail, leader, retryAfterMs, result);
+    }
+
+    private void Send(RequestToken request, ResponseOutcome outcome, string detail, LeaderHint leader, uint retryAfterMs, ReadOnlySpan<byte> result = default)
+    {
         Requester? requester = Complete(request);
         requester?.Respond(new ClientResponse
         {
@@ -387,7 +393,6 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         uint retryAfterMs = refusal.Outcome == ResponseOutcome.Unavailable ? NoLeaderRetryMs : 0;
         if (refusal.Outcome == ResponseOutcome.Overloaded)
         {
-            node.Metrics.RequestRefused(Refusal.Overloaded);
             retryAfterMs = OverloadedRetryMs;
         }
 

@@ -1,9 +1,12 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -11,6 +14,8 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>Reports the status of the node's replicas. Used on the loop; states are hashed off it.</summary>
 internal sealed class StatusReporter(NodeCore node)
 {
+    private readonly NewGroups _newGroups = new(node);
+
     /// <summary>Reads the status now, and calls <paramref name="answer"/> on the loop: at once, or when the hashes are ready.</summary>
     /// <param name="only">One group, or <c>default</c> for all.</param>
     public void Answer(Requester requester, GroupId only, StatusOperation operation, Action<ReadOnlyMemory<byte>> answer)
@@ -35,7 +40,7 @@ internal sealed class StatusReporter(NodeCore node)
         IEnumerable<GroupOrigin> origins = only == default ? node.Origins.All : node.Origins.TryFind(only, out GroupOrigin? origin) ? [origin] : [];
         IEnumerable<GroupStatus> groups = byNeedOfLeader[true].OfType<GroupStatus>().Concat(origins.Where(each => node.Replicas.Find(each.Id) is null).Select(WithoutReplica))
             .Select(group => Complete(group, requester)).Where(group => !group.Replicas.IsEmpty).Select(node.PoisonedPeers.Review).OrderBy(group => group.Group);
-        return new(node.Id, node.Local.Cluster, node.Local.Run, node.Local.Software, [.. groups])
+        return new(node.Id, node.Local.Cluster, node.Local.Run, node.Local.Software, [.. only == default ? _newGroups.Review([.. groups]) : groups])
         {
             Leaderless = [.. byNeedOfLeader[false].OfType<GroupStatus>()],
             Nodes = [.. node.Directory.Nodes.Select(known => known with { Address = node.Directory.TextOf(known.Node, requester) })],
@@ -43,10 +48,11 @@ internal sealed class StatusReporter(NodeCore node)
             SupportsAssignedAuthority = true,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
+            Problems = only == default ? [.. Problems()] : [],
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,
-            Evidence = asked.WithEvidence ? node.Evidence.Read(only, asked) : null,
+            Evidence = asked.WithEvidence ? node.Evidence.Read(only, asked, requester?.Access) : null,
         };
     }
 
@@ -57,6 +63,18 @@ internal sealed class StatusReporter(NodeCore node)
     /// <summary>Without a running replica the configuration is unknown.</summary>
     public static GroupStatus Inactive(GroupOrigin origin, params ImmutableArray<ReplicaStatus> replicas) =>
         new(origin.Id, origin.Founding.Incarnation, origin.Name, default, default, ReplicaId.None, default, "", replicas);
+
+    private IEnumerable<NodeProblem> Problems()
+    {
+        // Only the config group knows of a space whose replicas no node has accepted.
+        IEnumerable<SpaceRecord> spaces = node.Replicas.Find(node.Options.Config.Group)?.Leading is { IsStopped: false, KeepsState: true } config
+            ? config.Machine<ConfigMachine>().State.Spaces.Values
+            : [];
+        return spaces.Where(space => space.Stage == SpaceStage.Founding)
+            .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
+            .Concat(node.DeclaredSpaces.Problems)
+            .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);
+    }
 
     private GroupStatus WithoutReplica(GroupOrigin origin) => node.Replicas.LeftOutOf(origin) is var (replica, reason)
         ? Inactive(origin, Local(replica, ReplicaRole.Stopped, reason)) with { Fitness = ReplicaFitness.Unfit }

@@ -15,6 +15,7 @@ internal enum BackupStep
     Read = 3,
     KeepAlive = 4,
     Release = 5,
+    Completed = 20,
 }
 
 /// <summary>Message BackupRequest of backup.proto, which describes the fields.</summary>

@@ -33,6 +33,8 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>Which nodes are members of another Akka cluster than this one, in words; empty if it knows of none.</summary>
     internal string ClusterSplit { get; init; } = "";
 
+    internal ImmutableArray<NodeProblem> Problems { get; init; } = [];
+
     /// <summary>The replicas of spaces without a leader. They are apart from <see cref="Groups"/>, where clients look for leaders.</summary>
     internal ImmutableArray<GroupStatus> Leaderless { get; init; } = [];
 
@@ -140,7 +142,13 @@ public sealed record GroupStatus(
     internal GroupActivity? Activity { get; init; }
 
     internal ReplicaFitness Fitness { get; init; }
+
+    /// <summary>The group has never had a leader, and its node no longer waits for that. It is not sent to other nodes.</summary>
+    internal bool AwaitsFounders { get; init; }
 }
+
+/// <summary>Trouble that the status of no replica shows.</summary>
+internal sealed record NodeProblem(string Description, bool BlocksReadiness);
 
 /// <summary>A transaction that is not over.</summary>
 /// <param name="Id">The part that the group has of it.</param>
@@ -208,6 +216,7 @@ internal static class StatusMapping
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
             ClusterSplit = status.ClusterSplit,
+            Problems = { status.Problems.Select(problem => new Protos.NodeProblem { Description = problem.Description, BlocksReadiness = problem.BlocksReadiness }) },
             Leaderless = { status.Leaderless.Select(ToMessage) },
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
@@ -231,6 +240,7 @@ internal static class StatusMapping
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
         ClusterSplit = message.ClusterSplit,
+        Problems = message.Problems.Count == 0 ? [] : [.. message.Problems.Select(problem => new NodeProblem(problem.Description, problem.BlocksReadiness))],
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),

@@ -21,11 +21,18 @@ internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<Nod
 
     public ImmutableArray<Protos.Bft.MemberEvidence> Byzantine { get; init; } = [];
 
+    /// <summary>What is left until the quotas; null where that is unknown.</summary>
+    public (long? MemoryBytes, long? DiskBytes) Room { get; init; }
+
+    public ImmutableArray<ConsumerLag> Consumers { get; init; } = [];
+
     public static NodeEvidence? FromMessage(Protos.NodeEvidence? message) => message is null ? null
         : new(TimeSpan.FromMilliseconds(message.ElectionTimeoutMs), [.. message.UnlinkedNodes.Select(node => new NodeId(node))])
         {
             Causal = [.. message.Causal.Select(CausalEvidence.FromMessage)],
             Byzantine = [.. message.Byzantine],
+            Room = (message.MemoryRoom?.Bytes, message.DiskRoom?.Bytes),
+            Consumers = [.. message.Consumers.Select(lag => new ConsumerLag(lag.Space, lag.Stream, lag.Consumer, lag.Events))],
             SlowWrite = TimeSpan.FromMilliseconds(message.SlowWriteMs),
             Certificate = message.Certificate is { } certificate ? (certificate.Subject, TimeSpan.FromMinutes(certificate.MinutesLeft)) : null,
         };
@@ -36,10 +43,16 @@ internal sealed record NodeEvidence(TimeSpan ElectionTimeout, ImmutableArray<Nod
         UnlinkedNodes = { Unlinked.Select(node => node.Value) },
         Causal = { Causal.Select(space => space.ToMessage()) },
         Byzantine = { Byzantine },
+        MemoryRoom = Room.MemoryBytes is { } memory ? new() { Bytes = memory } : null,
+        DiskRoom = Room.DiskBytes is { } disk ? new() { Bytes = disk } : null,
+        Consumers = { Consumers.Select(lag => new Protos.ConsumerLag { Space = lag.Space, Stream = lag.Stream, Consumer = lag.Consumer, Events = lag.Events }) },
         SlowWriteMs = (uint)SlowWrite.TotalMilliseconds,
         Certificate = Certificate is var (subject, left) ? new() { Subject = subject, MinutesLeft = int.CreateSaturating(Math.Floor(left.TotalMinutes)) } : null,
     };
 }
+
+/// <summary>How far a named consumer's committed position is behind the end of its stream.</summary>
+internal sealed record ConsumerLag(string Space, string Stream, string Consumer, long Events);
 
 /// <summary>A node's replica of a causal space.</summary>
 /// <param name="Problem">Why it takes no writes; empty if it does.</param>

@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Core.Space;
+using Akka.Actor;
 using Akka.Cluster;
+using Akka.Event;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
@@ -50,6 +53,44 @@ public sealed class AkkaHostingSpecs
         await Task.WhenAll(hosts[1..].Select(host => SystemOf(host).Terminate()));
         await BothAreAsync(HealthStatus.Unhealthy);
         Assert.Equal(HealthStatus.Healthy, await HealthAsync(hosts[0], "live"));
+    }
+
+    [Fact]
+    public async Task The_health_of_the_plugins_follows_a_remote_cluster()
+    {
+        await using var nodes = new HostedNodes();
+        IHost application = await nodes.StartAsync(akka => akka.WithActorPhysicsPersistence(plugins => plugins.ContactPoints = [nodes.Addresses[0]]).WithActorPhysicsPersistence());
+        Assert.Equal(HealthStatus.Unhealthy, (await application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("ready"))).Status);
+
+        ActorPhysicsOptions options = new ActorPhysicsOptions { ClientAddress = nodes.Addresses[0] }.AddGroup("main");
+        IHost cluster = await nodes.StartAsync(options);
+        await UntilAsync(async () => await HealthAsync(application, "persistence") == HealthStatus.Healthy);
+
+        await cluster.StopAsync();
+        await nodes.StartAsync(options, "actorphysics.quota.min-free-disk-bytes = 1000000 GiB");
+        await UntilAsync(async () => await HealthAsync(application, "persistence") == HealthStatus.Degraded);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_unlisted_node_becomes_ready_and_one_with_replicas_names_the_settings_that_a_space_ignores(bool takesReplicas)
+    {
+        await using var nodes = new HostedNodes();
+        ActorPhysicsOptions Options(int id, int shards) =>
+            new ActorPhysicsOptions { NodeId = id, Nodes = nodes.Addresses[..id], Founders = 1, TakesReplicas = id == 1 || takesReplicas }.AddSpace("orders", shards: shards);
+        IHost user = await nodes.StartAsync(Options(2, shards: 8));
+        using var inbox = Inbox.Create(SystemOf(user));
+        SystemOf(user).EventStream.Subscribe(inbox.Receiver, typeof(Warning));
+
+        await nodes.StartAsync(Options(1, shards: 2));
+
+        await UntilAsync(async () => await HealthAsync(user, "ready") == HealthStatus.Healthy);
+        if (takesReplicas)
+        {
+            object warning = inbox.ReceiveWhere(message => $"{message}".Contains("'orders' exists already", StringComparison.Ordinal), Patience);
+            Assert.Contains("ignores shards = 8 (it has 2).", $"{warning}", StringComparison.Ordinal);
+        }
     }
 
     [Fact]

@@ -24,7 +24,7 @@ internal sealed class HostedNodes : IAsyncDisposable
     public static Task<Total> AskAsync<TMachine>(IHost host, object message) => host.Services.GetRequiredService<IRequiredActor<TMachine>>().ActorRef.Ask<Total>(message, Patience);
 
     public static async Task<HealthStatus> HealthAsync(IHost host, string tag) =>
-        Assert.Single((await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains(tag))).Entries).Value.Status;
+        Assert.Single((await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Name == $"actorphysics.{tag}" && check.Tags.Contains(tag))).Entries).Value.Status;
 
     public static async Task UntilAsync(Func<Task<bool>> condition)
     {

@@ -60,6 +60,7 @@ public sealed class SingleNodeSpecs : IAsyncLifetime
         AssertAdvice((await cart.Ask<SaveSnapshotFailure>("snapshot", Patience)).Cause);
         AssertAdvice(await Assert.ThrowsAsync<PhysicsConfigurationException>(() => cart.Ask<int>("add", Patience)));
         Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Healthy), (await HealthAsync(hosts[0], "ready"), await HealthAsync(hosts[0], "live")));
+        Assert.Equal(Hosting.Monitoring.HealthLevel.Unhealthy, Hosting.Monitoring.Health.OfNode(await first.GetActorPhysics().GetStatusAsync()).Level);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await ActorPhysicsPersistence.Get(first).Of(ActorPhysicsPersistence.JournalId).CheckHealthAsync(CancellationToken.None)).Status);
 
         await Cluster.Get(second).LeaveAsync(CancellationToken.None).WaitAsync(Patience);

@@ -44,6 +44,7 @@ public sealed class PostgresFailoverSpecs
         await Assert.ThrowsAsync<OperationException>(() => counter.ApplyAsync(new Add(1), TimeSpan.FromSeconds(1)));
         await kit.FishForMessageAsync<ReplicaEnded>(ended => ended.Reason.Contains(GoneBack, StringComparison.Ordinal), Patience);
         Assert.Equal(HealthStatus.Unhealthy, (await NodeHealthChecks.LiveAsync(cluster[1].GetActorPhysics(), default)).Status);
+        Assert.Contains(GoneBack, await cluster[1].GetActorPhysics().StorageFailed.WaitAsync(Patience), StringComparison.Ordinal);
     }
 
     [PostgresTheory]

@@ -72,6 +72,8 @@ public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
         await ShowsMarkupAsTextAsync("#members");
         await page.ClickAsync(".brand");
         await ShowsMarkupAsTextAsync("#nodes");
+        await Expect(page.Locator("#capacity td[data-label='Memory left']")).ToContainTextAsync("iB");
+        await Expect(page.Locator("#consumers")).ToContainTextAsync("No leader reports");
         await page.UnrouteAllAsync(new() { Behavior = UnrouteBehavior.IgnoreErrors });
         Assert.Empty(browser.Problems);
 

@@ -38,6 +38,7 @@ internal sealed class ShopApplication : IAsyncDisposable
         _ = host == Host.Akka
             ? builder.Services.AddAkka("shop", akka => akka.AddHocon($"akka.loglevel = ERROR\n{hocon}", HoconAddMode.Prepend).WithActorPhysics(physics => physics.ConfigureMachines((machines, _) => Register(machines))))
             : builder.Services.AddActorPhysics(NodeOptions.FromText(hocon), Register);
+        builder.Services.AddActorPhysicsMonitoring();
         App = builder.Build();
         App.Urls.Add("http://127.0.0.1:0");
     }
@@ -46,10 +47,12 @@ internal sealed class ShopApplication : IAsyncDisposable
 
     public string Url => App.Urls.Single();
 
+    public async Task<ActorPhysicsClient> ConnectAsync(ClientTlsOptions? tls = null) => await ActorPhysicsClient.ConnectAsync(
+        new ClientOptions { Nodes = [_address], RequestTimeout = CommandLine.Patience, ConnectTimeout = CommandLine.Patience, Tls = tls }, cancellation: CancellationToken.None);
+
     public async Task<Coordinate> EmitAsync(string key, ClientTlsOptions? tls = null)
     {
-        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(
-            new ClientOptions { Nodes = [_address], RequestTimeout = CommandLine.Patience, ConnectTimeout = CommandLine.Patience, Tls = tls }, cancellation: CancellationToken.None);
+        await using ActorPhysicsClient client = await ConnectAsync(tls);
         return (await client.WriteAsync(new GroupId(1), JsonSerializer.SerializeToUtf8Bytes(key), cancellation: CancellationToken.None)).Coordinate;
     }
 

@@ -23,5 +23,11 @@ internal interface INodeCapacity
 /// <param name="FreeDiskBytes">What a snapshot may use.</param>
 internal sealed record CapacityReading(string? MemoryShortage, string? DiskShortage, bool IsTight, long FreeDiskBytes)
 {
+    /// <summary>What the heap may grow by until its quota.</summary>
+    public long MemoryRoomBytes { get; init; }
+
+    /// <summary>What may be written until the disk's quota; null if there is none, or the disk cannot be measured.</summary>
+    public long? DiskRoomBytes { get; init; }
+
     public static CapacityReading Ample { get; } = new(null, null, false, long.MaxValue);
 }

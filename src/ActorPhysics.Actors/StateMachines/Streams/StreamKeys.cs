@@ -16,6 +16,8 @@ internal static class StreamKeys
     public static ReadOnlySpan<byte> NameFeed => "n\0\0"u8;
     public static ReadOnlySpan<byte> Heads => "h"u8;
 
+    public static ReadOnlySpan<byte> Consumers => "c"u8;
+
     public static byte[] TagFeed(ReadOnlySpan<byte> tag) => Key('t', tag, []);
 
     public static byte[] Head(ReadOnlySpan<byte> stream) => [.. Heads, .. stream];

@@ -22,6 +22,8 @@ internal sealed class StreamMachine(StateStore store)
 
     public LogTime NextDue => Commands.Trimmer.NextDue;
 
+    public SlowestConsumers SlowestConsumers { get; } = new(store);
+
     private StreamCommands Commands => _commands ??= new StreamCommands(new StreamTables(store));
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)

@@ -1,7 +1,8 @@
 import { html, render } from "./dom.js";
-import { badge, count, detailed, diagnosis, latency, linkTo, note, number, route, stateBadge, table, tile } from "./widgets.js";
+import { badge, count, detailed, diagnosis, latency, linkTo, note, number, route, size, stateBadge, table, tile } from "./widgets.js";
 
 const PAGE_SIZE = 25;
+const MAX_CONSUMERS = 10;
 const SEVERITY = { "ok": 0, "degraded": 1, "no leader": 2, "no quorum": 3 };
 const FIGURES = /** @type {const} */ (["lag", "writes", "reads", "latencyMs", "effectsOwed", "deadLetters"]);
 
@@ -34,7 +35,7 @@ export function summary({ nodes, groups, causalSpaces, findings }) {
 }
 
 /** @param {ClusterView} cluster */
-export function showOverview({ nodes, groups, causalSpaces, findings, checked, entities }) {
+export function showOverview({ nodes, groups, causalSpaces, findings, checked, entities, consumers }) {
   render("totals",
     tile("Nodes", `${nodes.filter(node => node.trouble === null).length} of ${nodes.length}`, "answer"),
     tile("Groups", number(groups.length), `${number(groups.filter(group => group.state !== "ok").length)} in trouble`),
@@ -53,7 +54,19 @@ export function showOverview({ nodes, groups, causalSpaces, findings, checked, e
   render("entities", entities?.length
     ? table(["Type"], ["Entities", "Timers", "Overdue timers"], entities.map(row => [row.type, number(row.entities), number(row.timers), number(row.overdueTimers)]))
     : note(entities ? "There are no entities." : "A shard did not answer, or you may not read it."));
+  showCapacity(nodes);
+  render("consumers", consumers.length
+    ? table(["Consumer", "Stream"], ["Events behind"], consumers.slice(0, MAX_CONSUMERS).map(row => [row.consumer, detailed(row.stream, row.space), number(row.events)]))
+    : note("No leader reports a consumer that you may read."));
   showGroups(groups);
+}
+
+/** @param {NodeRow[]} nodes */
+function showCapacity(nodes) {
+  render("capacity", table(["Node", "Quotas"], ["Stored", "Largest state", "Disk left", "Memory left"], nodes.flatMap(({ name, capacity }) => capacity ? [[
+    name, capacity.quotaReached === null ? badge("good", "ok") : detailed(badge("bad", "reached"), capacity.quotaReached),
+    size(capacity.storedBytes), size(capacity.largestStateBytes), size(capacity.diskRoomBytes), size(capacity.memoryRoomBytes),
+  ]] : [])));
 }
 
 /** @param {GroupRow[]} groups @param {CausalRow[]} causalSpaces */

@@ -1,7 +1,9 @@
 // The JSON of ../Views.cs.
-interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[]; entities: EntityCounts[] | null }
+interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[]; entities: EntityCounts[] | null; consumers: ConsumerLag[] }
+interface ConsumerLag { space: string; stream: string; consumer: string; events: number }
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
-interface NodeRow { name: string; address: string; software: string | null; trouble: string | null; replicas: number; leads: number }
+interface NodeRow { name: string; address: string; software: string | null; trouble: string | null; replicas: number; leads: number; capacity: CapacityRow | null }
+interface CapacityRow { storedBytes: number; largestStateBytes: number; diskRoomBytes: number | null; memoryRoomBytes: number | null; quotaReached: string | null }
 interface CausalRow { name: string; running: number; members: number; lag: number; writes: number | null; unreachable: string[] }
 interface FindingRow { title: string; group: string | null; evidence: string; advice: string }
 

@@ -20,6 +20,14 @@ export const number = value => value === null ? "–" : value.toLocaleString("en
 /** @param {number | null} ms */
 export const latency = ms => ms === null ? "–" : `${number(ms)} ms`;
 
+/** @param {number | null} bytes */
+export function size(bytes) {
+  if (bytes === null) return "–";
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.max(0, units.findLastIndex((_, i) => bytes >= 1024 ** i));
+  return `${number(bytes / 1024 ** power)} ${units[power]}`;
+}
+
 /** @param {number} value @param {string} noun */
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 
