@@ -35,7 +35,7 @@ internal static class Cli
 
     public static Process StartThrough(string[] launcher, string[] arguments) => Launch(launcher[0], [.. launcher[1..], Program, .. arguments]);
 
-    private static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments)
+    public static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments)
     {
         using Process process = Launch(program, arguments);
         process.StandardInput.Close();
@@ -63,7 +63,7 @@ internal static class Cli
 
     public static Process StartWithOpenFiles(int limit, string[] arguments) => Launch("/bin/sh", ["-ec", $"ulimit -n {limit}; exec \"$0\" \"$@\"", Program, .. arguments]);
 
-    private static Process Launch(string program, string[] arguments, string? variable = null)
+    public static Process Launch(string program, string[] arguments, string? variable = null)
     {
         var start = new ProcessStartInfo(program)
         {
@@ -121,6 +121,8 @@ internal sealed class CliProcess : IAsyncDisposable
     }
 
     public static CliProcess Start(params string[] arguments) => new(Cli.Start(arguments));
+
+    public static CliProcess StartOther(string program, params string[] arguments) => new(Cli.Launch(program, arguments));
 
     public static CliProcess StartThrough(string[] launcher, params string[] arguments) => new(Cli.StartThrough(launcher, arguments));
 

@@ -1,4 +1,5 @@
 # dotnet publish --os linux --self-contained -o deploy/app
+# dotnet publish ACTORPHYSICS_CLONE/src/ActorPhysics.Cli --os linux --self-contained -o deploy/tool
 # docker build -t bank:1 deploy
 FROM debian:12-slim
 RUN apt-get update \
@@ -6,7 +7,9 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* \
     && install -d -o 1654 -g 1654 /data
 WORKDIR /app
+COPY tool /tool
 COPY app .
+ENV PATH="/tool:$PATH"
 ENV ASPNETCORE_HTTP_PORTS=8080 Physics__ConnectionString="Data Source=/data/node.db"
 USER 1654:1654
 VOLUME /data

@@ -1,4 +1,14 @@
-# Three nodes, for Kubernetes 1.31 or later. Set the image before you apply it.
+# Three nodes, for Kubernetes 1.31 or later. Set the image in both places, and apply certificates.yaml first.
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: bank-admin }    # for the actorphysics command
+data:
+  ACTORPHYSICS_NODES: bank-1.bank-nodes:7101,bank-2.bank-nodes:7101,bank-3.bank-nodes:7101
+  ACTORPHYSICS_NODE_NAME_PATTERN: node-{node}.bank
+  ACTORPHYSICS_CA: /tls/admin/ca.crt
+  ACTORPHYSICS_CERTIFICATE: /tls/admin/tls.crt
+  ACTORPHYSICS_KEY: /tls/admin/tls.key
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: { name: bank }
@@ -26,6 +36,8 @@ spec:
       containers:
         - name: bank
           image: bank:1
+          envFrom:
+            - configMapRef: { name: bank-admin }
           env:
             - name: NAMESPACE
               valueFrom:
@@ -37,9 +49,19 @@ spec:
             - { name: Physics__Nodes__0, value: "bank-1.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__1, value: "bank-2.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__2, value: "bank-3.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
+            - { name: Physics__ClientAddress, value: "0.0.0.0:7101" }
+            - { name: Physics__HttpAddress, value: "0.0.0.0:9100" }
+            - { name: Physics__Tls__Certificate, value: /tls/node/tls.crt }
+            - { name: Physics__Tls__Key, value: /tls/node/tls.key }
+            - { name: Physics__Tls__Ca, value: /tls/node/ca.crt }
+            - { name: Physics__Tls__NodeNamePattern, value: "node-{node}.bank" }
+            - { name: Physics__Tls__Admins__0, value: admin.bank }
+            - { name: Physics__Tls__CoversRemoting, value: "true" }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: remote, containerPort: 4053 }
+            - { name: client, containerPort: 7101 }
+            - { name: metrics, containerPort: 9100 }
           startupProbe:           # allows ten minutes for replaying the journal
             httpGet: { path: /healthz, port: http }
             periodSeconds: 5
@@ -58,6 +80,11 @@ spec:
             limits: { memory: 1Gi }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: node-tls, mountPath: /tls/node }
+            - { name: admin-tls, mountPath: /tls/admin }
+      volumes:
+        - { name: node-tls, secret: { secretName: bank-node-tls } }
+        - { name: admin-tls, secret: { secretName: bank-admin-tls } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
@@ -74,6 +101,8 @@ spec:
   selector: { app: bank }
   ports:
     - { name: remote, port: 4053 }
+    - { name: client, port: 7101 }
+    - { name: metrics, port: 9100 }
 ---
 apiVersion: v1
 kind: Service
@@ -91,7 +120,7 @@ spec:
   selector:
     matchLabels: { app: bank }
 ---
-# Akka.Remote gives full access to the data, so only the nodes may reach it.
+# Akka.Remote gives full access to the data, so only the nodes may reach it. The client and metrics ports ask for a certificate.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: bank }
@@ -99,8 +128,44 @@ spec:
   podSelector:
     matchLabels: { app: bank }
   ingress:
-    - ports: [{ port: http }]
+    - ports: [{ port: http }, { port: client }, { port: metrics }]
     - ports: [{ port: remote }]
       from:
         - podSelector:
             matchLabels: { app: bank }
+---
+# Keeps one backup for each day of the week. Copy them off this cluster too.
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: bank-backup }
+spec:
+  schedule: "0 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      activeDeadlineSeconds: 21600  # a job that hangs must not block the next
+      template:
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          securityContext: { runAsNonRoot: true, fsGroup: 1654 }
+          containers:
+            - name: backup
+              image: bank:1
+              command: [sh, -c, "exec actorphysics backup /backups/`date +%a`.backup --timeout 60"]
+              envFrom:
+                - configMapRef: { name: bank-admin }
+              volumeMounts:
+                - { name: backups, mountPath: /backups }
+                - { name: admin-tls, mountPath: /tls/admin }
+          volumes:
+            - { name: backups, persistentVolumeClaim: { claimName: bank-backups } }
+            - { name: admin-tls, secret: { secretName: bank-admin-tls } }
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: bank-backups }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 40Gi }

@@ -4,6 +4,7 @@ using Akka.Hosting;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddHealthChecks();
+builder.Services.AddActorPhysicsMonitoring();
 builder.Services.AddProblemDetails();
 builder.Services.AddEntityClient();
 builder.Services.AddAkka("bank", akka => akka
@@ -34,6 +35,20 @@ app.MapGet("/accounts/{id}", async (string id, EntityClient entities) => await e
 app.MapGet("/accounts/{id}/events", (string id, EntityClient entities) => entities.States<AccountState>().WatchAsEvents(id));
 app.MapHealthChecks("/healthz", new() { Predicate = check => check.Tags.Contains("live") });
 app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
-app.Run();
+
+// Unlike app.Run(), this also stops in order if SIGTERM comes during the start.
+await using (app)
+{
+    try
+    {
+        await app.StartAsync();
+    }
+    catch (OperationCanceledException) when (app.Lifetime.ApplicationStopping.IsCancellationRequested)
+    {
+        app.Logger.LogWarning("The service is stopped during its start.");
+    }
+
+    await app.WaitForShutdownAsync();
+}
 
 sealed record Transfer(string From, string To, uint Cents);

@@ -1,0 +1,65 @@
+# Prometheus alert rules. Give each cluster a scrape job of its own, whose name begins with "actorphysics".
+groups:
+  - name: actorphysics
+    rules:
+      - alert: ActorPhysicsNodeDown
+        expr: up{job=~"actorphysics.*"} == 0
+        for: 3m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} does not answer. Start it again; if its disk is lost, start it empty." }
+      - alert: ActorPhysicsNodeNotReady
+        expr: up{job=~"actorphysics.*"} == 1 unless on (job, instance) actorphysics_health < 2
+        for: 3m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} is not ready, or is stuck. Run actorphysics diagnose." }
+      - alert: ActorPhysicsNodeDegraded
+        expr: actorphysics_health == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is degraded. Run actorphysics diagnose." }
+      - alert: ActorPhysicsNoLeader
+        expr: count by (job) (min by (job, group) (actorphysics_leaderless) > 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $value }} group(s) of {{ $labels.job }} cannot serve. Bring their nodes back." }
+      - alert: ActorPhysicsQuotaReached
+        expr: sum by (job, instance) (actorphysics_quota_reached) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} refuses growth. Delete data or raise the quota." }
+      - alert: ActorPhysicsQuotaNear
+        expr: actorphysics_quota_room_bytes / actorphysics_quota_limit_bytes < 0.2 or actorphysics_quota_room_bytes{quota="disk"} < 2^30
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is close to its {{ $labels.quota }} quota." }
+      - alert: ActorPhysicsRequestsRefused
+        expr: sum by (job, reason) (rate(actorphysics_requests_refused_total{reason=~"Overloaded|NotAuthorized|TooLarge|ResultTooLarge"}[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.job }} keeps refusing requests as {{ $labels.reason }}." }
+      - alert: ActorPhysicsStateDiverged
+        expr: sum by (job, instance) (actorphysics_diverged) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "A state on {{ $labels.instance }} differs from its peers'. Run actorphysics diagnose." }
+      - alert: ActorPhysicsEffectsStuck
+        expr: max by (job) (actorphysics_outbox_age_seconds) > 600 or max by (job) (actorphysics_outbox_dead) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Effects of {{ $labels.job }} are late or were given up. Run actorphysics outbox." }
+      - alert: ActorPhysicsConsumerBehind
+        expr: max by (job, space, consumer) (actorphysics_consumer_lag) > 10000
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "The consumer {{ $labels.consumer }} in {{ $labels.space }} is {{ $value }} events behind." }
+      - alert: ActorPhysicsCertificateExpiring
+        expr: actorphysics_certificate_expiry_seconds < 7 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "A certificate of {{ $labels.instance }} expires within a week. Renew it." }
+      # A node forgets the last backup when it restarts, so this looks at earlier samples too.
+      - alert: ActorPhysicsBackupOld
+        expr: count by (job) (up{job=~"actorphysics.*"}) unless time() - max by (job) (max_over_time(actorphysics_backup_timestamp_seconds[25h])) < 25 * 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.job }} has had no backup for more than a day." }

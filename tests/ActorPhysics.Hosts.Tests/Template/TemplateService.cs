@@ -1,0 +1,131 @@
+using System.Net.Http.Json;
+using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Hosting.Tests.Transport;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Testing;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.Emit;
+
+namespace ActorPhysics.Hosts.Tests.Template;
+
+/// <summary>The template's program as three processes, with the settings of its manifests. Only addresses and paths are replaced.</summary>
+internal sealed partial class TemplateService : IAsyncDisposable
+{
+    private const int WebPort = 8080;
+
+    private static readonly int[] PodPorts = [WebPort, 4053, 7101, 9100];
+    private static readonly Lazy<string> Program = new(Compile);
+
+    private readonly CertificateMaker _certificates = new();
+    private readonly int[] _ports = LoopbackPorts.Find(3 * PodPorts.Length);
+    private readonly Dictionary<int, CliProcess> _nodes = [];
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+
+    public TemplateService()
+    {
+        foreach (Match certificate in Certificates().Matches(File.ReadAllText(PathOf("certificates.yaml"))))
+        {
+            TlsOptions files = _certificates.Issue(certificate.Groups["name"].Value, certificate.Groups["names"].Value.Split(", "));
+            string secret = Directory.CreateDirectory($"{Folder}/tls/{certificate.Groups["name"]}").FullName;
+            File.Copy(files.CertificatePath, $"{secret}/tls.crt");
+            File.Copy(files.KeyPath!, $"{secret}/tls.key");
+            File.Copy(files.AuthorityPath, $"{secret}/ca.crt");
+        }
+    }
+
+    public string Folder => _certificates.Folder;
+
+    public string Logs => string.Join('\n', _nodes.Select(node => $"node {node.Key}:\n{node.Value.Text}"));
+
+    public static string PathOf(string file) => Path.Combine(AppContext.BaseDirectory, "Template", file);
+
+    /// <summary>A file of the folder <c>deploy</c>, as it applies on this machine.</summary>
+    public string Localize(string file, int node = 1) => Addresses()
+        .Replace(File.ReadAllText(PathOf(file)), found => AddressOf(found.Groups["pod"].Success ? found.Groups["pod"].Value[0] - '0' : node, int.Parse(found.Groups["port"].Value, provider: null)))
+        .Replace("/tls/", $"{Folder}/tls/", StringComparison.Ordinal);
+
+    public CliProcess StartOnEmptyDisk(int node, params string[] arguments)
+    {
+        string disk = Directory.CreateDirectory($"{Folder}/{Guid.NewGuid():n}").FullName, tool = Path.Combine(AppContext.BaseDirectory, "actorphysics");
+        _nodes.Add(node, CliProcess.StartOther(
+            "env",
+            [
+                .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__ConnectionString={Quoted.DataSource($"{disk}/node.db")}", "Logging__LogLevel__Default=Warning",
+                Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json", "--depsfile", $"{tool}.deps.json",
+                Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,
+            ]));
+        return _nodes[node];
+    }
+
+    public ValueTask KillAsync(int node) => _nodes.Remove(node, out CliProcess? process) ? process.DisposeAsync() : throw new InvalidOperationException($"Node {node} does not run.");
+
+    /// <summary>Runs <c>actorphysics</c> as in a pod.</summary>
+    public Task<CliResult> RunAsync(params string[] command) => Cli.Tests.Cli.RunThroughAsync(["env", .. EnvironmentOf(1)], command);
+
+    /// <summary>Null unless the node answers with success.</summary>
+    public async Task<string?> TryAsync(int node, string path, object? body = null)
+    {
+        try
+        {
+            string url = $"http://{AddressOf(node, WebPort)}{path}";
+            using HttpResponseMessage response = await (body is null ? _http.GetAsync(url) : _http.PostAsJsonAsync(url, body));
+            return response.IsSuccessStatusCode ? await response.Content.ReadAsStringAsync() : null;
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Asks seldom, so that the nodes get the processor.</summary>
+    public async Task UntilAsync(Func<Task<bool>> condition, Func<string>? complaint = null)
+    {
+        using var deadline = new CancellationTokenSource(Cli.Tests.Cli.Patience);
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (!await condition() && await pace.WaitForNextTickAsync(CancellationToken.None))
+        {
+            Assert.False(deadline.IsCancellationRequested, $"{complaint?.Invoke()}\n{Logs}");
+        }
+    }
+
+    public async Task<long> BalanceAsync(int node, string account)
+    {
+        string? state = null;
+        await UntilAsync(async () => (state = await TryAsync(node, $"/accounts/{account}")) is not null);
+        return (long)JsonNode.Parse(state!)!["cents"]!;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_nodes.Values.Select(node => node.DisposeAsync().AsTask()));
+        _http.Dispose();
+        _certificates.Dispose();
+    }
+
+    // Beside the tool, whose libraries it uses.
+    private static string Compile()
+    {
+        string[] implicitUsings = ["AspNetCore.Builder", "AspNetCore.Http", "Extensions.Configuration", "Extensions.DependencyInjection", "Extensions.Hosting", "Extensions.Logging"];
+        Compilation sources = MachineSource.Compile([string.Concat(implicitUsings.Select(name => $"global using Microsoft.{name};")), .. Directory.GetFiles(PathOf(""), "*.cs").Select(File.ReadAllText)]);
+        string path = Path.Combine(AppContext.BaseDirectory, "TemplateService.dll");
+        EmitResult result = sources.WithAssemblyName("TemplateService").WithOptions(sources.Options.WithOutputKind(OutputKind.ConsoleApplication)).Emit(path);
+        Assert.True(result.Success, string.Join<Diagnostic>('\n', result.Diagnostics));
+        return path;
+    }
+
+    private string AddressOf(int node, int podPort) => $"127.0.0.1:{_ports[(Array.IndexOf(PodPorts, podPort) * 3) + node - 1]}";
+
+    private IEnumerable<string> EnvironmentOf(int node) => Variables().Matches(Localize("kubernetes.yaml", node)).Select(found => $"{found.Groups["name"]}={found.Groups["value"]}");
+
+    [GeneratedRegex(@"(bank-(?<pod>\d)\.bank-nodes[^:]*|0\.0\.0\.0):(?<port>\d+)", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 60_000)]
+    private static partial Regex Addresses();
+
+    [GeneratedRegex("""name: (?<name>Physics__\w+), value: "?(?<value>.*?)"? }|(?<name>ACTORPHYSICS_\w+): (?<value>.*)""", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
+    private static partial Regex Variables();
+
+    [GeneratedRegex(@"secretName: bank-(?<name>\w+)-tls[^\[]*\[(?<names>.*)\]", RegexOptions.None, matchTimeoutMilliseconds: 60_000)]
+    private static partial Regex Certificates();
+}

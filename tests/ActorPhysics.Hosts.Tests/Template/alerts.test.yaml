@@ -1,0 +1,107 @@
+# For "promtool test rules", beside the template's alerts.yaml.
+rule_files: [alerts.yaml]
+tests:
+  - name: A restart is silent
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorphysics", instance="1"}', values: 1 0 0 1x9 }
+      - { series: 'actorphysics_health{job="actorphysics", instance="1"}', values: 0 stale _ 2 1 0x7 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+  - name: Nodes are down, unready, stuck and degraded, and recover
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorphysics", instance="1"}', values: 0x14 1 }
+      - { series: 'actorphysics_health{job="actorphysics", instance="1"}', values: _x15 0 }
+      - { series: 'up{job="actorphysics", instance="2"}', values: 1x15 }
+      - { series: 'actorphysics_health{job="actorphysics", instance="2"}', values: 2x14 0 }
+      - { series: 'up{job="actorphysics", instance="3"}', values: 1x15 }
+      - { series: 'actorphysics_health{job="actorphysics", instance="3"}', values: _x15 0 }
+      - { series: 'up{job="actorphysics", instance="4"}', values: 1x15 }
+      - { series: 'actorphysics_health{job="actorphysics", instance="4"}', values: 1x14 0 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsNodeDown"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsNodeNotReady"}', value: 2 }
+          - { labels: '{alertname="ActorPhysicsNodeDegraded"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+  - name: A group has a leader while one replica knows it
+    interval: 1m
+    input_series:
+      - { series: 'actorphysics_leaderless{job="actorphysics", instance="1", group="a"}', values: 1x9 }
+      - { series: 'actorphysics_leaderless{job="actorphysics", instance="2", group="a"}', values: 0x4 1x4 }
+      - { series: 'actorphysics_leaderless{job="actorphysics", instance="2", group="b"}', values: 0x9 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsNoLeader"}', value: 1 }
+  - name: Each figure crosses its threshold
+    interval: 1m
+    input_series:
+      - { series: 'actorphysics_quota_reached{job="actorphysics"}', values: 0x20 1x20 }
+      - { series: 'actorphysics_quota_room_bytes{job="actorphysics", quota="memory"}', values: 21x20 19x20 }
+      - { series: 'actorphysics_quota_limit_bytes{job="actorphysics", quota="memory"}', values: 100x41 }
+      - { series: 'actorphysics_quota_room_bytes{job="actorphysics", quota="disk"}', values: 2000000000x20 1000000000x20 }
+      - { series: 'actorphysics_requests_refused_total{job="actorphysics", reason="Overloaded"}', values: 0+30x20 720+120x20 }
+      - { series: 'actorphysics_requests_refused_total{job="actorphysics", reason="NotLeader"}', values: 0+900x41 }
+      - { series: 'actorphysics_diverged{job="actorphysics"}', values: 0x20 1x20 }
+      - { series: 'actorphysics_outbox_age_seconds{job="actorphysics"}', values: 590x20 610x20 }
+      - { series: 'actorphysics_consumer_lag{job="actorphysics"}', values: 9000x20 11000x20 }
+      - { series: 'actorphysics_certificate_expiry_seconds{job="actorphysics"}', values: 700000x20 600000x20 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsQuotaReached"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsQuotaNear"}', value: 2 }
+          - { labels: '{alertname="ActorPhysicsRequestsRefused"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsStateDiverged"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsEffectsStuck"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsConsumerBehind"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsCertificateExpiring"}', value: 1 }
+  - name: An effect is given up
+    interval: 1m
+    input_series:
+      - { series: 'actorphysics_outbox_dead{job="actorphysics"}', values: 0x9 1x9 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 19m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsEffectsStuck"}', value: 1 }
+  - name: A backup is missing at first, counts after a restart, and grows old
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorphysics"}', values: 1x1700 }
+      - { series: 'actorphysics_health{job="actorphysics"}', values: 0x1700 }
+      - { series: 'actorphysics_backup_timestamp_seconds{job="actorphysics"}', values: _x120 7200x600 stale }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsBackupOld"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 27h
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 28h10m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsBackupOld"}', value: 1 }
