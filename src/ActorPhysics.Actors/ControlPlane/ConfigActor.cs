@@ -68,6 +68,8 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
 
     public bool IsInOffice => _controller.IsInOffice;
 
+    internal IEnumerable<ControlWait> Waits() => IsStopped ? [] : _controller.Waits();
+
     /// <summary>The replica applied something, or its role changed. Called on the loop.</summary>
     public void ReplicaMoved()
     {

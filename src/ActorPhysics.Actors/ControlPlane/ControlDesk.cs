@@ -84,6 +84,8 @@ public sealed class ControlDesk(GroupId configGroup, ConfigPolicy policy, ActorS
         }
     }
 
+    internal IEnumerable<ControlWait> Waits() => _actor?.Waits() ?? [];
+
     private void Begin(ReplicaActor replica)
     {
         _actor?.Stop();

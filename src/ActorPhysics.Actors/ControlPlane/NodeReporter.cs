@@ -109,6 +109,9 @@ public sealed class NodeReporter : ITimerTarget
         }
     }
 
+    /// <summary>Has the next answer list all nodes, even if the list has not changed.</summary>
+    internal void RefreshNodes() => _knownNodes = 0;
+
     private void Wait(TimeSpan time)
     {
         _loop.CancelTimer(_timer);

@@ -167,7 +167,7 @@ internal sealed class ClusterJoiner : UntypedActor, IWithTimers
         if (_hasStarted && _settings.ConfigGroup != default && _rules.Registered.IsDefault && !_isAskingConfigGroup && !_isForming && now.Since(_began) >= ConfigGroupWait)
         {
             _isAskingConfigGroup = true;
-            _ = new ControlClient(_node!.Client).NodesAsync(CancellationToken.None)
+            _ = new ControlClient(_node!.Client).NodesWithRemovedAsync(CancellationToken.None)
                 .PipeTo(Self, success: nodes => new ConfigGroupAnswered(nodes), failure: _ => new ConfigGroupAnswered(default));
         }
 

@@ -32,8 +32,7 @@ internal sealed class JournalRegistry : ReplicaRegistry
                 _ => throw new PhysicsConfigurationException("The list of this node's replicas was written by a later version."),
             };
 
-            // At start, an address in the settings takes precedence over a stored one.
-            Load(items.Where(item => item is not NodeItem stale || options.Cluster.Nodes.All(node => node.Id != stale.Node.Node)));
+            Load(items.Select(item => WithListedAddress(item, options)));
         }
     }
 
@@ -60,6 +59,12 @@ internal sealed class JournalRegistry : ReplicaRegistry
         written.GetAwaiter().GetResult();
         _isUncertain = false;
     }
+
+    /// <summary>At start, an address in the settings takes precedence over a stored one, unless the node was removed.</summary>
+    private static RegistryItem WithListedAddress(RegistryItem item, NodeOptions options) =>
+        item is NodeItem { IsRemoved: false, Node: var stored } && options.Cluster.Nodes.FirstOrDefault(node => node.Id == stored.Node) is { } listed
+            ? new NodeItem(stored with { Name = listed.Name, Address = listed.Address.ToString() })
+            : item;
 
     /// <summary>A page names only the present replica. Every other one that was here is retired.</summary>
     private List<RegistryItem> Migrate(PageWritten written, NodeOptions options)

@@ -247,7 +247,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 (PhysicsSettings settings, ulong former, string system) = (_settings, _registryIncarnation, _roster.SystemName);
                 Context.ActorOf(Props.Create(() => new RegistryActor(settings, former, system)));
                 break;
-            case NodeDiscovered { Node: var node }:
+            case NodeDiscovered { Node: var node } when _core?.Directory.IsRemoved(node.Node) != true:
                 _roster.Learn(node.Node, node.Name, node.Address);
                 _core?.Directory.Learn(node.Node, node.Name, node.Address);
                 break;

@@ -72,6 +72,12 @@ internal sealed class NodeRoster : INodeDirectory
         Nodes = [.. _nodes.Values.Select(listed => listed.Node)];
     }
 
+    public void Forget(NodeId node)
+    {
+        _nodes.Remove(node);
+        Nodes = Nodes.RemoveAll(listed => listed.Node == node);
+    }
+
     /// <summary>The actor of a node; null when nobody has said where it is.</summary>
     public IActorRef? ActorOf(NodeId node) => _nodes.GetValueOrDefault(node)?.Actor;
 

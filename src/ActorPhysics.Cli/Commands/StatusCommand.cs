@@ -51,6 +51,7 @@ internal static class StatusCommand
             ["software"] = report.Status?.Software,
             ["trouble"] = report.Trouble.Length == 0 ? null : report.Trouble,
         }),
+        ["waits"] = JsonText.ArrayOf(reports.SelectMany(report => report.Status?.Waits ?? []), wait => new JsonObject { ["change"] = wait.Change, ["reason"] = wait.Reason }),
         ["causalSpaces"] = JsonText.ArrayOf(causal, CausalStatusText.Shape),
         ["groups"] = JsonText.ArrayOf(Groups(reports), group => new JsonObject
         {
@@ -140,6 +141,11 @@ internal static class StatusCommand
         foreach (NodeReport report in reports.Where(report => report.Status is { } status && status.GroupsStarted < status.GroupsToStart))
         {
             Console.WriteLine($"{report.Status!.Node} is starting: {report.Status.GroupsStarted} of {report.Status.GroupsToStart} groups have started");
+        }
+
+        foreach (Protocol.ControlPlane.ControlWait wait in reports.SelectMany(report => report.Status?.Waits ?? []))
+        {
+            Console.WriteLine(wait);
         }
 
         foreach (NodeReport report in reports.Where(report => report.Status is null))

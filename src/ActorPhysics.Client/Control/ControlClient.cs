@@ -163,7 +163,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
 
             if (group.Move is { } current && (decided is null || current.Id.Value == decided.Change))
             {
-                run.Report($"{current.Id}: {current.Move}");
+                await run.ReportAsync($"{current.Id}: {current.Move}", WaitSubject.Group, move.Group.Value).ConfigureAwait(false);
                 return null;
             }
 
@@ -207,14 +207,25 @@ public sealed class ControlClient(ActorPhysicsClient client)
                 return end ?? new ControlResult(ControlOutcome.Done, $"{node} holds no replica of any space");
             }
 
-            run.Report($"{node}: {Count(drained.Replicas, "replica")} left");
+            await run.ReportAsync($"{node}: {Count(drained.Replicas, "replica")} left", WaitSubject.Node, node.Value).ConfigureAwait(false);
             return null;
         }).ConfigureAwait(false);
     }
 
-    /// <summary>All nodes as the config group knows them.</summary>
+    /// <summary>
+    /// Takes a node out of the cluster: drains it, replaces it in the groups of the settings, waits until it has stopped, and frees its name and address.
+    /// Only the steps that have begun continue after a timeout, so repeat the call. A removed node that starts again rejoins as drained.
+    /// </summary>
+    /// <param name="node">The node.</param>
+    /// <param name="force">Give up what only a dead node may have: writes to causal spaces, and groups of the settings of which no replica answers.</param>
+    /// <inheritdoc cref="CreateSpaceAsync"/>
+    public Task<ControlResult> RemoveNodeAsync(
+        NodeId node, bool force = false, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
+        new NodeRemoval(client, node, force, Run(progress, timeout, cancellation)).RunAsync();
+
+    /// <summary>All nodes as the config group knows them, except the removed ones.</summary>
     public async Task<ImmutableArray<NodeAnswer>> NodesAsync(CancellationToken cancellation = default) =>
-        (await Run(null, null, cancellation).AskAsync<NodesAnswer>(new AskNodes()).ConfigureAwait(false)).Nodes;
+        (await NodesWithRemovedAsync(cancellation).ConfigureAwait(false)).RemoveAll(answer => answer.Node.IsRemoved);
 
     /// <summary>All spaces.</summary>
     public async Task<ImmutableArray<SpaceSummary>> SpacesAsync(CancellationToken cancellation = default) =>
@@ -248,6 +259,12 @@ public sealed class ControlClient(ActorPhysicsClient client)
     public Task<ControlResult> RemoveCausalMemberAsync(
         string space, NodeId node, bool force = false, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
         new CausalControl(client, space, Run(progress, timeout, cancellation)).ChangeAsync(node, force ? CausalMemberChange.Remove : CausalMemberChange.Leave);
+
+    internal async Task<ImmutableArray<NodeAnswer>> NodesWithRemovedAsync(CancellationToken cancellation) =>
+        (await Run(null, null, cancellation).AskAsync<NodesAnswer>(new AskNodes()).ConfigureAwait(false)).Nodes;
+
+    internal Task<RemovalPlan> PlanRemovalAsync(NodeId node, bool force, CancellationToken cancellation) =>
+        new NodeRemoval(client, node, force, Run(null, null, cancellation)).PlanAsync();
 
     private static async Task<GroupRecord?> GroupAsync(GroupId group, ControlRun run)
     {
@@ -293,7 +310,8 @@ public sealed class ControlClient(ActorPhysicsClient client)
             seen = handoff ?? seen;
             if (handoff is { Stage: < HandoffStage.Releasing })
             {
-                run.Report($"{id} {handoff.Stage.ToString().ToLowerInvariant()}: {handoff.Range} from {handoff.Giver} to {handoff.Taker}");
+                string step = $"{id} {handoff.Stage.ToString().ToLowerInvariant()}: {handoff.Range} from {handoff.Giver} to {handoff.Taker}";
+                await run.ReportAsync(step, WaitSubject.Handoff, id.Value).ConfigureAwait(false);
                 return null;
             }
 
@@ -345,7 +363,7 @@ public sealed class ControlClient(ActorPhysicsClient client)
     private ControlRun Run(IProgress<string>? progress, TimeSpan? timeout, CancellationToken cancellation) =>
         new(client, timeout ?? DefaultTimeout, progress, cancellation);
 
-    private static string Count(int number, string what) => $"{number} {what}{(number == 1 ? "" : "s")}";
+    internal static string Count(int number, string what) => $"{number} {what}{(number == 1 ? "" : "s")}";
 }
 
 /// <summary>A space as the config group knows it.</summary>

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
@@ -10,13 +11,18 @@ namespace ActorPhysics.Client.Control;
 internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IProgress<string>? progress, CancellationToken cancellation)
 {
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ExplainEvery = TimeSpan.FromSeconds(1);
 
     private readonly TimeLimit _deadline = new(client.Options.Clock, timeout);
     private string _said = "";
+    private TimeLimit _nextExplanation = new(client.Options.Clock, ExplainEvery);
+    private ControlWait[] _waits = [];
 
     public CancellationToken Cancellation => cancellation;
 
     public bool IsOver => _deadline.IsPast;
+
+    public TimeSpan Remaining => _deadline.Remaining;
 
     public void Report(string text)
     {
@@ -25,6 +31,20 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             _said = text;
             progress?.Report(text);
         }
+    }
+
+    /// <summary>Reports a step together with what the config leader says that it waits for. A change that ends at once never asks.</summary>
+    public async Task ReportAsync(string step, WaitSubject subject, ulong id)
+    {
+        if (_nextExplanation.IsPast)
+        {
+            GroupId config = await ConfigGroupAccess.FindGroupAsync(client.GetCore(), ExplainEvery, cancellation).ConfigureAwait(false);
+            _waits = [.. (await client.SurveyAsync(operation: default, config, ExplainEvery, cancellation).ConfigureAwait(false)).SelectMany(report => report.Status?.Waits ?? [])];
+            _nextExplanation = new TimeLimit(client.Options.Clock, ExplainEvery);
+        }
+
+        string[] reasons = [.. _waits.Where(wait => wait.Subject == subject && wait.Id == id).Select(wait => wait.Reason)];
+        Report(reasons.Length == 0 ? step : $"{step}; waits: {string.Join(". ", reasons)}");
     }
 
     public Task PauseAsync() => Task.Delay(LookAgain, client.Options.Clock, cancellation);
@@ -77,7 +97,7 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
     }
 
     /// <summary>Looks until there is an end, or the time is over. While the config group has no leader nobody answers; the change goes on when it has.</summary>
-    public async Task<ControlResult> UntilAsync(Func<Task<ControlResult?>> look)
+    public async Task<ControlResult> UntilAsync(Func<Task<ControlResult?>> look, string afterTimeout = "the change was accepted and continues")
     {
         string last = "";
         do
@@ -88,15 +108,18 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
                 {
                     return end;
                 }
+
+                last = "";
             }
             catch (RequestException trouble)
             {
                 last = trouble.Message;
+                Report("waits: the config group does not answer");
             }
 
             await PauseAsync().ConfigureAwait(false);
         }
         while (!IsOver);
-        return new ControlResult(ControlOutcome.UnderWay, $"timed out waiting; the change was accepted and continues. {(last.Length > 0 ? last : _said)}".TrimEnd());
+        return new ControlResult(ControlOutcome.UnderWay, $"timed out waiting; {afterTimeout}. {(last.Length > 0 ? last : _said)}".TrimEnd());
     }
 }

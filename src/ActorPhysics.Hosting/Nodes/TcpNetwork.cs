@@ -38,6 +38,8 @@ internal sealed class TcpNetwork(PeerConnections peers) : INodeNetwork, ITranspo
         node.Node,
         HostPort.TryParse(node.Address, out HostPort address) && address.Port != 0 ? TcpEndpoint.EndPointOf(address) : throw new TransportConfigurationException("it is not host:port"));
 
+    public void RemovePeer(NodeId node) => peers.RemovePeer(node);
+
     public SendResult TrySend(NodeId node, in ClientRequest request) => peers.TrySend<ClientRequest>(node, request, this);
 
     public bool TrySend(NodeId node, LineMessage message)

@@ -26,8 +26,8 @@ internal static class NodeRules
         {
             ProblemKind.SilentNode => As("Node down or unreachable", IsLinked(problem.Node, survey)
                 ? "Other nodes still count it as connected. It has just died, hangs, or cannot be reached from here: check its process and its address for clients."
-                : "Start it again, or check its log and network. If it is gone for good, replace it with 'actorphysics members' and 'actorphysics drain'; "
-                    + "in a Byzantine group, with 'actorphysics keys replace'.").AtOnce(),
+                : "Start it again, or check its log and network. If it is gone for good, add a node and run 'actorphysics nodes remove' (without a config group, 'actorphysics members'); "
+                    + "in a Byzantine group, 'actorphysics keys replace'.").AtOnce(),
             ProblemKind.SilentGroup => As("Quorum lost", "Start the group's nodes. If all their data is gone, restore a backup.").IfLasting(),
             ProblemKind.Starting => As("Node starting", "Wait for its recovery. If the count stands still, read its log.").IfLasting(problem.Node),
             ProblemKind.Stopped => As("Replica stopped", "Remove the cause that it names, then restart the node. See docs/operations/halted-replicas.md.").AtOnce(),

@@ -4,13 +4,15 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>
 /// The known nodes: those of the settings, and those that the config group announced, which are stored. Clients are told the announced address. Where the
-/// settings give another, either may be outdated, so the two are dialled in turn until the node answers. Used on the loop.
+/// settings give another, either may be outdated, so the two are dialled in turn until the node answers. A removed node is unknown, even if the settings
+/// list it. Used on the loop.
 /// </summary>
 internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
 {
@@ -20,6 +22,7 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
     private readonly Dictionary<NodeId, string> _configured = [];
     private readonly Dictionary<NodeId, string> _dialled = [];
     private readonly HashSet<NodeId> _announcedInThisRun = [];
+    private readonly SortedSet<NodeId> _removed = [];
     private readonly NodeCore _core;
     private bool _isAlternating;
     private (NodeId Node, string Address) _lastDuplicate;
@@ -35,7 +38,14 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
 
         foreach (ClusterNodeStatus node in core.Registry.Nodes.Values.Where(node => node.Node != core.Id))
         {
-            _nodes[node.Node] = node;
+            if (NodeTombstone.IsAddress(node.Address))
+            {
+                Forget(node.Node);
+            }
+            else
+            {
+                _nodes[node.Node] = node;
+            }
         }
 
         Nodes = [.. _nodes.Values];
@@ -46,6 +56,8 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
     public IEnumerable<NodeId> Others => Nodes.Select(node => node.Node).Where(node => node != _core.Id);
 
     public bool Knows(NodeId node) => _nodes.ContainsKey(node);
+
+    public bool IsRemoved(NodeId node) => _removed.Contains(node);
 
     public string TextOf(NodeId node) => _nodes.TryGetValue(node, out ClusterNodeStatus known) ? known.Address : "";
 
@@ -59,6 +71,11 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
     /// <exception cref="TransportConfigurationException">An address in the settings cannot be used. An announced one is only logged.</exception>
     public void Open()
     {
+        foreach (NodeId node in _removed)
+        {
+            _core.Ports.Network.RemovePeer(node);
+        }
+
         foreach (NodeId node in Others)
         {
             Dial(node, CandidatesOf(node).First());
@@ -71,6 +88,11 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
     {
         var announced = new ClusterNodeStatus(node, name, address);
         bool isFirst = _announcedInThisRun.Add(node);
+        if (NodeTombstone.IsAddress(address) && node != _core.Id && !IsRemoved(node))
+        {
+            Remove(announced);
+            return;
+        }
 
         // Port 0 is the placeholder of a node that is exchanging addresses with another.
         if (node == default || node == _core.Id || address.EndsWith(":0", StringComparison.Ordinal) || _nodes.GetValueOrDefault(node) == announced)
@@ -82,13 +104,11 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
         _nodes[node] = announced;
         Nodes = [.. _nodes.Values];
         NodeLog.NodeLearned(_core.Logger, node.ToString(), name, address);
-        _core.RunBlocking(() => _core.Registry.Write(new NodeItem(announced)), fault =>
+        Store(announced);
+        if (_removed.Remove(node))
         {
-            if (fault is not null)
-            {
-                NodeLog.AddressNotNoted(_core.Logger, node.ToString(), fault.Message);
-            }
-        });
+            ConfirmWithLeader();
+        }
 
         // The first announcement tells what the config group stored earlier, which may be older than the settings.
         if (hasMoved && !(isFirst && _configured.ContainsKey(node)))
@@ -137,6 +157,35 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
         _isAlternating = false;
         AlternateLater();
     }
+
+    private void Remove(ClusterNodeStatus tombstone)
+    {
+        Forget(tombstone.Node);
+        Nodes = [.. _nodes.Values];
+        _core.Ports.Network.RemovePeer(tombstone.Node);
+        NodeLog.NodeRemoved(_core.Logger, tombstone.Node.ToString());
+        Store(tombstone);
+        ConfirmWithLeader();
+    }
+
+    private void Forget(NodeId node)
+    {
+        _removed.Add(node);
+        _nodes.Remove(node);
+        _configured.Remove(node);
+        _dialled.Remove(node);
+    }
+
+    /// <summary>A removal or a return may be old news, from a config replica that is catching up.</summary>
+    private void ConfirmWithLeader() => _core.Reporter?.RefreshNodes();
+
+    private void Store(ClusterNodeStatus node) => _core.RunBlocking(() => _core.Registry.Write(new NodeItem(node)), fault =>
+    {
+        if (fault is not null)
+        {
+            NodeLog.AddressNotNoted(_core.Logger, node.Node.ToString(), fault.Message);
+        }
+    });
 
     private IEnumerable<string> CandidatesOf(NodeId node) => new[] { _configured.GetValueOrDefault(node, ""), TextOf(node) }.Except([""]);
 

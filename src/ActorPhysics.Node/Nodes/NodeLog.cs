@@ -89,6 +89,9 @@ internal static partial class NodeLog
     [LoggerMessage(1012, LogLevel.Information, "The cluster has node {Node} ({Name}) at {Address}")]
     public static partial void NodeLearned(ILogger logger, string node, string name, string address);
 
+    [LoggerMessage(1091, LogLevel.Information, "Node {Node} was removed from the cluster")]
+    public static partial void NodeRemoved(ILogger logger, string node);
+
     [LoggerMessage(1013, LogLevel.Warning, "Node {Node} cannot be reached at '{Address}': {Reason}")]
     public static partial void AddressUnusable(ILogger logger, string node, string address, string reason);
 

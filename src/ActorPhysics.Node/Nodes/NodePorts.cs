@@ -101,6 +101,11 @@ internal interface INodeNetwork
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
     void AddPeer(ClusterNodeStatus node);
 
+    /// <summary>Stops dialling a peer, and frees its address. A network without addresses has nothing to do.</summary>
+    void RemovePeer(NodeId node)
+    {
+    }
+
     /// <summary>Whether a node may be looked for at an address that is perhaps another's. That is harmless if the handshake checks who answers.</summary>
     bool MayTry(string address) => true;
 

@@ -41,7 +41,10 @@ internal sealed record GroupEnd(GroupId Group, GroupIncarnation Incarnation, str
 internal sealed record RecoveryItem(GroupRecovery Recovery) : RegistryItem(Recovery.Group);
 
 /// <summary>A node of the cluster, as the config group last said.</summary>
-internal sealed record NodeItem(ClusterNodeStatus Node) : RegistryItem(default(GroupId));
+internal sealed record NodeItem(ClusterNodeStatus Node) : RegistryItem(default(GroupId))
+{
+    public bool IsRemoved => NodeTombstone.IsAddress(Node.Address);
+}
 
 /// <summary>A causal space, as the config group last described it.</summary>
 /// <param name="Copy">This node's copy of the data; <c>default</c> if it has none.</param>

@@ -43,6 +43,8 @@ internal sealed class StatusReporter(NodeCore node)
             SupportsAssignedAuthority = true,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
+            Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
+            ConfiguredGroups = only == default ? [.. node.Options.Groups.Select(group => group.Id)] : [],
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,

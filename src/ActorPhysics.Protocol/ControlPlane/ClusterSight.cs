@@ -9,6 +9,9 @@ internal sealed class NodeSight
 {
     public MonotonicTime LastHeard { get; set; }
 
+    /// <summary>The name and address in its last report.</summary>
+    public (string Name, string Address) Claim { get; set; }
+
     /// <summary>Whether the host has taken it for gone since it was heard last.</summary>
     public bool IsDoubted { get; set; }
 
@@ -79,6 +82,7 @@ internal sealed class ClusterSight
         }
 
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
+        sight.Claim = (report.Name, report.Address);
         sight.IsWhole |= report.IsWhole;
         if (report.IsWhole)
         {

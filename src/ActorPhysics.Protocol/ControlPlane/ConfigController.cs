@@ -72,6 +72,9 @@ public sealed class ConfigController
         }
     }
 
+    /// <summary>What each unfinished change waits for; empty out of office.</summary>
+    internal IEnumerable<ControlWait> Waits() => _inOffice ? new WaitExplainer(_desk, _placement, _moves, _handoffs).All() : [];
+
     private void TakeOffice(ConfigState state)
     {
         _inOffice = true;

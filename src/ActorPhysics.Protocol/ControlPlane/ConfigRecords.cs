@@ -20,6 +20,8 @@ public sealed record NodeRecord(NodeId Node, string Name, string Address, ZoneNa
 {
     /// <summary>Whether it may be given replicas.</summary>
     public bool TakesReplicas => !Draining && AbsentSince is null;
+
+    internal bool IsRemoved => NodeTombstone.IsAddress(Address);
 }
 
 public enum SpaceStage

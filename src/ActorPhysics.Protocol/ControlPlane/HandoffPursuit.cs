@@ -50,6 +50,10 @@ internal sealed class HandoffPursuit(ControlDesk desk)
         }
     }
 
+    /// <summary>Whether the handoff stands still because the taker could lose the keys.</summary>
+    public bool AwaitsCopies(Handoff handoff) => handoff.Stage is HandoffStage.Freezing or HandoffStage.Releasing
+        && (!IsTakerDurable(handoff) || AwaitsFirstCommit(desk.State.Groups[handoff.Taker]));
+
     public void Forget(HandoffId handoff) => _since.Remove(handoff);
 
     public void Clear() => _since.Clear();

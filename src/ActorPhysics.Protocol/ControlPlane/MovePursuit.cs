@@ -129,7 +129,7 @@ internal sealed class MovePursuit(ControlDesk desk)
     }
 
     /// <summary>Names a broken link that would stop the group after the move, since its writes would need every voter; null if there is none.</summary>
-    private string? BrokenLinkAfter(PlacementMove move, GroupConfiguration now)
+    public string? BrokenLinkAfter(PlacementMove move, GroupConfiguration now)
     {
         NodeId[] staying = [.. now.Members.Where(member => member.Votes && member.Node != (move as ReplaceReplica)?.From).Select(member => member.Node)];
         int needed = now.Quorums.IsAssigned ? now.Quorums.MinInSync : CountCriterion.MajorityOf(staying.Length + 1);

@@ -59,6 +59,11 @@ internal sealed class OrderBook(ConfigPolicy policy)
     public (int Tries, OrderOutcome? Last) Look(NodeId node, NodeOrder order) =>
         Find(node, order) is { } entry && entry.Order == order ? (entry.Tries, entry.Last) : default;
 
+    /// <summary>The last answer to an order of this kind that is not done; null if there is none.</summary>
+    public string? FailureOf<TOrder>(GroupId group)
+        where TOrder : NodeOrder =>
+        _entries.GetValueOrDefault(group)?.FindLast(entry => entry is { IsDone: false, Order: TOrder, Last.Detail.Length: > 0 }) is { } failed ? $"{failed.Node}: {failed.Last!.Detail}" : null;
+
     /// <summary>Notes an answer; null when nobody waits for it any more.</summary>
     public (NodeId Node, NodeOrder Order)? End(MonotonicTime now, OrderNumber number, OrderOutcome outcome)
     {

@@ -19,6 +19,10 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     // Who is there has reported by then.
     private TimeSpan DoubtedPatience => 2 * desk.Policy.PlanEvery;
 
+    /// <summary>The present nodes that have sent this leader no whole report yet.</summary>
+    public IEnumerable<NodeId> Unheard =>
+        desk.State.Nodes.Values.Where(node => node.AbsentSince is null && desk.Sight.Nodes.GetValueOrDefault(node.Node) is not { IsWhole: true }).Select(node => node.Node);
+
     public void TakeOffice()
     {
         _inOfficeSince = desk.Now;
@@ -81,38 +85,31 @@ internal sealed class PlacementPursuit(ControlDesk desk)
     /// <summary>Has the next moves begun. Before every present node has told everything, sizes and leaders would be guesses.</summary>
     public void Plan()
     {
-        if (!desk.Policy.Plans || desk.State.Groups.IsEmpty || !EverybodyWasHeard() || View() is not { } view)
+        if (!desk.Policy.Plans || desk.State.Groups.IsEmpty || Unheard.Any() || View() is not { } view)
         {
             return;
         }
 
         foreach (PlacementMove move in PlacementPlanner.Plan(view, desk.Policy.Placement, desk.WallTime).Moves)
         {
-            bool rests = _resting.TryGetValue(move.Group, out MonotonicTime until) && desk.Now < until;
             bool isInHandoff = desk.State.HandoffOf(move.Group) is not null;
             GroupRecord group = desk.State.Groups[move.Group];
 
             // The handoff itself may be waiting for the lost member to report its version.
             bool isNeededNow = move.Reason is PlacementReason.LostReplica || (move.Reason is PlacementReason.MissingReplica or PlacementReason.Drain && !desk.State.HasPromisedCopies(group));
-            if (!rests && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving)
+            if (!IsResting(move.Group) && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving)
             {
                 desk.Propose(new BeginMove(move, ByOperator: false) { DuringHandoff = isInHandoff }, move.Group.Value);
             }
         }
     }
 
-    private bool EverybodyWasHeard()
-    {
-        foreach (NodeRecord node in desk.State.Nodes.Values)
-        {
-            if (node.AbsentSince is null && (!desk.Sight.Nodes.TryGetValue(node.Node, out NodeSight? sight) || !sight.IsWhole))
-            {
-                return false;
-            }
-        }
+    public bool IsResting(GroupId group) => _resting.TryGetValue(group, out MonotonicTime until) && desk.Now < until;
 
-        return true;
-    }
+    /// <summary>How long the planner still waits for an absent node; not positive once it is given up.</summary>
+    public TimeSpan TimeUntilRepair(NodeRecord node) => ConditionOf(node) is NodeAbsent { IsDraining: false } absent
+        ? desk.Policy.Placement.RepairAfter - TimeSpan.FromMilliseconds((double)desk.WallTime.MillisecondsSince(absent.Since))
+        : TimeSpan.Zero;
 
     private ClusterView? View()
     {
@@ -161,7 +158,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         move is TransferLeader || !MoveTarget.IsReached(move, configuration.Members);
 
     private NodeCondition ConditionOf(NodeRecord node) =>
-        node.AbsentSince is { } logged ? new NodeAbsent(AbsentSince(node.Node, logged)) : node.Draining ? NodeDraining.Instance : NodeAlive.Instance;
+        node.AbsentSince is { } logged ? new NodeAbsent(AbsentSince(node.Node, logged)) { IsDraining = node.Draining } : node.Draining ? NodeDraining.Instance : NodeAlive.Instance;
 
     /// <summary>Wall clocks jump and differ, so the logged time counts only for the part of an absence that this leader has not measured itself.</summary>
     private LogTime AbsentSince(NodeId node, LogTime logged)

@@ -23,7 +23,11 @@ public sealed record NodeAlive : NodeCondition
 
 /// <summary>Nobody has heard of it since; whether it comes back is not known.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeAbsent(LogTime Since) : NodeCondition;
+public sealed record NodeAbsent(LogTime Since) : NodeCondition
+{
+    /// <summary>An operator wants it empty, so nobody waits for its return.</summary>
+    internal bool IsDraining { get; init; }
+}
 
 /// <summary>It serves, and an operator wants it empty.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

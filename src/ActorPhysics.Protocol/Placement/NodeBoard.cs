@@ -98,7 +98,7 @@ internal sealed class NodeBoard
     {
         NodeAlive => NodeStanding.Usable,
         NodeDraining => NodeStanding.Draining,
-        NodeAbsent absent when now.MillisecondsSince(absent.Since) < policy.RepairAfter.TotalMilliseconds => NodeStanding.Away,
+        NodeAbsent { IsDraining: false } absent when now.MillisecondsSince(absent.Since) < policy.RepairAfter.TotalMilliseconds => NodeStanding.Away,
         _ => NodeStanding.Lost,
     };
 

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Certificates;
@@ -38,6 +39,12 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
 
     /// <summary>False from a release without primary-backup groups.</summary>
     internal bool SupportsAssignedAuthority { get; init; }
+
+    /// <summary>Empty unless the node leads the config group.</summary>
+    internal ImmutableArray<ControlWait> Waits { get; init; } = [];
+
+    /// <summary>The groups in the node's settings, also those without a replica here.</summary>
+    internal ImmutableArray<GroupId> ConfiguredGroups { get; init; } = [];
 
     /// <summary>Null unless it was asked for, and from an older node.</summary>
     internal NodeEvidence? Evidence { get; init; }
@@ -211,6 +218,8 @@ internal static class StatusMapping
             Leaderless = { status.Leaderless.Select(ToMessage) },
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
+            Waits = { status.Waits.Select(wait => new Protos.ControlWait { Subject = (uint)wait.Subject, Id = wait.Id, Change = wait.Change, Reason = wait.Reason }) },
+            ConfiguredGroups = { status.ConfiguredGroups.Select(group => group.Value) },
             GroupsStarted = (uint)status.GroupsStarted,
             GroupsToStart = (uint)status.GroupsToStart,
             GroupsSilent = (uint)status.GroupsSilent,
@@ -234,6 +243,8 @@ internal static class StatusMapping
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
+        Waits = message.Waits.Select(wait => new ControlWait((WaitSubject)wait.Subject, wait.Id, wait.Change, wait.Reason)).ToImmutableArray(),
+        ConfiguredGroups = message.ConfiguredGroups.Select(group => new GroupId(group)).ToImmutableArray(),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
         GroupsToStart = (int)Math.Min(message.GroupsToStart, int.MaxValue),
         GroupsSilent = (int)Math.Min(message.GroupsSilent, int.MaxValue),

@@ -71,6 +71,8 @@ internal sealed class AbstractCluster
 
     public List<PlacementMove> Begun { get; } = [];
 
+    public string[] Waits => [.. _controller.Waits().Select(wait => wait.ToString())];
+
     public TestRandom Random => _random;
 
     /// <summary>Transactions begin in the group that are never over, or are over at last.</summary>
