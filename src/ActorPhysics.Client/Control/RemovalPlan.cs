@@ -28,7 +28,7 @@ internal sealed class RemovalPlan
         ILookup<GroupId, string> hosted = answers.SelectMany(status => status.Groups).ToLookup(group => group.Group, group => group.Name);
         foreach (GroupId group in answers.SelectMany(status => status.ConfiguredGroups).Union(hosted.Select(each => each.Key).Where(id => id.CompareTo(GroupCharter.FirstMadeGroup) < 0)).Order())
         {
-            if (MembershipView.Of(group, reports) is { } view)
+            if (MembershipView.Of(group, reports) is { } view && view.Members.Any(member => member.Role is not (ReplicaRole.Unknown or ReplicaRole.Retired)))
             {
                 Consider(view, hosted[group].First(), answers);
             }
