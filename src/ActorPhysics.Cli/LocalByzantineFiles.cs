@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration.Hocon;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Cli;
@@ -29,10 +30,21 @@ internal static class LocalByzantineFiles
             throw new ArgumentException($"{folder} holds a Byzantine cluster of {members} members; pass --nodes {members}");
         }
 
-        if (keys is null && asked == Model)
+        if (keys is not null || LocalClusterFiles.Exist(folder))
         {
-            string cluster = Directory.Exists(folder) && BackupFile.SettingsIn(folder) is not null ? throw new ArgumentException(BftRefusals.Backup) : LocalClusterFiles.NewClusterId();
-            FolderIn(folder).Create(cluster, group: 1, [.. Enumerable.Range(1, nodes).Select(node => (ulong)node)]);
+            return;
+        }
+
+        BackupManifest? backup = Directory.Exists(folder) && BackupFile.SettingsIn(folder) is not null ? RestoreFolder.In(folder).ReadManifest() : null;
+        ulong[] groups = backup is null ? asked == Model ? [1] : [] : [.. backup.Groups.Where(group => group.IsByzantine).Select(group => group.Id.Value)];
+        if (groups.Length > 1 || asked == (groups is [] ? Model : DefaultModel))
+        {
+            throw new ArgumentException($"the backup has {groups.Length} Byzantine group(s): a restore keeps each group's failure model, and a local cluster has keys for one");
+        }
+
+        if (groups is [var only])
+        {
+            FolderIn(folder).Create(backup?.Cluster ?? LocalClusterFiles.NewClusterId(), only, [.. Enumerable.Range(1, nodes).Select(node => (ulong)node)]);
         }
     }
 

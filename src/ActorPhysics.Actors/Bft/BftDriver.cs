@@ -31,6 +31,9 @@ internal sealed record BftPorts(IEventLoop Loop, IBackgroundWorker Worker, IJour
 {
     /// <summary>Null: the member keeps no digests of its results.</summary>
     public Replicas.Results.ResultCheckSettings? ResultCheck { get; init; }
+
+    /// <summary>Opens the state that the group is restored from, if there is one. Blocks.</summary>
+    public Func<Stream?>? OpenBackup { get; init; }
 }
 
 /// <summary>Runs a <see cref="BftReplica"/>: its timer, writes, messages and state machine. It touches the journal only in turns of its own loop.</summary>
@@ -57,6 +60,7 @@ internal sealed class BftDriver : StepperDriver
     private bool _isStopping;
     private bool _hasBegun;
     private bool _hasTicked;
+    private bool _hasImported;
 
     /// <summary>Recovers the member into an empty <paramref name="state"/>. Blocks.</summary>
     /// <exception cref="InvalidDataException">The stored data does not fit the settings.</exception>
@@ -69,7 +73,7 @@ internal sealed class BftDriver : StepperDriver
         _final = new BftFinalSnapshot(stream, ports.Snapshots, state.Group, machine);
         _digests = ports.ResultCheck is { } check ? new BlockDigests(check, _journal, ports.Host) : null;
         _transfer = new StateTransfer(this, state, _snapshots);
-        Executor = Recover() ?? BlockExecutor.Empty(state.Group, machine);
+        Executor = Recover() ?? Import(machine) ?? BlockExecutor.Empty(state.Group, machine);
         Executor = RestoreFinal() ?? Executor;
         Replica = new BftReplica(state);
     }
@@ -88,6 +92,9 @@ internal sealed class BftDriver : StepperDriver
 
     /// <summary>Whether the member has, at some time in this run, applied all that its group had committed.</summary>
     public bool HasCaughtUp { get; private set; }
+
+    /// <summary>The state is from a backup, and no quorum has signed it as the first checkpoint yet. Until then the member takes no request and no block.</summary>
+    public bool IsImporting => _hasImported && _state.Stable is null;
 
     /// <summary>The stable snapshot and the blocks after it.</summary>
     public long SizeBytes => (_state.Stable?.State.LengthBytes ?? 0) + _state.After(_state.StableIndex).Sum(entry => entry.Block.SizeBytes);
@@ -118,7 +125,7 @@ internal sealed class BftDriver : StepperDriver
     {
         (_isStopping, _lastUrgent) = (true, _journal.Last);
         string? obstacle = Replica.Checkpoints.DivergedAt > 0 ? "its state is not the one that a quorum signed" : Executor.State.ReasonToReplay();
-        if (obstacle is not null || Executor.State.Applied.Index.Value <= Math.Max(_state.StableIndex, _final.RestoredThrough))
+        if (obstacle is not null || IsImporting || Executor.State.Applied.Index.Value <= Math.Max(_state.StableIndex, _final.RestoredThrough))
         {
             order.Outcome.SetResult(obstacle);
             return;
@@ -153,7 +160,7 @@ internal sealed class BftDriver : StepperDriver
     /// <param name="answer">Called once if the request is accepted: with the signed reply, or with null if there will be none.</param>
     public RequestAdmission Submit(SignedRequest request, Action<byte[]?> answer)
     {
-        RequestAdmission admission = IsBusy || IsStopped ? RequestAdmission.Full : Replica.Submit(request, _ports.Host.WallTime);
+        RequestAdmission admission = IsBusy || IsStopped || IsImporting ? RequestAdmission.Full : Replica.Submit(request, _ports.Host.WallTime);
         if (admission == RequestAdmission.Accepted)
         {
             Step(() => _replies.Await(request.Digest, answer));
@@ -165,7 +172,8 @@ internal sealed class BftDriver : StepperDriver
     /// <returns>False if the message was dropped unread or is malformed.</returns>
     public bool Receive(NodeId from, ReadOnlySpan<byte> encoded)
     {
-        if (IsBusy || encoded.Length > _state.Options.MaxMessageBytes || from == _state.Self || !_state.Group.Members.Contains(from) || BftCodec.DecodeMessage(encoded) is not { } message)
+        if (IsBusy || encoded.Length > _state.Options.MaxMessageBytes || from == _state.Self || !_state.Group.Members.Contains(from) || BftCodec.DecodeMessage(encoded) is not { } message
+            || (IsImporting && message is BftMessage.Request or BftMessage.Proposal or BftMessage.Blocks))
         {
             return false;
         }
@@ -186,6 +194,12 @@ internal sealed class BftDriver : StepperDriver
         if (Bar != _reportedBar && (_reportedBar = Bar) is { } bar)
         {
             _ports.Host.Warn($"{_state.Self} {bar}");
+        }
+
+        // A snapshot without the journal's first records would look like lost storage after a crash.
+        if (IsImporting && _journal.Durable.Value > 0 && _journal.Durable == _journal.Last && _snapshotsInProgress + Replica.Checkpoints.Pending.Count == 0)
+        {
+            TakeSnapshot();
         }
 
         _replies.Tick();
@@ -278,7 +292,7 @@ internal sealed class BftDriver : StepperDriver
             }
         }
 
-        HasCaughtUp |= Replica.CatchUp is { HasHeardQuorum: true, IsBehind: false } && Executor.State.Applied.Index.Value >= _state.Committed;
+        HasCaughtUp |= !IsImporting && Replica.CatchUp is { HasHeardQuorum: true, IsBehind: false } && Executor.State.Applied.Index.Value >= _state.Committed;
     }
 
     private BlockExecutor? Recover()
@@ -324,6 +338,13 @@ internal sealed class BftDriver : StepperDriver
         }
 
         return restored;
+    }
+
+    private BlockExecutor? Import(StateMachineDefinition machine)
+    {
+        using Stream? backup = _journal.AppendedIndex == 0 ? _ports.OpenBackup?.Invoke() : null;
+        _hasImported = backup is not null;
+        return backup is null ? null : BlockExecutor.Import(_state.Group, machine, backup);
     }
 
     private BlockExecutor? RestoreFinal()

@@ -39,6 +39,14 @@ internal sealed class BlockExecutor(BftGroup group, ReplicatedState state, long 
     public static BlockExecutor Restore(BftGroup group, StateMachineDefinition machine, Stream snapshot, StrictMark? mark = null) =>
         new(group, ReplicatedStateFormat.Read(machine, snapshot, out ReadOnlyMemory<byte> trailer, mark: mark), BinaryPrimitives.ReadInt64LittleEndian(trailer.Span));
 
+    /// <exception cref="InvalidDataException">The state is damaged, or the machine cannot read it.</exception>
+    public static BlockExecutor Import(BftGroup group, StateMachineDefinition machine, Stream backup)
+    {
+        ReplicatedState state = ReplicatedState.Restore(machine, backup, out _);
+        state.BeginRestored(new LeaderEpoch(BftGroup.FirstView));
+        return state.Applied.Group == group.Id ? new(group, state, logBytes: 0) : throw new InvalidDataException($"The state in the backup is that of {state.Applied.Group}.");
+    }
+
     public ReplicatedStateCapture Capture()
     {
         byte[] trailer = new byte[sizeof(long)];

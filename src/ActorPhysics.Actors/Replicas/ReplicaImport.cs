@@ -16,6 +16,11 @@ namespace ActorPhysics.Actors.Replicas;
 /// <param name="nodes">The nodes of the restored cluster, in ascending order.</param>
 internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration founding, ConfigEpoch generation, ImmutableArray<NodeId> nodes)
 {
+    /// <summary>The spaces that the backup lacks.</summary>
+    public ImmutableArray<string> SkippedSpaces { get; init; } = [];
+
+    public ImmutableArray<string> MajoritySpaces { get; init; } = [];
+
     /// <summary>Whether the journal is empty, or holds only the start of an import that a crash interrupted.</summary>
     public static bool IsDue(IJournal journal, JournalStreamId stream, out JournalEnd replay)
     {
@@ -57,7 +62,8 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
         string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
         if (state.Machine is ConfigMachine config)
         {
-            config.State = RestoredConfig.TryPlace(config.State, nodes, generation, out string? refusal) ?? throw new InvalidDataException(refusal);
+            ConfigState kept = RestoredConfig.WithMajorities(RestoredConfig.Without(config.State, SkippedSpaces), MajoritySpaces);
+            config.State = RestoredConfig.TryPlace(kept, nodes, generation, out string? refusal) ?? throw new InvalidDataException(refusal);
             inputs += $" on {string.Join(' ', nodes)}";
         }
 

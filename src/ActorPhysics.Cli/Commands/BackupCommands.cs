@@ -18,11 +18,13 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("file") { Description = "Where to write. An earlier backup of that name is replaced when the new one is complete." };
         var complete = new Option<bool>("--require-complete") { Description = "Wait for missing members of causal spaces, and then fail. By default they are left out and named." };
+        var only = new Option<string[]>("--space") { Description = "Take only this space, and the groups of the settings. Can be repeated." };
+        var skipped = new Option<string[]>("--skip-space") { Description = "Leave this space out. Can be repeated." };
         var access = new ClusterAccess();
         Option<bool> json = JsonText.Option();
         var command = new Command("backup", "Save all groups of a running cluster as they are at one instant. Example: actorphysics backup monday.backup")
         {
-            file, complete, json,
+            file, only, skipped, complete, json,
         };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
@@ -31,7 +33,7 @@ internal static class BackupCommands
             BackupSummary summary = await BackupFile.SaveAsync(path, async output =>
             {
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-                var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete) };
+                var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete), Spaces = parsed.GetValue(only) ?? [], SkippedSpaces = parsed.GetValue(skipped) ?? [] };
                 return await backup.WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
             return Report("saved", path, summary, folder: null, parsed.GetValue(json));
@@ -43,11 +45,12 @@ internal static class BackupCommands
     {
         var file = new Argument<string>("file") { Description = "A file that 'backup' wrote." };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
+        var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
         var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
         {
-            file, data, verify, json,
+            file, data, majority, verify, json,
         };
         command.SetAction(parsed =>
         {
@@ -55,7 +58,7 @@ internal static class BackupCommands
             return (parsed.GetValue(data), parsed.GetValue(verify)) switch
             {
                 (null, true) => Verify(path, parsed.GetValue(json)),
-                ({ Length: > 0 } folder, false) => Report("restored", path, BackupFile.Restore(path, folder), folder, parsed.GetValue(json)),
+                ({ Length: > 0 } folder, false) => Report("restored", path, BackupFile.Restore(path, folder, parsed.GetValue(majority) ?? []), folder, parsed.GetValue(json)),
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
         });
@@ -84,12 +87,18 @@ internal static class BackupCommands
                 ["settings"] = settings,
                 ["incomplete"] = !summary.Gaps.IsEmpty,
                 ["gaps"] = JsonText.ArrayOf(summary.Gaps, gap => new JsonObject { ["space"] = gap.Space, ["node"] = gap.Node == default ? null : gap.Node.Value, ["reason"] = gap.Reason }),
+                ["skippedSpaces"] = JsonText.ArrayOf(summary.SkippedSpaces, space => space),
                 ["contents"] = contents is null ? null : JsonText.ArrayOf(contents.Items, JsonOf),
             });
             return ExitCodes.Done;
         }
 
         Console.WriteLine($"{verb}: {summary.Groups} groups of cluster {summary.Cluster} as of {takenAt}, {bytes:N0} bytes");
+        if (!summary.SkippedSpaces.IsEmpty)
+        {
+            Console.WriteLine($"skipped: {string.Join(", ", summary.SkippedSpaces)}");
+        }
+
         foreach (BackupGap gap in summary.Gaps)
         {
             Console.WriteLine($"incomplete: {gap}");

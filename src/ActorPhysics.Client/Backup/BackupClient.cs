@@ -10,19 +10,28 @@ public readonly record struct BackupProgress(int GroupsDone, int Groups, long Wr
 public sealed class BackupClient(ActorPhysicsClient client)
 {
     private const int Attempts = 3;
+
+    // Resharding ends many groups, and each may break the copying off.
+    private const int MaxCopies = 10;
     private const uint FirstPauseMs = 1000;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Whether to wait for missing members of causal spaces, and then fail. By default they are left out, and named in <see cref="BackupSummary.Gaps"/>.</summary>
     public bool RequiresComplete { get; init; }
 
+    /// <summary>The spaces to take; empty for all. Each must exist. The groups of the settings are always taken.</summary>
+    public IReadOnlyCollection<string> Spaces { get; init; } = [];
+
+    /// <summary>The spaces to leave out. They need no leaders, and need not exist.</summary>
+    public IReadOnlyCollection<string> SkippedSpaces { get; init; } = [];
+
     /// <summary>Writes a backup. It looks for a cut for <see cref="ClientOptions.RequestTimeout"/>; the copying has no time limit.</summary>
-    /// <param name="output">If it can seek, the backup starts again when a node is lost half way.</param>
+    /// <param name="output">If it can seek, the backup starts again when a node is lost or a shard moves half way.</param>
     /// <param name="progress">Told after each chunk.</param>
     /// <exception cref="RequestTimedOutException">
     /// Some group had no leader, a causal space had too few members, or a node was lost. What was written does not restore.
     /// </exception>
-    /// <exception cref="RequestRefusedException">This client may not take backups, or a state cannot be serialized.</exception>
+    /// <exception cref="RequestRefusedException">This client may not take backups, it lacks the credentials of a Byzantine group, or a state cannot be serialized.</exception>
     public async Task<BackupSummary> WriteAsync(Stream output, IProgress<BackupProgress>? progress = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(output);
@@ -32,7 +41,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
         uint pauseMs = FirstPauseMs;
         for (int attempt = 1, copies = 0; ; attempt++)
         {
-            var cut = new ClusterCut(client, cancellation);
+            var cut = new ClusterCut(client, cancellation) { Spaces = new SpaceSelection([.. Spaces], [.. SkippedSpaces]) };
             try
             {
                 if (await cut.TakeAsync(pauseMs, allowsGaps: !RequiresComplete).ConfigureAwait(false) is { } manifest)
@@ -41,7 +50,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
                     return manifest.Summary;
                 }
             }
-            catch (RequestTimedOutException) when (output.CanSeek && ++copies < Attempts)
+            catch (RequestTimedOutException) when (output.CanSeek && ++copies < MaxCopies)
             {
                 output.SetLength(start);
                 since = clock.GetTimestamp();

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Backup;
@@ -13,6 +14,7 @@ namespace ActorPhysics.Client.Backup;
 internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken cancellation)
 {
     private const int MaxNamedGroups = 5;
+    private const int ChunkBytes = 64 * 1024;
     private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(1);
@@ -21,11 +23,14 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     private readonly SortedDictionary<GroupId, (NodeAddress Node, BackupGroup Group)> _sources = [];
     private readonly ConcurrentQueue<string> _troubles = new();
     private readonly CausalExport _causal = new(client, cancellation);
+    private readonly Dictionary<GroupId, ReadOnlyMemory<byte>> _byzantine = [];
     private NodeAddress[] _nodes = [];
     private BackupManifest[] _answers = [];
 
     /// <summary>Why the attempt failed.</summary>
     public string Trouble => string.Join(' ', _troubles.Reverse());
+
+    public SpaceSelection Spaces { get; init; } = SpaceSelection.All;
 
     public bool HasPaused { get; private set; }
 
@@ -41,7 +46,10 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         await using ConfiguredAsyncDisposable keepAlive = KeepAlive().ConfigureAwait(false);
         await _causal.FindMembersAsync([.. Required().Where(CausalSpaceRecord.IsCausal)], _nodes).ConfigureAwait(false);
         manifest = manifest with { Gaps = [.. manifest.Gaps, .. _causal.Gaps] };
-        if ((_causal.Obstacle ?? (allowsGaps || manifest.Gaps.IsEmpty ? null : $"it would be incomplete: {string.Join("; ", manifest.Gaps)}")) is not { } trouble)
+        string? trouble = _causal.Obstacle
+            ?? (allowsGaps || manifest.Gaps.IsEmpty ? null : $"it would be incomplete: {string.Join("; ", manifest.Gaps)}")
+            ?? await FetchByzantineAsync(manifest).ConfigureAwait(false);
+        if (trouble is null)
         {
             return manifest;
         }
@@ -68,10 +76,13 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
             return null;
         }
 
-        return new BackupManifest(_answers[0].Cluster, _answers.Max(answer => answer.ConfigGroup), [.. Required().Select(group => _sources[group].Group)])
+        // The client's own keys say which groups are Byzantine, since a node could lie about it.
+        GroupId config = _answers.Max(answer => answer.ConfigGroup);
+        return new BackupManifest(_answers[0].Cluster, config, [.. Required().Select(group => _sources[group].Group with { IsByzantine = KeysOf(group) is not null })])
         {
             TakenAt = now,
             Gaps = [.. _answers.SelectMany(answer => answer.Gaps).Distinct()],
+            SkippedSpaces = _answers[Math.Max(0, Array.IndexOf(_nodes, _sources.GetValueOrDefault(config).Node))].SkippedSpaces,
         };
     }
 
@@ -82,6 +93,11 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         if (CausalSpaceRecord.IsCausal(group))
         {
             return await _causal.ReadAsync(group, (int)offsetBytes).ConfigureAwait(false);
+        }
+
+        if (_byzantine.TryGetValue(group, out ReadOnlyMemory<byte> state))
+        {
+            return state.Slice((int)offsetBytes, Math.Min(ChunkBytes, state.Length - (int)offsetBytes));
         }
 
         byte[] request = new BackupRequest(BackupStep.Read, _id, OffsetBytes: offsetBytes).Encode();
@@ -113,9 +129,39 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
 
     private IEnumerable<GroupId> Required() => _answers.SelectMany(answer => answer.Required).Distinct().Order();
 
+    private GroupKeys? KeysOf(GroupId group) => client.Options.Credentials.FirstOrDefault(each => each.PublicKeys.Group == group)?.PublicKeys;
+
+    /// <returns>Why a state could not be had, or null.</returns>
+    private async Task<string?> FetchByzantineAsync(BackupManifest manifest)
+    {
+        foreach (BackupGroup group in manifest.Groups.Where(group => group.IsByzantine))
+        {
+            try
+            {
+                _byzantine[group.Id] = await new ByzantineExport(client, KeysOf(group.Id)!, _nodes, cancellation).FetchAsync().ConfigureAwait(false);
+            }
+            catch (RequestException fault) when (IsTransient(fault))
+            {
+                return $"in the Byzantine group '{group.Name}', {fault.Message.TrimEnd('.')}";
+            }
+        }
+
+        return null;
+    }
+
+    /// <exception cref="RequestRefusedException">No retry would help.</exception>
+    private BackupManifest Checked(BackupManifest answer, NodeAddress node)
+    {
+        string? refusal = !Spaces.IsAll && !answer.SelectsSpaces ? $"{node} runs a release that backs up all spaces or none: upgrade it."
+            : answer.Groups.FirstOrDefault(group => group.IsByzantine && KeysOf(group.Id) is null) is { } locked
+                ? $"The backup of the Byzantine group '{locked.Name}' needs a client's credentials: --public-keys and --signing-key."
+            : null;
+        return refusal is null ? answer : throw new RequestRefusedException(ResponseOutcome.Refused, refusal);
+    }
+
     private async Task<bool> CoversAllGroupsAsync(BackupRequest request, string otherwise)
     {
-        BackupManifest?[] answers = await Task.WhenAll(_nodes.Select(node => AskAsync(node, request))).ConfigureAwait(false);
+        BackupManifest?[] answers = await Task.WhenAll(_nodes.Select(node => AskAsync(node, request with { Spaces = Spaces }))).ConfigureAwait(false);
         _sources.Clear();
         foreach ((NodeAddress node, BackupManifest? answer) in _nodes.Zip(answers))
         {
@@ -150,7 +196,7 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         {
             ReadOnlyMemory<byte> answer =
                 await client.OrderAsync(node, RequestKind.Backup, default, request.Encode(), StepTimeout, cancellation).ConfigureAwait(false);
-            return BackupManifest.Decode(answer.Span) ?? throw new ReplyUnreadableException("expected a backup manifest.", default);
+            return Checked(BackupManifest.Decode(answer.Span) ?? throw new ReplyUnreadableException("expected a backup manifest.", default), node);
         }
         catch (Exception fault) when (IsTransient(fault))
         {

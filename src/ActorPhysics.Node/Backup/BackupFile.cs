@@ -44,19 +44,29 @@ public static class BackupFile
     /// </summary>
     /// <exception cref="InvalidDataException">The backup is damaged. Nothing was written.</exception>
     /// <exception cref="ArgumentException">The folder is not empty. Nothing was written.</exception>
-    public static BackupSummary Restore(string path, string folder)
+    public static BackupSummary Restore(string path, string folder) => Restore(path, folder, majoritySpaces: []);
+
+    /// <inheritdoc cref="Restore(string, string)"/>
+    /// <param name="majoritySpaces">Spaces that get majority quorums for good, because their own rule does not fit the new nodes.</param>
+    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces)
     {
+        ArgumentNullException.ThrowIfNull(majoritySpaces);
         if (File.Exists(folder) || (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any(entry => Path.GetFileName(entry) != "lost+found")))
         {
             throw new ArgumentException($"'{folder}' is not an empty folder. A restore makes a new cluster and overwrites nothing.");
         }
 
-        BackupSummary summary = Verify(path);
-        RestoreFolder.In(folder).Unpack(path);
-        return summary;
+        var contents = BackupContents.Read(path);
+        if (majoritySpaces.Except(contents.Items.Where(item => item.Kind == "space").Select(item => item.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new ArgumentException($"The backup has no space '{unknown}' with quorums.");
+        }
+
+        RestoreFolder.In(folder).Unpack(path, [.. majoritySpaces]);
+        return contents.Summary;
     }
 
-    /// <summary>The HOCON file that <see cref="Restore"/> wrote for a folder; null when nothing was restored there.</summary>
+    /// <summary>The HOCON file that <see cref="Restore(string, string)"/> wrote for a folder; null when nothing was restored there.</summary>
     /// <exception cref="InvalidDataException">The restore did not finish.</exception>
     public static string? SettingsIn(string folder) => RestoreFolder.In(folder).FindSettings();
 

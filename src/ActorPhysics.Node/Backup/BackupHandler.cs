@@ -13,11 +13,14 @@ namespace ActorPhysics.Hosting.Backup;
 /// <summary>Answers a node's backup requests, and drops the captures of clients that went silent. On the loop.</summary>
 internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
 {
-    private const int MaxCuts = 8;
+    public const int MaxCuts = 8;
     private const int MemberChunkBytes = 256 * 1024;
 
     private readonly Dictionary<ulong, (NodeCut Cut, TimerHandle Expiry)> _cuts = [];
     private readonly Dictionary<ulong, (MemberCapture Capture, TimerHandle Expiry)> _members = [];
+
+    /// <summary>As much of a member's state as one answer holds.</summary>
+    public static ReadOnlySpan<byte> ChunkOf(NodeCore node, ReadOnlySpan<byte> rest) => rest[..Math.Min(rest.Length, Math.Min(MemberChunkBytes, node.Options.Limits.MaxCommandBytes))];
 
     public void Accept(IOrderAsker asker, in ClientRequest request)
     {
@@ -26,12 +29,14 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
             case null:
                 asker.Answer(ResponseOutcome.BadRequest, "the backup request is malformed, or of a later version");
                 break;
-            case { Step: BackupStep.Describe or BackupStep.Capture } when Sources<BackupSource.Refused>().FirstOrDefault() is { } refused:
-                node.Metrics.RequestRefused(ResponseOutcome.Refused);
-                asker.Answer(ResponseOutcome.Refused, refused.Reason);
+            case { ByzantineGroup.Value: not 0 } step when node.AllReplicas(step.ByzantineGroup).FirstOrDefault()?.Backup is BackupSource.Attested member:
+                member.Captures.Accept(asker, step);
                 break;
-            case { Step: BackupStep.Describe }:
-                asker.Answer(LedGroup.ManifestOf(node, [.. Leaders().Select(replica => new LedGroup(replica))]).Encode());
+            case { ByzantineGroup.Value: not 0 }:
+                asker.Answer(ResponseOutcome.Unavailable, $"no member runs on {node.Id}");
+                break;
+            case { Step: BackupStep.Describe } describe:
+                Describe(asker, describe.Spaces);
                 break;
             case var known when _cuts.ContainsKey(known.Cut):
                 Continue(asker, request.Group, known);
@@ -40,9 +45,9 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
                 asker.Answer(ResponseOutcome.Unavailable, $"{MaxCuts} backups are running already");
                 break;
             case { Step: BackupStep.Capture } capture:
-                var cut = new NodeCut(node);
+                var cut = new NodeCut(node, capture.Spaces);
                 Keep(capture.Cut, cut);
-                cut.Capture(asker, Leaders(), TimeSpan.FromMilliseconds(capture.PauseMs));
+                cut.Capture(asker, Leaders(capture.Spaces), TimeSpan.FromMilliseconds(capture.PauseMs));
                 break;
             default:
                 asker.Answer(ResponseOutcome.Unavailable, "the node has dropped this backup: it restarted, or the client was silent for too long");
@@ -60,7 +65,7 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
             return;
         }
 
-        int length = Math.Min(capture.State.Length - offsetBytes, Math.Min(MemberChunkBytes, node.Options.Limits.MaxCommandBytes));
+        int length = ChunkOf(node, capture.State.AsSpan(offsetBytes)).Length;
         if (length > 0)
         {
             _members[id] = (capture, ExpireLater(id));
@@ -109,6 +114,9 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         }
     }
 
+    private void Describe(IOrderAsker asker, SpaceSelection spaces) =>
+        asker.Answer(LedGroup.ManifestOf(node, [.. Leaders(spaces).Select(replica => new LedGroup(replica))], spaces).Encode());
+
     private void Continue(IOrderAsker asker, GroupId group, BackupRequest request)
     {
         (NodeCut cut, TimerHandle expiry) = _cuts[request.Cut];
@@ -154,7 +162,8 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
         dropped.Cut.Dispose();
     }
 
-    private IEnumerable<ReplicaActor> Leaders() => Sources<BackupSource.Cut>().Select(source => source.Leader);
-
-    private IEnumerable<TSource> Sources<TSource>() => node.AllReplicas().Select(replica => replica.Backup).OfType<TSource>();
+    // A shard is named SPACE/SHARD.
+    private IEnumerable<ReplicaActor> Leaders(SpaceSelection spaces) => node.AllReplicas()
+        .Where(replica => replica is not HostedGroup { Origin.Charter: { } shard } || spaces.Takes(shard.Name.Split('/')[0]))
+        .Select(replica => replica.Backup).OfType<BackupSource.Cut>().Select(source => source.Leader);
 }

@@ -13,6 +13,7 @@ namespace ActorPhysics.Hosting.Backup;
 /// <summary>Gives the founding replicas of a restored cluster their state from <see cref="ClusterSettings.RestoreFrom"/>.</summary>
 internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFolder> folderAt)
 {
+    private BackupManifest? _manifest;
     private Dictionary<GroupId, BackupGroup>? _groups;
 
     private ConfigEpoch? Generation => RestoreFolder.GenerationOf(options.Cluster.Id);
@@ -58,11 +59,17 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
             return null;
         }
 
-        RestoreFolder folder = folderAt(path) is { IsPresent: true } present ? present
-            : throw new InvalidDataException($"'{path}' is missing. If the restored cluster serves already, remove the setting cluster.restore-from.");
+        RestoreFolder folder = PresentFolder(path);
         _ = Checked(folder.ReadManifest());
         return folder.ReadState(space.Group);
     }
+
+    /// <summary>The state of a Byzantine group in the backup; null if there is none. It blocks.</summary>
+    public Stream? OpenByzantine(GroupId group) =>
+        options.Cluster.RestoreFrom is { } path && PresentFolder(path) is var folder && Checked(folder.ReadManifest()).Groups.Any(each => each.Id == group) ? folder.OpenState(group) : null;
+
+    private RestoreFolder PresentFolder(string path) => folderAt(path) is { IsPresent: true } present ? present
+        : throw new InvalidDataException($"'{path}' is missing. If the restored cluster serves already, remove the setting cluster.restore-from.");
 
     private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
         new($"Group {group.Id.Value} cannot be restored from '{path}': {reason}") { IsCausedBySettings = true };
@@ -76,7 +83,8 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
         try
         {
             RestoreFolder folder = folderAt(path);
-            _groups ??= Checked(folder.ReadManifest()).Groups.ToDictionary(each => each.Id);
+            _manifest ??= Checked(folder.ReadManifest());
+            _groups ??= _manifest.Groups.ToDictionary(each => each.Id);
             if (folder.WasImported(Generation!.Value, group.Node.Id, group.Id))
             {
                 ReplicaImport.WriteLoss("it imported the backup before, and its journal is gone (to start the whole cluster over, run restore again)", replay, storage.Journal);
@@ -84,7 +92,11 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
             else if (_groups.TryGetValue(founding.Group, out BackupGroup? source))
             {
                 using Stream state = folder.OpenState(source.Id);
-                var import = new ReplicaImport(group.Settings, founding, Generation!.Value, [.. nodes.Order()]);
+                var import = new ReplicaImport(group.Settings, founding, Generation!.Value, [.. nodes.Order()])
+                {
+                    SkippedSpaces = _manifest.SkippedSpaces,
+                    MajoritySpaces = _manifest.MajoritySpaces,
+                };
                 if (import.Write(state, source.Incarnation, replay, storage.Journal, storage.Snapshots) is { } warning)
                 {
                     NodeLog.Recovery(group.Node.Logger, $"the backup of group {group.Id.Value} {warning}");
@@ -100,11 +112,11 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
 
     private BackupManifest Checked(BackupManifest manifest)
     {
-        var configured = options.Groups.Select(group => (group.Id, group.Machine)).ToHashSet();
-        BackupGroup? missing = manifest.Groups.FirstOrDefault(group => group.Name.Length > 0 && !configured.Contains((group.Id, MachineName.Parse(group.Machine).Name)));
+        var configured = options.Groups.Select(group => (group.Id, group.Machine, group.IsByzantine)).ToHashSet();
+        BackupGroup? missing = manifest.Groups.FirstOrDefault(group => group.Name.Length > 0 && !configured.Contains((group.Id, MachineName.Parse(group.Machine).Name, group.IsByzantine)));
         string? needed = manifest.Cluster != options.Cluster.Id ? $"cluster.id = {manifest.Cluster}"
             : manifest.ConfigGroup != default && manifest.ConfigGroup != options.Config.Group ? $"config.group = {manifest.ConfigGroup.Value}"
-            : missing is not null ? $"the group {{ id = {missing.Id.Value}, name = {missing.Name}, {MachineName.Parse(missing.Machine).ToSettings()} }}"
+            : missing is not null ? $"the group {{ id = {missing.Id.Value}, name = {missing.Name}, {MachineName.Parse(missing.Machine).ToSettings()}{RestoreFolder.FailureModelOf(missing)} }}"
             : null;
         return needed is null ? manifest : throw new InvalidDataException($"The settings must have {needed}, as restore.conf does.");
     }

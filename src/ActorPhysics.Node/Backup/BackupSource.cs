@@ -15,8 +15,8 @@ internal abstract record BackupSource
     /// <summary>Every member is captured when the client reads it, and the client joins the states.</summary>
     public sealed record Member(Func<MemberCapture> Capture) : BackupSource;
 
-    /// <summary>The state cannot be backed up, so the node refuses the whole backup.</summary>
-    public sealed record Refused(string Reason) : BackupSource;
+    /// <summary>Every member is captured after the same block, and the client takes the state that enough of them have signed.</summary>
+    public sealed record Attested(AttestedCaptures Captures) : BackupSource;
 }
 
 /// <param name="IsDurable">Whether all of the state is on the member's disk by now. It is not handed out before.</param>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
@@ -15,25 +16,38 @@ internal sealed class LedGroup(ReplicaActor replica)
 {
     private readonly GroupConfiguration _configuration = replica.Configurations.Newest;
     private readonly ConfigState? _config = (replica.Machine<IReplicatedStateMachine>() as ConfigMachine)?.State;
+    private readonly string[] _partnerSpaces = [.. replica.Transactions?.Prepared.SelectMany(part => part.Parts).Select(anchor => anchor.Space).Except([""]) ?? []];
 
     public ReplicaActor Replica { get; } = replica;
 
-    public static BackupManifest ManifestOf(NodeCore node, IReadOnlyList<LedGroup> groups)
+    public static BackupManifest ManifestOf(NodeCore node, IReadOnlyList<LedGroup> groups, SpaceSelection spaces)
     {
         NodeOptions options = node.Options;
         ConfigState? led = groups.FirstOrDefault(group => group.Replica.Group == options.Config.Group)?._config;
-        ConfigState config = led ?? ConfigState.Empty;
+        string[] known = [.. RestoredConfig.SpacesOf(led ?? ConfigState.Empty)];
+        ImmutableArray<string> skipped = [.. known.Where(name => !spaces.Takes(name))];
+        string? unknown = led is not null || !options.Config.IsOn ? spaces.Only.Except(known).FirstOrDefault() : null;
+        ConfigState config = RestoredConfig.Without(led ?? ConfigState.Empty, skipped);
         Dictionary<GroupId, GroupSettings> named = options.Groups.ToDictionary(group => group.Id);
         SpaceRecord? deleted = config.Spaces.Values.FirstOrDefault(space => space.Stage == SpaceStage.Deleting);
 
         // The config leader names the causal spaces, and the client fetches them from their members.
         BackupGroup[] causal = [.. config.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => new BackupGroup(space.Group, "", "", default, default))];
-        return new BackupManifest(options.Cluster.Id, options.Config.Group, [.. groups.Select(group => group.Describe(named.GetValueOrDefault(group.Replica.Group))), .. causal])
+        IEnumerable<BackupGroup> byzantine = options.Groups.Where(group => group.IsByzantine)
+            .Select(group => new BackupGroup(group.Id, group.Name, group.Machine, default, default, IsByzantine: true));
+        return new BackupManifest(options.Cluster.Id, options.Config.Group, [.. groups.Select(group => group.Describe(named.GetValueOrDefault(group.Replica.Group))), .. causal, .. byzantine])
         {
             Required = [.. options.Groups.Select(group => group.Id), .. RestoredConfig.GroupsToKeep(config).Select(group => group.Group), .. causal.Select(space => space.Id)],
-            Obstacle = deleted is null ? "" : $"the space '{deleted.Description.Name}' is still being deleted",
-            Gaps = led is null ? [] : [.. node.Registry.Causal.Values.Select(item => item.Space).Where(space => IsForgotten(space, led))
-                .Select(space => new BackupGap(space.Name, default, "the config group has lost it, as after a forced recovery"))],
+            Obstacle = unknown is not null ? $"there is no space '{unknown}'" : deleted is null ? "" : $"the space '{deleted.Description.Name}' is still being deleted",
+            Gaps =
+            [
+                .. node.Registry.Causal.Values.Select(item => item.Space).Where(space => led is not null && spaces.Takes(space.Name) && IsForgotten(space, led))
+                    .Select(space => new BackupGap(space.Name, default, "the config group has lost it, as after a forced recovery")),
+                .. groups.SelectMany(group => group._partnerSpaces).Distinct().Where(name => !spaces.Takes(name))
+                    .Select(name => new BackupGap(name, default, "a restore may drop the other parts of its open transactions") { IsOfTransactions = true }),
+            ],
+            SkippedSpaces = skipped,
+            SelectsSpaces = true,
         };
     }
 

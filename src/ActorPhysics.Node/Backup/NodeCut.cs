@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
@@ -18,7 +19,7 @@ internal enum CutStage
 }
 
 /// <summary>One node's share of a backup: the captures of the groups that it leads. See docs/design/backup.md. On the loop.</summary>
-internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
+internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarget, IDisposable
 {
     private const ulong PollTag = 0;
     private const ulong PauseEndTag = 1;
@@ -157,7 +158,7 @@ internal sealed class NodeCut(NodeCore node) : ITimerTarget, IDisposable
     private void Reach(CutStage stage)
     {
         Stage = stage;
-        _waiting!.Answer(LedGroup.ManifestOf(node, [.. _captured.Values.Select(captured => captured.Group)]).Encode());
+        _waiting!.Answer(LedGroup.ManifestOf(node, [.. _captured.Values.Select(captured => captured.Group)], spaces).Encode());
     }
 
     public void Resume(GroupId group)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -35,12 +36,15 @@ internal class RestoreFolder(string path)
             ? new ConfigEpoch(generation)
             : null;
 
+    /// <summary>The end of the group's entry in the settings.</summary>
+    public static string FailureModelOf(BackupGroup group) => group.IsByzantine ? ", failure-model = byzantine" : "";
+
     public string? FindSettings() => File.Exists(SettingsPath) ? SettingsPath
         : Directory.Exists(path) ? throw new InvalidDataException($"The restore into '{path}' did not finish. Delete that folder and restore again.")
         : null;
 
     /// <summary>The settings appear last, and mark the folder as complete.</summary>
-    public void Unpack(string backup)
+    public void Unpack(string backup, ImmutableArray<string> majoritySpaces)
     {
         Directory.CreateDirectory(path);
         using FileStream held = BackupFile.Create(Path.Combine(path, "lock"));
@@ -49,7 +53,7 @@ internal class RestoreFolder(string path)
             throw new ArgumentException($"Another restore into '{path}' has just finished. A restore overwrites nothing.");
         }
 
-        BackupManifest manifest = WriteManifest(BackupFile.Read(backup, WriteState), DateTimeOffset.UtcNow);
+        BackupManifest manifest = WriteManifest(BackupFile.Read(backup, WriteState) with { MajoritySpaces = majoritySpaces }, DateTimeOffset.UtcNow);
         string settings = Path.Combine(path, "settings");
         Write(settings, file => file.Write(Encoding.UTF8.GetBytes(SettingsFor(manifest))));
         FileSync.SyncFolder(path);
@@ -129,8 +133,8 @@ internal class RestoreFolder(string path)
     {
         IEnumerable<string> groups = manifest.Groups
             .Where(group => group.Name.Length > 0)
-            .Select(group => (group.Id, group.Name, Machine: MachineName.Parse(group.Machine)))
-            .Select(group => $"    {{ id = {group.Id.Value}, name = {HoconTree.Quote(group.Name)}, {(group.Machine with { Name = HoconTree.Quote(group.Machine.Name) }).ToSettings()} }}");
+            .Select(group => (group.Id, group.Name, Machine: MachineName.Parse(group.Machine), Model: FailureModelOf(group)))
+            .Select(group => $"    {{ id = {group.Id.Value}, name = {HoconTree.Quote(group.Name)}, {(group.Machine with { Name = HoconTree.Quote(group.Machine.Name) }).ToSettings()}{group.Model} }}");
         return $$"""
             # Every node of the restored cluster includes this file, and names the founders: group-defaults.members = [1, 2, 3].
             actorphysics {

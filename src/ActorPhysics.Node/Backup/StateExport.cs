@@ -109,7 +109,9 @@ internal sealed class StateExport : IDisposable
         }
         catch (Exception fault)
         {
-            _ports.Loop.Post(new Reply(this, 0, () => asker.Answer(ResponseOutcome.Refused, $"{_name} cannot be backed up: {fault.Message}")));
+            // A replica on disk closes its state when it is merged away, or discarded after a move. The client then takes a new cut.
+            ResponseOutcome outcome = fault.GetBaseException() is ObjectDisposedException ? ResponseOutcome.Unavailable : ResponseOutcome.Refused;
+            _ports.Loop.Post(new Reply(this, 0, () => asker.Answer(outcome, $"{_name} cannot be backed up: {fault.Message}")));
         }
     }
 

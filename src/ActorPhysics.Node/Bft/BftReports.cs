@@ -18,7 +18,7 @@ internal static class BftReports
     {
         (NodeCore node, BftDriver? driver) = (member.Node, member.Driver);
         MemberState? state = driver?.Replica.State;
-        NodeId leader = state is { IsViewStarted: true, MayVote: true } && driver!.Replica.CatchUp.HasHeardQuorum ? state.Leader : default;
+        NodeId leader = state is { IsViewStarted: true, MayVote: true } && driver is { IsImporting: false, Replica.CatchUp.HasHeardQuorum: true } ? state.Leader : default;
         ReplicaRole role = driver is null ? (member.StoppedBecause is null ? ReplicaRole.Starting : ReplicaRole.Stopped)
             : driver.Bar is not null ? ReplicaRole.Stopped
             : leader == default ? ReplicaRole.Candidate
@@ -35,7 +35,9 @@ internal static class BftReports
         {
             Configuration = member.Founding,
             IsConfigurationCommitted = true,
-            Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key" : "",
+            Obstacle = state is { IsAdmitted: false, IsBarred: false } ? "it votes once a quorum of the members has told it what they hold of its key"
+                : driver is { IsImporting: true } ? "it serves once a quorum of the members has restored the same backup"
+                : "",
             Warnings = [.. new[] { driver?.Executor.State.QueryMistake, driver?.SnapshotRefusal }.OfType<string>()],
             SizeBytes = (ulong)(driver?.SizeBytes ?? 0),
             StateBytes = (ulong)member.StateBytes,

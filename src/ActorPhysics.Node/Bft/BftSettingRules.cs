@@ -30,7 +30,6 @@ internal static class BftSettingRules
         ("members", GroupKeys.ObjectionToSize(options.MembersOf(group).Length)),
         ("failure-model", group.Id == options.Config.Group ? "the config group cannot be Byzantine: nodes obey its leader, a single node" : null),
         ("failure-model", options.Journal.Kind == JournalKind.Memory ? "a Byzantine group's votes must survive the process; journal.kind is memory" : null),
-        ("failure-model", options.Cluster.RestoreFrom is not null ? $"cluster.restore-from is set, and {BftRefusals.Backup}" : null),
         ("quorum.kind", group.Quorum.Kind != QuorumKind.Majority ? "the quorums of a Byzantine group are 2f+1 of 3f+1 members: leave quorum out" : null),
         ("authority", group.IsAssigned() ? "a Byzantine group cannot have its leader assigned: that would trust the crash-tolerant config group" : null),
         ("storage", group.Storage == StateStorage.Disk ? "a Byzantine group needs storage = memory: members must sign equal snapshots, and the files of a store on disk differ" : null),

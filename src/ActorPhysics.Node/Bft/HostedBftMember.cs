@@ -20,6 +20,7 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
 {
     private const int RequestOverheadBytes = 1024;
 
+    private readonly AttestedCaptures _captures;
     private PoisonCheck? _poison;
 
     /// <exception cref="NodeStartException">The keys or the machine cannot be used.</exception>
@@ -44,6 +45,7 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
             ? throw Unfit("its machine is IVersioned, and raising the version would trust a single node, the leader")
             : GroupPlan.FoundingOf(node.Options, group);
         Options = OptionsOf(node.Options);
+        _captures = new AttestedCaptures(node);
     }
 
     public MemberKeys Keys { get; }
@@ -70,7 +72,7 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
     /// <summary>The members lead in turn.</summary>
     public override ReplicaActor? Leading => null;
 
-    public override BackupSource Backup => new BackupSource.Refused(BftRefusals.Backup);
+    public override BackupSource? Backup => Driver is null ? null : new BackupSource.Attested(_captures);
 
     public override DrainRule Drain => DrainRule.NeedsKeyChange;
 
@@ -105,6 +107,7 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
     {
         Node.Metrics.Applied(Name, entries: 1, commands);
         OnApplied?.Invoke(entry);
+        _captures.OnApplied(entry.Block, (BftDriver)LastDriver!);
         if (Driver is { Executor.State.Outbox.Pending.IsEmpty: false })
         {
             Warn($"the machine has emitted effects, and {BftRefusals.Effects}");
@@ -114,7 +117,11 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
     protected override Func<StepperDriver> Recover(IEventLoop loop, IJournal journal, ISnapshotStore snapshots)
     {
         var state = new MemberState(Keys.Rules, Node.Id, Keys.Signer, Options, new BftRecord.Identity(Keys.Rules.Domain, Machine.Name, Keys.MembersText)) { Entropy = Node.Ports.NewIdentity() };
-        var driver = new BftDriver(state, Machine, new BftPorts(loop, Node.Ports.Worker, journal, snapshots, this) { ResultCheck = GroupPlan.ResultCheckOf(Node.Options, Machine) });
+        var driver = new BftDriver(state, Machine, new BftPorts(loop, Node.Ports.Worker, journal, snapshots, this)
+        {
+            ResultCheck = GroupPlan.ResultCheckOf(Node.Options, Machine),
+            OpenBackup = () => Node.Importer.OpenByzantine(Id),
+        });
         return () => driver;
     }
 

@@ -18,6 +18,7 @@ internal enum StatementKind : byte
     Binding = 9,
     Testimony = 10,
     Approval = 11,
+    Backup = 12,
 }
 
 /// <summary>What a signature covers, besides the group's domain.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Sessions;
 
@@ -13,6 +14,32 @@ internal static class RestoredConfig
 
     /// <summary>The groups that a backup needs. While no space is being deleted, retiring groups own nothing.</summary>
     public static IEnumerable<GroupRecord> GroupsToKeep(ConfigState state) => state.Groups.Values.Where(group => group.Stage != GroupStage.Retiring);
+
+    /// <summary>The names of the spaces of all kinds.</summary>
+    public static IEnumerable<string> SpacesOf(ConfigState state) => state.Spaces.Keys.Concat(state.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => space.Name));
+
+    /// <summary>The state as if these spaces had been deleted.</summary>
+    public static ConfigState Without(ConfigState state, ImmutableArray<string> spaces)
+    {
+        foreach (string name in spaces)
+        {
+            if (state.Spaces.TryGetValue(name, out SpaceRecord? space))
+            {
+                state = state.HandoffIn(space.Space) is { } handoff ? state.Without(handoff.Id) : state;
+                state = state.Groups.Values.Where(group => group.Charter.Keys!.Space == space.Space).Aggregate(state.Without(space), (rest, group) => rest.Without(group.Group));
+            }
+            else
+            {
+                (state, _) = SpaceRules.Delete(state, new DeleteSpace(name));
+            }
+        }
+
+        return state;
+    }
+
+    /// <summary>Gives these spaces the one quorum rule that fits any number of nodes.</summary>
+    public static ConfigState WithMajorities(ConfigState state, ImmutableArray<string> spaces) => state.Spaces.Values.Where(space => spaces.Contains(space.Description.Name))
+        .Aggregate(state, (next, space) => next.With(space with { Description = SpaceDescription.TryCreate(space.Description.Settings with { Quorums = MajorityShape.Instance }, out _)! }));
 
     /// <summary>Groups that the restored cluster founds have higher ids than this.</summary>
     public static GroupId LastGroupBefore(ConfigEpoch generation) => new(generation.Value * GroupIdsPerGeneration);
@@ -37,7 +64,8 @@ internal static class RestoredConfig
             ImmutableArray<NodeRecord> chosen = seats.Take(Math.Min(members, nodes.Length));
             if (FoundingSeats.CharterFor(space, default, group.Group, chosen, group.Charter.Keys, place, out refusal) is not { Founding: var founding })
             {
-                refusal = $"The space '{space.Name}' needs {members} nodes: {refusal}";
+                refusal = $"The space '{space.Name}' needs {members} nodes: {refusal?.TrimEnd('.')}. "
+                    + $"Start over on empty storage with more nodes, or with 'actorphysics restore --majority {space.Name}'.";
                 return null;
             }
 

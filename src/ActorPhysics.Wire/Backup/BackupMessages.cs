@@ -15,6 +15,9 @@ internal enum BackupStep
     Read = 3,
     KeepAlive = 4,
     Release = 5,
+    AwaitMarker = 6,
+    Attest = 7,
+    ReadAttested = 8,
 }
 
 /// <summary>Message BackupRequest of backup.proto, which describes the fields.</summary>
@@ -25,16 +28,32 @@ internal sealed record BackupRequest(BackupStep Step, ulong Cut, uint PauseMs = 
     /// <summary>A node drops a cut that nobody has asked about for this long.</summary>
     public static TimeSpan IdleTimeout => TimeSpan.FromSeconds(30);
 
+    public SpaceSelection Spaces { get; init; } = SpaceSelection.All;
+
+    public GroupId ByzantineGroup { get; init; }
+
     public static BackupRequest? Decode(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(Protos.BackupRequest.Parser, bytes, out Protos.BackupRequest? message) && Enum.IsDefined((BackupStep)message.Step)
             ? new BackupRequest((BackupStep)message.Step, message.Cut, Math.Min(message.PauseMs, MaxPauseMs), message.OffsetBytes)
+            {
+                Spaces = new SpaceSelection([.. message.Spaces], [.. message.SkippedSpaces]),
+                ByzantineGroup = new GroupId(message.ByzantineGroup),
+            }
             : null;
 
-    public byte[] Encode() =>
-        new Protos.BackupRequest { Step = (Protos.BackupRequest.Types.Step)Step, Cut = Cut, PauseMs = PauseMs, OffsetBytes = OffsetBytes }.ToByteArray();
+    public byte[] Encode() => new Protos.BackupRequest
+    {
+        Step = (Protos.BackupRequest.Types.Step)Step,
+        Cut = Cut,
+        PauseMs = PauseMs,
+        OffsetBytes = OffsetBytes,
+        Spaces = { Spaces.Only },
+        SkippedSpaces = { Spaces.Skipped },
+        ByzantineGroup = ByzantineGroup.Value,
+    }.ToByteArray();
 }
 
-internal sealed record BackupGroup(GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch);
+internal sealed record BackupGroup(GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch, bool IsByzantine = false);
 
 /// <summary>Message BackupManifest of backup.proto, which describes the fields.</summary>
 internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, ImmutableArray<BackupGroup> Groups)
@@ -44,7 +63,13 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
     public string Obstacle { get; init; } = "";
     public ImmutableArray<BackupGap> Gaps { get; init; } = [];
 
-    public BackupSummary Summary => new(Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)TakenAt.UnixMilliseconds), Groups.Length) { Gaps = Gaps };
+    public ImmutableArray<string> SkippedSpaces { get; init; } = [];
+
+    public bool SelectsSpaces { get; init; }
+
+    public ImmutableArray<string> MajoritySpaces { get; init; } = [];
+
+    public BackupSummary Summary => new(Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)TakenAt.UnixMilliseconds), Groups.Length) { Gaps = Gaps, SkippedSpaces = SkippedSpaces };
 
     public static BackupManifest? Decode(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(Protos.BackupManifest.Parser, bytes, out Protos.BackupManifest? message)
@@ -53,7 +78,10 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
                 TakenAt = new LogTime(message.TakenAtMs),
                 Required = [.. message.Required.Select(id => new GroupId(id))],
                 Obstacle = message.Obstacle,
-                Gaps = [.. message.Gaps.Select(gap => new BackupGap(gap.Space, new NodeId(gap.Node), gap.Reason))],
+                Gaps = [.. message.Gaps.Select(gap => new BackupGap(gap.Space, new NodeId(gap.Node), gap.Reason) { IsOfTransactions = gap.OpenTransactions })],
+                SkippedSpaces = [.. message.SkippedSpaces],
+                SelectsSpaces = message.SelectsSpaces,
+                MajoritySpaces = [.. message.MajoritySpaces],
             }
             : null;
 
@@ -65,11 +93,14 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         TakenAtMs = TakenAt.UnixMilliseconds,
         Required = { Required.Select(id => id.Value) },
         Obstacle = Obstacle,
-        Gaps = { Gaps.Select(gap => new Protos.BackupManifest.Types.Gap { Space = gap.Space, Node = gap.Node.Value, Reason = gap.Reason }) },
+        Gaps = { Gaps.Select(gap => new Protos.BackupManifest.Types.Gap { Space = gap.Space, Node = gap.Node.Value, Reason = gap.Reason, OpenTransactions = gap.IsOfTransactions }) },
+        SkippedSpaces = { SkippedSpaces },
+        SelectsSpaces = SelectsSpaces,
+        MajoritySpaces = { MajoritySpaces },
     }.ToByteArray();
 
     private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) =>
-        new(new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch));
+        new(new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch), group.Byzantine);
 
     private static Protos.BackupManifest.Types.Group ToMessage(BackupGroup group) => new()
     {
@@ -78,6 +109,7 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         Machine = group.Machine,
         Incarnation = group.Incarnation.Value,
         ConfigEpoch = group.ConfigEpoch.Value,
+        Byzantine = group.IsByzantine,
     };
 }
 
@@ -90,18 +122,24 @@ public sealed record BackupSummary(string Cluster, DateTimeOffset TakenAt, int G
     /// <summary>What it lacks; empty for a complete backup. Files of release 0.2.0 and earlier do not say.</summary>
     public ImmutableArray<BackupGap> Gaps { get; init; } = [];
 
-    public bool Equals(BackupSummary? other) => other is not null && (Cluster, TakenAt, Groups) == (other.Cluster, other.TakenAt, other.Groups) && Gaps.SequenceEqual(other.Gaps);
+    /// <summary>The spaces that were left out on request. The restored cluster does not have them.</summary>
+    public ImmutableArray<string> SkippedSpaces { get; init; } = [];
+
+    public bool Equals(BackupSummary? other) => other is not null && (Cluster, TakenAt, Groups) == (other.Cluster, other.TakenAt, other.Groups)
+        && Gaps.SequenceEqual(other.Gaps) && SkippedSpaces.SequenceEqual(other.SkippedSpaces);
 
     public override int GetHashCode() => (Cluster, TakenAt, Groups).GetHashCode();
 }
 
-/// <summary>Acknowledged writes of a causal space that a backup may lack.</summary>
+/// <summary>Acknowledged writes that a backup may lack: of a causal space, or of transactions with a skipped space.</summary>
 /// <param name="Space">The space's name.</param>
 /// <param name="Node">The member that was left out, with the writes that only it has; <c>default</c> if the whole space was.</param>
 /// <param name="Reason">Why, for people.</param>
 public sealed record BackupGap(string Space, NodeId Node, string Reason)
 {
-    public override string ToString() => Node == default
-        ? $"causal space '{Space}' is left out: {Reason}"
+    internal bool IsOfTransactions { get; init; }
+
+    public override string ToString() => IsOfTransactions ? $"space '{Space}' is skipped: {Reason}"
+        : Node == default ? $"causal space '{Space}' is left out: {Reason}"
         : $"causal space '{Space}' lacks any writes that only {Node} has: {Reason}";
 }

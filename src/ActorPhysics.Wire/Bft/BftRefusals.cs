@@ -9,7 +9,6 @@ internal static class BftRefusals
     public const string Unsigned = "a Byzantine group takes only signed requests: pass --public-keys and --signing-key, or set ClientOptions.Credentials (in Akka.NET, the group's client-key)";
     public const string Transactions = "a Byzantine group joins no transaction with other groups and offers no snapshot isolation: both would trust a single node or a crash-tolerant group";
     public const string Membership = "the members of a Byzantine group are fixed by its settings and keys: a move or a change of members would trust a single node or the crash-tolerant config group. 'actorphysics keys replace' replaces a member";
-    public const string Backup = "a Byzantine group is not backed up or restored, because that would trust a single node's state: copy the data of all members instead";
     public const string Recovery = "a Byzantine group has no forced recovery, because that would trust a single node's log: replace a member that lost its disk with 'actorphysics keys replace'";
     public const string Effects = "a Byzantine group delivers no effects, because the receiver would have to trust a single node";
     public const string History = "a Byzantine group shows no history tree, because that would trust each node's word: run 'actorphysics verify' on copies of the data";
@@ -25,7 +24,6 @@ internal static class BftRefusals
         RequestKind.TransferLeadership => "the members of a Byzantine group lead in turn, and only a quorum changes the leader: a transfer would trust a single node",
         RequestKind.ChangeMembership or RequestKind.HostReplica or RequestKind.DiscardReplica or RequestKind.RetireGroup or RequestKind.ReplaceLostReplica => Membership,
         RequestKind.RecoverGroup or RequestKind.GroupRecovered => Recovery,
-        RequestKind.Backup => Backup,
         RequestKind.ReadOutbox => Effects,
         RequestKind.Quarantine => "a Byzantine group quarantines no command, because that would trust a single node: fix the machine and restart the members",
         RequestKind.History => History,

@@ -195,6 +195,26 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task An_open_transaction_with_a_skipped_space_is_named_and_holds_no_key_after_the_restore()
+    {
+        const string Groups = "group-defaults.members = [1], config { group = 2, report-interval = 50 ms }, groups = [ { id = 1, name = one }, { id = 2, name = config, machine = config } ]\n";
+        await using TestCluster old = await new TestCluster(nodes: 1, Groups + "transactions.in-doubt-after = 1 h").StartAsync();
+        ActorPhysicsClient client = await old.ConnectAsync();
+        await TestCluster.UntilAsync(async () => (await new ControlClient(client).CreateSpaceAsync(new SpaceSettings { Name = "s", Specification = "kv", Replicas = 1 })).IsSo);
+        await client.PutAsync("key", "1");
+        PartAnchor[] parts = [new("s", GroupCharter.FirstMadeGroup, default), new("", TestCluster.FirstGroup, default)];
+        var id = new TransactionPartId(new TransactionId(new((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), 1), new PartNumber(1));
+        var order = new PartOrder(id, default, [], [Wire.Machines.KvCommands.Add("key", 1)], [.. parts]);
+        await new ClientTransactionCarrier(client).OrderAsync(parts[1], CommandKind.Prepare, TransactionCodec.Encode(order), Deadline.Long, default);
+
+        await BackupFile.SaveAsync(Saved, output => new BackupClient(client) { SkippedSpaces = ["s"] }.WriteAsync(output));
+
+        Assert.Equal("space 's' is skipped: a restore may drop the other parts of its open transactions", Assert.Single(BackupFile.Verify(Saved).Gaps).ToString());
+        await using TestCluster restored = await new TestCluster(nodes: 1, Groups + Restore() + "transactions.in-doubt-after = 20 ms").StartAsync();
+        Assert.Equal("1", (await (await restored.ConnectAsync()).GetAsync("key")).Result);
+    }
+
+    [Fact]
     public async Task A_node_does_not_start_empty_when_its_settings_or_files_do_not_fit_the_backup()
     {
         await using TestCluster old = await new TestCluster(nodes: 1, TwoGroups).StartAsync();

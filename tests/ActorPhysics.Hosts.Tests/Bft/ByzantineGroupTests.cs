@@ -98,7 +98,7 @@ public sealed class ByzantineGroupTests
             ("no weak writes", () => client.WriteWeakAsync(Signed, add)),
             ("lead in turn", () => client.TransferLeadershipAsync(Signed, new NodeId(3))),
             ("fixed by its settings", () => new MembershipClient(client, Signed).RemoveAsync(new NodeId(4))),
-            ("not backed up", () => new BackupClient(client).WriteAsync(Stream.Null)),
+            ("needs a client's credentials", () => new BackupClient(keyless).WriteAsync(Stream.Null)),
             ("no transaction with other groups", () => client.Transactions.ExecuteAsync([TransactionStep.Do(Signed, add), TransactionStep.Do(Plain, add)])),
         ];
         foreach ((string reason, Func<Task> call) in cases)
