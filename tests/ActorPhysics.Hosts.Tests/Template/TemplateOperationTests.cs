@@ -62,7 +62,7 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         await NextWritesAsync();
         Service.StartOnEmptyDisk(3);
         await UntilHealthyAsync();
-        await SucceedsAsync("nodes", "--timeout", "60");
+        await SucceedsAsync("nodes", "list", "--timeout", "60");
         await AssertKeptAsync(await NextWritesAsync());
 
         await Service.KillAsync(2);
