@@ -20,6 +20,8 @@ namespace ActorPhysics.Akka;
 /// <summary>ActorPhysics for Akka.Hosting.</summary>
 public static class ActorPhysicsHostingExtensions
 {
+    private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(10);
+
     /// <summary>
     /// Starts a node with the actor system, puts the actors of its machines into the registry, and adds the health checks <c>actorphysics.live</c> and
     /// <c>actorphysics.ready</c>. Call it once, after any calls that configure remoting or clustering.
@@ -91,8 +93,9 @@ public static class ActorPhysicsHostingExtensions
             MonitoredNodes.ByApplication.AddOrUpdate(application, node);
         }
 
-        // A stop does not wait for a long recovery. The actors are registered all the same, since the application's later start-up steps may ask for them.
+        // A stop waits for a short start, but not for a long recovery. The actors are registered all the same: later start-up steps may ask for them.
         await node.Started.WaitAsync(application?.ApplicationStopping ?? default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await node.Started.WaitAsync(StartGrace).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (node.Started.IsCompleted)
         {
             await node.Started.ConfigureAwait(false);

@@ -33,10 +33,10 @@ public sealed class TemplateOperationTests : IAsyncLifetime
     public async Task A_stop_during_the_start_is_orderly()
     {
         CliProcess node = Service.StartOnEmptyDisk(1, "--Logging:LogLevel:Default", "Information");
-        await node.SaysAsync("Starting remoting");
+        await node.SaysAsync("Remoting started");
 
         Assert.True(await node.TerminateAsync() == 0, node.Text);
-        Assert.DoesNotMatch("crit:|Unhandled", node.Text);
+        Assert.DoesNotMatch("crit:|Unhandled|CLR termination hook", node.Text);
     }
 
     [PrometheusFact]
