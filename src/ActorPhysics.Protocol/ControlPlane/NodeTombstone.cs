@@ -1,5 +1,4 @@
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Space;
 
 namespace ActorPhysics.Protocol.ControlPlane;
 
