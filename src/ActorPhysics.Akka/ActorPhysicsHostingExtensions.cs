@@ -95,7 +95,7 @@ public static class ActorPhysicsHostingExtensions
 
         // A stop waits for a short start, but not for a long recovery. The actors are registered all the same: later start-up steps may ask for them.
         await node.Started.WaitAsync(application?.ApplicationStopping ?? default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await node.Started.WaitAsync(StartGrace).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await node.Started.WaitAsync(StartGrace, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (node.Started.IsCompleted)
         {
             await node.Started.ConfigureAwait(false);

@@ -51,7 +51,7 @@ internal static class HealthCommand
             return health;
         }
 
-        // All nodes may answer and a shard still be gone, with the disks that held it.
+        // All nodes may answer although none runs a shard.
         List<GroupId> expected = await ExpectedGroupsAsync(client, answers, cancellation);
         GroupId[] missing = [.. expected.Except(GroupView.AllOf(answers).Select(group => group.Id))];
 
