@@ -158,8 +158,6 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     string? IMonitoredNode.StorageFailure => Completion.Exception?.InnerException?.Message;
 
-    async Task<Health> IMonitoredNode.GetHealthAsync(CancellationToken cancellation) => Health.OfNode(await GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false));
-
     Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
         AskAsync(node, group, kind, operation, patience);
 

@@ -12,12 +12,12 @@ public interface IMonitoredNode
     internal NodeOptions Options { get; }
 
     /// <summary>Why the node's storage has stopped until a restart; null while it has not.</summary>
-    internal string? StorageFailure { get; }
+    internal string? StorageFailure => null;
 
     Task<NodeStatus> GetStatusAsync();
 
     /// <summary>The node is ready unless this is unhealthy.</summary>
-    internal Task<Health> GetHealthAsync(CancellationToken cancellation);
+    internal async Task<Health> GetHealthAsync(CancellationToken cancellation) => Health.OfNode(await GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false));
 
     /// <summary>Asks a node of the cluster, or this one, with a node's rights. The caller checks roles.</summary>
     internal Task<PeerAnswer> AskAsync(NodeId node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience);
