@@ -1,5 +1,5 @@
 # dotnet publish --os linux --self-contained -o deploy/app
-# dotnet publish ACTORPHYSICS_CLONE/src/ActorPhysics.Cli --os linux --self-contained -o deploy/tool
+# dotnet publish ACTORPHYSICS_CLONE/src/ActorPhysics.Cli --os linux --self-contained -p:PublishReadyToRun=false -o deploy/tool
 # docker build -t bank:1 deploy
 FROM debian:12-slim
 RUN apt-get update \
