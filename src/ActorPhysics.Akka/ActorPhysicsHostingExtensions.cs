@@ -20,6 +20,8 @@ namespace ActorPhysics.Akka;
 /// <summary>ActorPhysics for Akka.Hosting.</summary>
 public static class ActorPhysicsHostingExtensions
 {
+    private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(10);
+
     /// <summary>
     /// Starts a node with the actor system, puts the actors of its machines into the registry, and adds the health checks <c>actorphysics.live</c> and
     /// <c>actorphysics.ready</c>. Call it once, after any calls that configure remoting or clustering.
@@ -85,12 +87,20 @@ public static class ActorPhysicsHostingExtensions
             node.JoinCluster();
         }
 
-        if (ServicesOf(system).GetService(typeof(IHostApplicationLifetime)) is { } application)
+        IHostApplicationLifetime? application = ServicesOf(system).GetService<IHostApplicationLifetime>();
+        if (application is not null)
         {
             MonitoredNodes.ByApplication.AddOrUpdate(application, node);
         }
 
-        await node.Started.ConfigureAwait(false);
+        // A stop waits for a short start, but not for a long recovery. The actors are registered all the same: later start-up steps may ask for them.
+        await node.Started.WaitAsync(application?.ApplicationStopping ?? default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await node.Started.WaitAsync(StartGrace, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (node.Started.IsCompleted)
+        {
+            await node.Started.ConfigureAwait(false);
+        }
+
         options.EntityActors.ForEach(register => register(system, registry));
         foreach (MachineRegistration machine in options.MachineClasses.Values)
         {

@@ -156,6 +156,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     NodeOptions IMonitoredNode.Options => _options;
 
+    string? IMonitoredNode.StorageFailure => Completion.Exception?.InnerException?.Message;
+
     Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
         AskAsync(node, group, kind, operation, patience);
 

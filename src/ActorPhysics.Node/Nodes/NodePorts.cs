@@ -78,6 +78,9 @@ internal sealed record NodePorts(
     /// <summary>Reads <see cref="NodeStatus.ClusterSplit"/>; null without Akka.Cluster.</summary>
     public Func<string>? ClusterSplit { get; init; }
 
+    /// <summary>Why the host cannot serve, whatever its replicas say; the result is null while it can.</summary>
+    public Func<string?>? HostProblem { get; init; }
+
     /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
     public Func<NodeCore, IEntityRuntime>? Entities { get; init; }
 }
@@ -100,6 +103,11 @@ internal interface INodeNetwork
     /// <summary>Adds a peer, or changes its address.</summary>
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
     void AddPeer(ClusterNodeStatus node);
+
+    /// <summary>Stops dialling a peer, and frees its address. A network without addresses has nothing to do.</summary>
+    void RemovePeer(NodeId node)
+    {
+    }
 
     /// <summary>Whether a node may be looked for at an address that is perhaps another's. That is harmless if the handshake checks who answers.</summary>
     bool MayTry(string address) => true;

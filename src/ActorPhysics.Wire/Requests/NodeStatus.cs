@@ -6,6 +6,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Certificates;
@@ -33,11 +34,19 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>Which nodes are members of another Akka cluster than this one, in words; empty if it knows of none.</summary>
     internal string ClusterSplit { get; init; } = "";
 
+    internal ImmutableArray<NodeProblem> Problems { get; init; } = [];
+
     /// <summary>The replicas of spaces without a leader. They are apart from <see cref="Groups"/>, where clients look for leaders.</summary>
     internal ImmutableArray<GroupStatus> Leaderless { get; init; } = [];
 
     /// <summary>False from a release without primary-backup groups.</summary>
     internal bool SupportsAssignedAuthority { get; init; }
+
+    /// <summary>Empty unless the node leads the config group.</summary>
+    internal ImmutableArray<ControlWait> Waits { get; init; } = [];
+
+    /// <summary>The groups in the node's settings, also those without a replica here.</summary>
+    internal ImmutableArray<GroupId> ConfiguredGroups { get; init; } = [];
 
     /// <summary>Null unless it was asked for, and from an older node.</summary>
     internal NodeEvidence? Evidence { get; init; }
@@ -140,7 +149,13 @@ public sealed record GroupStatus(
     internal GroupActivity? Activity { get; init; }
 
     internal ReplicaFitness Fitness { get; init; }
+
+    /// <summary>The group has never had a leader, and its node no longer waits for that. It is not sent to other nodes.</summary>
+    internal bool AwaitsFounders { get; init; }
 }
+
+/// <summary>Trouble that the status of no replica shows.</summary>
+internal sealed record NodeProblem(string Description, bool BlocksReadiness);
 
 /// <summary>A transaction that is not over.</summary>
 /// <param name="Id">The part that the group has of it.</param>
@@ -208,9 +223,12 @@ internal static class StatusMapping
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
             ClusterSplit = status.ClusterSplit,
+            Problems = { status.Problems.Select(problem => new Protos.NodeProblem { Description = problem.Description, BlocksReadiness = problem.BlocksReadiness }) },
             Leaderless = { status.Leaderless.Select(ToMessage) },
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
+            Waits = { status.Waits.Select(wait => new Protos.ControlWait { Subject = (uint)wait.Subject, Id = wait.Id, Change = wait.Change, Reason = wait.Reason }) },
+            ConfiguredGroups = { status.ConfiguredGroups.Select(group => group.Value) },
             GroupsStarted = (uint)status.GroupsStarted,
             GroupsToStart = (uint)status.GroupsToStart,
             GroupsSilent = (uint)status.GroupsSilent,
@@ -231,9 +249,12 @@ internal static class StatusMapping
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
         ClusterSplit = message.ClusterSplit,
+        Problems = message.Problems.Count == 0 ? [] : [.. message.Problems.Select(problem => new NodeProblem(problem.Description, problem.BlocksReadiness))],
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
+        Waits = message.Waits.Select(wait => new ControlWait((WaitSubject)wait.Subject, wait.Id, wait.Change, wait.Reason)).ToImmutableArray(),
+        ConfiguredGroups = message.ConfiguredGroups.Select(group => new GroupId(group)).ToImmutableArray(),
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
         GroupsToStart = (int)Math.Min(message.GroupsToStart, int.MaxValue),
         GroupsSilent = (int)Math.Min(message.GroupsSilent, int.MaxValue),

@@ -4,10 +4,12 @@ using Akka.Hosting;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddHealthChecks();
+builder.Services.AddActorPhysicsMonitoring();
 builder.Services.AddProblemDetails();
 builder.Services.AddEntityClient();
 builder.Services.AddAkka("bank", akka => akka
     .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
+    .AddHocon("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off", HoconAddMode.Prepend) // on SIGTERM the host stops Akka, after the web server
     .WithActorPhysics(physics =>
     {
         builder.Configuration.GetSection("Physics").Bind(physics, binder => binder.ErrorOnUnknownConfiguration = true);
@@ -34,6 +36,20 @@ app.MapGet("/accounts/{id}", async (string id, EntityClient entities) => await e
 app.MapGet("/accounts/{id}/events", (string id, EntityClient entities) => entities.States<AccountState>().WatchAsEvents(id));
 app.MapHealthChecks("/healthz", new() { Predicate = check => check.Tags.Contains("live") });
 app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
-app.Run();
+
+// Unlike app.Run(), this also stops in order if SIGTERM comes during the start.
+await using (app)
+{
+    try
+    {
+        await app.StartAsync();
+    }
+    catch (OperationCanceledException) when (app.Lifetime.ApplicationStopping.IsCancellationRequested)
+    {
+        app.Logger.LogWarning("The service is stopped during its start.");
+    }
+
+    await app.WaitForShutdownAsync();
+}
 
 sealed record Transfer(string From, string To, uint Cents);
