@@ -53,6 +53,9 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
     /// <summary>How long the answering node would have the asker wait; zero when it has no opinion.</summary>
     public TimeSpan RetryAfter { get; init; }
 
+    /// <summary>What only a client reads. A relay must pass it on.</summary>
+    private (EntryOrdinal Ordinal, ConsistencyLevel Level, ulong KnownLagEntries, ulong ProofAgeMs, byte[]? Token) ForClient { get; init; }
+
     /// <summary>What a node responded.</summary>
     /// <param name="response">Its texts and results are copied.</param>
     /// <param name="proof">Kept as it is.</param>
@@ -65,6 +68,7 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
             Leader = new LeaderHint(response.LeaderNode, response.LeaderEpoch),
             LeaderAddress = Encoding.UTF8.GetString(response.LeaderAddress),
             RetryAfter = TimeSpan.FromMilliseconds(response.RetryAfterMs),
+            ForClient = (response.Ordinal, response.Level, response.KnownLagEntries, response.ProofAgeMs, response.Token.IsEmpty ? null : response.Token.ToArray()),
         };
 
     /// <summary>Nothing was sent, or nobody answered.</summary>
@@ -82,5 +86,10 @@ public sealed record PeerAnswer(ResponseOutcome Outcome, ReadOnlyMemory<byte> Re
         LeaderEpoch = Leader.Epoch,
         LeaderAddress = Encoding.UTF8.GetBytes(LeaderAddress),
         RetryAfterMs = (uint)RetryAfter.TotalMilliseconds,
+        Ordinal = ForClient.Ordinal,
+        Level = ForClient.Level,
+        KnownLagEntries = ForClient.KnownLagEntries,
+        ProofAgeMs = ForClient.ProofAgeMs,
+        Token = ForClient.Token,
     };
 }

@@ -11,7 +11,7 @@ using Akka.Actor;
 namespace ActorPhysics.Akka.Clients;
 
 /// <summary>A client's connection to a node's actor. Requests collect here until the <see cref="LinkActor"/> gets its turn, and then leave in batches.</summary>
-internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef node, IActorRef linkActor, FrameLimit frame, string cluster)
+internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef node, ClientDetour detour, FrameLimit frame, string cluster)
     : MessageConnection(core, link), INoSerializationVerificationNeeded
 {
     // Fits Akka.Remote's smallest frame, 32,000 bytes.
@@ -25,14 +25,34 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
     /// <summary>Whether the node's last message answered several requests.</summary>
     public bool HasManyCallers { get; set; }
 
+    public bool TakesDetour => detour.IsActive;
+
     public void Flush()
     {
         List<(GroupId Group, ReadOnlyMemory<byte> Request)> queued;
+        bool isSilent;
         lock (Core.Gate)
         {
             (queued, _queued) = (_queued, []);
+            isSilent = Link.IsSuspect || SilentFor(Core.Now) >= BearableSilence(Core.Options.AttemptTimeout);
         }
 
+        if (TakesDetour)
+        {
+            detour.Send(queued.ConvertAll(item => item.Request), (group, request) => node.Tell(new NodeRequest(default, group, request, cluster), detour.LinkActor));
+            return;
+        }
+
+        if (isSilent)
+        {
+            detour.Suspect();
+        }
+
+        SendBatches(queued);
+    }
+
+    private void SendBatches(List<(GroupId Group, ReadOnlyMemory<byte> Request)> queued)
+    {
         List<ReadOnlyMemory<byte>> batch = [];
         int bytes = 0;
         foreach (IGrouping<GroupId, ReadOnlyMemory<byte>> group in queued.GroupBy(item => MixesGroups ? queued[0].Group : item.Group, item => item.Request))
@@ -53,7 +73,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
         void Send(GroupId group)
         {
-            node.Tell(batch is [var only] ? new NodeRequest(default, group, only, cluster) : new RequestBatch(group, [.. batch], cluster), linkActor);
+            node.Tell(batch is [var only] ? new NodeRequest(default, group, only, cluster) : new RequestBatch(group, [.. batch], cluster), detour.LinkActor);
             batch.Clear();
             bytes = 0;
         }
@@ -64,11 +84,11 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
         if (_queued.Count == 0 && HasManyCallers)
         {
             // The callers that the last responses woke are in the thread pool's queue. A flush behind them takes their next requests along.
-            Core.Runtime.Post(() => linkActor.Tell(this, ActorRefs.NoSender));
+            Core.Runtime.Post(() => detour.LinkActor.Tell(this, ActorRefs.NoSender));
         }
         else if (_queued.Count == 0)
         {
-            linkActor.Tell(this, ActorRefs.NoSender);
+            detour.LinkActor.Tell(this, ActorRefs.NoSender);
         }
 
         int bytes = request.Payload.Length + request.Scope.Length + envelope.Token.Length;
@@ -79,6 +99,6 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
         }
 
         var refusal = new ClientResponse { RequestId = envelope.RequestId, Outcome = ResponseOutcome.TooLarge, Detail = Encoding.UTF8.GetBytes(frame.Refusal(bytes)) };
-        linkActor.Tell(NodeResponse.Of(refusal) with { TakesBatches = false }, ActorRefs.NoSender);
+        detour.LinkActor.Tell(NodeResponse.Of(refusal) with { TakesBatches = false }, ActorRefs.NoSender);
     }
 }

@@ -34,7 +34,7 @@ internal sealed class LinkActor(IActorRef ownNode) : UntypedActor
                 }
 
                 break;
-            case LinkNews { IsUp: false } news when news.Node != default && news.Node == _connection?.Node:
+            case LinkNews { IsUp: false } news when news.Node != default && news.Node == _connection?.Node && !_connection.TakesDetour:
                 _connection.Close($"The connection with {news.Node} was lost.");
                 break;
             default:

@@ -28,7 +28,7 @@ internal sealed class SystemClient
     private readonly PendingLimits _limits = new();
 
     // Guarded by the core's gate.
-    private readonly Dictionary<NodeAddress, IActorRef> _linkActors = [];
+    private readonly Dictionary<NodeAddress, ClientDetour> _detours = [];
 
     public SystemClient(ExtendedActorSystem system, PhysicsSettings settings, IActorRef ownNode)
     {
@@ -188,25 +188,24 @@ internal sealed class SystemClient
 
     private Task<NodeConnection> Dial(ClientCore core, NodeLink link)
     {
-        if (!_linkActors.TryGetValue(link.Address, out IActorRef? linkActor))
+        if (!_detours.TryGetValue(link.Address, out ClientDetour? detour))
         {
             try
             {
                 // Request ids start again with every client. The random name keeps responses for an earlier system at this address away.
-                linkActor = _system.SystemActorOf(Props.Create<LinkActor>(_ownNode).WithDispatcher(PhysicsDispatcher.Id), $"actorphysics-link-{core.Runtime.NextId():x}");
+                IActorRef linkActor = _system.SystemActorOf(Props.Create<LinkActor>(_ownNode).WithDispatcher(PhysicsDispatcher.Id), $"actorphysics-link-{core.Runtime.NextId():x}");
+                _detours.Add(link.Address, detour = new ClientDetour(link.Address, _ownNode, linkActor));
             }
             catch (InvalidOperationException terminating)
             {
                 return Task.FromException<NodeConnection>(new DialException($"{link.Address}: {terminating.Message}", terminating));
             }
-
-            _linkActors.Add(link.Address, linkActor);
         }
 
         NodeId id = _settings.Nodes.FirstOrDefault(node => AddressOf(node) == link.Address).Node;
         IActorRef node = id == _settings.Node
             ? _ownNode
             : _system.Provider.ResolveActorRef($"{_system.Provider.DefaultAddress.Protocol}://{_system.Name}@{link.Address}/user/{PhysicsNode.ActorName}");
-        return Task.FromResult(link.Attach(new ActorConnection(core, link, node, linkActor, Frame, _settings.Cluster) { Node = id }));
+        return Task.FromResult(link.Attach(new ActorConnection(core, link, node, detour, Frame, _settings.Cluster) { Node = id }));
     }
 }

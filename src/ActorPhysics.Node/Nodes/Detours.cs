@@ -36,6 +36,9 @@ internal sealed class Detours(NodeCore node) : ITimerTarget
         return known.Via;
     }
 
+    /// <summary>Somebody else in this process waits for the peer in vain.</summary>
+    public void Suspect(NodeId peer) => Probe(PeerOf(peer));
+
     /// <summary>The peer has answered over the direct link.</summary>
     public void OnHeard(NodeId peer)
     {

@@ -42,6 +42,13 @@ internal sealed class NodeRequests : Requester, INodeRequests
         AskDirectly(via, default, RequestKind.Relay, relay, patience, answer, isCounted);
     }
 
+    /// <summary>Sends the encoded request of a client in this process through a third node. The caller bounds their number.</summary>
+    public void RelayForClient(NodeId via, NodeId target, ReadOnlySpan<byte> request, TimeSpan patience, Action<PeerAnswer> answer)
+    {
+        var relay = new RelayOperation { Origin = Node, Target = target, Request = request, IsForClient = true };
+        AskDirectly(via, default, RequestKind.Relay, ProtoEncoding.ToArray<RelayOperation.Encoder, RelayOperation>(relay), patience, answer, isCounted: false);
+    }
+
     public bool IsWaitingFor(NodeId node) => _open.IsWaitingFor(node);
 
     public void AskDirectly(NodeId node, GroupId group, RequestKind kind, ReadOnlySpan<byte> operation, TimeSpan patience, Action<PeerAnswer> answer, bool isCounted = true)

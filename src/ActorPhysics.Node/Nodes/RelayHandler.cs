@@ -31,7 +31,7 @@ internal sealed class RelayHandler(NodeCore node)
         }
         else
         {
-            Origin origin = OriginOf(relay.Origin);
+            Origin origin = OriginOf(relay.IsForClient ? default : relay.Origin);
             node.Router.Accept(origin, inner with { RequestId = origin.Await(token) });
         }
     }
@@ -60,13 +60,15 @@ internal sealed class RelayHandler(NodeCore node)
         return origin;
     }
 
-    /// <summary>A peer whose requests come through other nodes. Each response goes back as that of the request that brought it.</summary>
+    /// <summary>A peer, or the clients in all peers, whose requests come through other nodes. Each response goes back as that of the request that brought it.</summary>
     private sealed class Origin(NodeId id, RequestRouter router) : Requester
     {
         private readonly Dictionary<RequestId, RequestToken> _carriers = [];
         private RequestId _last;
 
         public override NodeId Node => id;
+
+        public override bool ReadsOutboxFromLeader => id == default;
 
         public RequestId Await(RequestToken carrier)
         {
