@@ -18,7 +18,7 @@ public sealed class ClientDetourSpecs
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Config = "actorphysics.groups = [{ id = 1, name = main, machine = kv }]" });
         int leader = await cluster.LeaderAsync(Group), cutOff = (leader % 3) + 1;
-        var node = PhysicsNode.Get(cluster[cutOff]);
+        var node = cluster[cutOff].GetActorPhysics();
         var session = new CausalSession();
         var kv = new KvClient(node.Client, Group);
         await kv.AddAsync("count", 1, timeout: Patience);
@@ -29,7 +29,7 @@ public sealed class ClientDetourSpecs
         var replies = await Task.WhenAll(Enumerable.Range(0, 700).Select(_ => kv.AddAsync("count", 1, timeout: Patience).AsTask()));
         Assert.Equal(700, replies.DistinctBy(reply => (reply.Coordinate, reply.Ordinal)).Count());
         var read = await new KvClient(node.Client.WithSession(session), Group).GetAsync("count", timeout: Patience);
-        Assert.Equal("701"u8, read.Result.Value.Span);
+        Assert.Equal("701"u8, read.Result.Value!.Value.Span);
         Assert.Equal(ConsistencyLevel.StrongRead, read.Level);
         Assert.True(session.Token.Cluster.IsKnown);
         OperationReply closed = await (await node.GroupAsync(Group)).Ask<OperationReply>(new GroupOrder(CommandKind.Close, default, Patience));
