@@ -37,6 +37,7 @@ internal abstract record Downing
 internal sealed class DowningRules(string self, TimeSpan stableAfter)
 {
     private readonly Dictionary<string, MonotonicTime> _missingSince = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _quarantinedBy = new(StringComparer.Ordinal);
     private ImmutableArray<MemberView> _members = [];
     private HashSet<(string One, string Other)> _broken = [];
     private MonotonicTime _brokenSince;
@@ -49,6 +50,7 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
     public void Observe(MonotonicTime now, ImmutableArray<MemberView> members, IEnumerable<(string Observer, string Subject)> suspicions)
     {
         _members = members;
+        _quarantinedBy.RemoveWhere(id => !IsLive(id));
         string[] missing = [.. members.Where(member => member is { IsLive: true, IsHeard: false } && member.Id != self).Select(member => member.Id)];
         Array.ForEach([.. _missingSince.Keys.Except(missing, StringComparer.Ordinal)], id => _missingSince.Remove(id));
         Array.ForEach(missing, id => _missingSince.TryAdd(id, now));
@@ -70,6 +72,9 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
         }
     }
 
+    /// <summary>That member will never talk to this one again, as when it has removed it from the cluster.</summary>
+    public void OnQuarantinedBy(string member) => _quarantinedBy.Add(member);
+
     /// <summary>How long nothing was heard of a member; null unless it is a live member.</summary>
     public TimeSpan? SilenceOf(string member, MonotonicTime now) => IsLive(member) ? now.Since(_missingSince.GetValueOrDefault(member, now)) : null;
 
@@ -79,6 +84,12 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
         if (!IsLive(self))
         {
             return null;
+        }
+
+        // After a long pause the majority runs this member's singletons already, and waiting would mend nothing.
+        if (_quarantinedBy.Count > 0 && !HasMajorityWithout([.. _quarantinedBy]))
+        {
+            return new Downing.Minority([self]);
         }
 
         // Each member has a clock of its own, so trouble elsewhere does not delay the end of a minority.

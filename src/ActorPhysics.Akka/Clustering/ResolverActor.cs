@@ -8,6 +8,7 @@ using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Akka.Remote;
 
 namespace ActorPhysics.Akka.Clustering;
 
@@ -49,6 +50,7 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
     protected override void PreStart()
     {
         cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IClusterDomainEvent));
+        Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.FromSeconds(Math.Clamp(stableAfter.TotalSeconds / 20, 0.1, 1)));
     }
 
@@ -68,6 +70,10 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
                 break;
             case ClusterEvent.IClusterDomainEvent change when Read(Read(change, "Reachability"), "Records") is IEnumerable records:
                 _suspicions = [.. SuspicionsIn(records)];
+                break;
+            case ThisActorSystemQuarantinedEvent refusal when _members.Values.FirstOrDefault(member => member.Address == refusal.RemoteAddress) is { } other:
+                _rules.OnQuarantinedBy(IdOf(other.UniqueAddress));
+                cluster.SendCurrentClusterState(Self);
                 break;
             case string text:
                 Hear(text.Split('\n'));

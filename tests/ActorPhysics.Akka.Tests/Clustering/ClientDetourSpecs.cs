@@ -16,7 +16,7 @@ public sealed class ClientDetourSpecs
     [Fact]
     public async Task A_node_whose_link_to_the_leader_is_down_gets_whole_replies_and_has_only_the_rights_of_a_client()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Config = "actorphysics.groups = [{ id = 1, name = main, machine = kv }]" });
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Config = "actorphysics.groups = [{ id = 1, name = main, members = [1, 2, 3] }]" });
         int leader = await cluster.LeaderAsync(Group), cutOff = (leader % 3) + 1;
         var node = cluster[cutOff].GetActorPhysics();
         var session = new CausalSession();

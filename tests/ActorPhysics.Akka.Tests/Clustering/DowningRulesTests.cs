@@ -51,6 +51,19 @@ public sealed class DowningRulesTests
     }
 
     [Fact]
+    public void A_quarantine_ends_a_member_at_once_only_if_it_leaves_no_majority()
+    {
+        var rules = new DowningRules("3", TimeSpan.FromSeconds(StableAfter));
+        rules.Observe(default, [.. Enumerable.Range(1, 3).Select(id => new MemberView($"{id}", MemberStatus.Up, Counts: true, IsHeard: true, id))], []);
+
+        rules.OnQuarantinedBy("1");
+        Assert.Null(rules.Decide(default));
+
+        rules.OnQuarantinedBy("2");
+        Assert.Equal("3", Assert.Single(Assert.IsType<Downing.Minority>(rules.Decide(default)).Side));
+    }
+
+    [Fact]
     public void A_link_that_flaps_does_not_delay_the_end_of_a_minority()
     {
         const string Isolated = "15 25 35 45";

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Akka.Remote;
 using static ActorPhysics.Akka.Tests.Clustering.AkkaClusters;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
 
@@ -48,6 +49,20 @@ public sealed class ResolverSpecs
 
         await cluster[3].WhenTerminated.WaitAsync(Patience);
         await UntilOneClusterAsync(cluster[1], cluster[2]);
+    }
+
+    [Fact]
+    public async Task A_node_that_most_others_have_quarantined_does_not_wait_for_stability()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Config = $"{Brisk}\nakka.cluster.split-brain-resolver.stable-after = 1 h" });
+        await UntilOneClusterAsync(cluster[1], cluster[2], cluster[3]);
+        UniqueAddress removed = Cluster.Get(cluster[3]).SelfUniqueAddress;
+
+        // Akka does this to a member that it downs and removes, such as one that is paused.
+        Array.ForEach([1, 2], node => ((IRemoteActorRefProvider)((ExtendedActorSystem)cluster[node]).Provider).Quarantine(removed.Address, removed.Uid));
+
+        await cluster[3].WhenTerminated.WaitAsync(Patience);
+        Assert.IsType<CoordinatedShutdown.ClusterDowningReason>(CoordinatedShutdown.Get(cluster[3]).ShutdownReason);
     }
 
     private sealed class Listener(string text, TaskCompletionSource heard) : UntypedActor
