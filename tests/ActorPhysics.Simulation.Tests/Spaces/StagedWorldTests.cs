@@ -80,6 +80,27 @@ public sealed class StagedWorldTests
     });
 
     [Fact]
+    public void The_ends_of_a_broken_link_are_given_no_leadership_until_it_works() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
+    {
+        world.Await(new ControlClient(world.Connect(world.Leader)).CreateSpaceAsync(world.Run.OtherSpace with { InitialShards = 6 }));
+        SimulatedNode[] ends = [.. world.Run.Nodes.Where(node => node != world.Leader)];
+        bool Leads() => world.State.Groups.Keys.Any(group => ends.Contains(world.Run.LeaderOf(group)?.Node));
+        var cut = world.Run.Cluster.Links.Cut(new Partition(default, 1 << ends[0].Index, 1 << ends[1].Index, BothWays: true, ForGood, Noticed: true));
+        world.Pass(TimeSpan.FromSeconds(5));
+        foreach (GroupId group in world.State.Groups.Keys)
+        {
+            Task transfer = world.Connect(world.Leader).TransferLeadershipAsync(group, world.Leader.Node);
+            world.Until(() => transfer.IsCompleted);
+        }
+
+        world.Pass(TimeSpan.FromSeconds(30));
+        Assert.False(Leads());
+
+        world.Run.Cluster.Links.Mend(cut);
+        world.Until(Leads);
+    });
+
+    [Fact]
     public void No_outage_begins_while_another_node_is_paused() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
     {
         var driver = (ConfigDriver)world.Run.Driver;
