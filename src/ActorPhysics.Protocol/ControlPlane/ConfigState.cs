@@ -15,7 +15,7 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// </summary>
 /// <remarks>
 /// Invariant: every shard's group is on record and serves or is being founded; a space has at most one handoff under way; a group has at most one move, and
-/// none while it takes part in a handoff; ids are given in ascending order and never twice.
+/// during a handoff only one that restores its copies; ids are given in ascending order and never twice.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ConfigState

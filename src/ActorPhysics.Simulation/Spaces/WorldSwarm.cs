@@ -83,7 +83,7 @@ internal static class WorldSwarm
                 : plan;
     }
 
-    /// <summary>A Byzantine group keeps its members and their disks, needs clocks within 15 s of each other, and makes its cluster refuse backups.</summary>
+    /// <summary>A Byzantine group keeps its members and their disks, and needs clocks within 15 s of each other. Its backups are not simulated.</summary>
     private static SpacePlan WithOtherKinds(SpacePlan plan, SeededRandom random)
     {
         plan = plan with { HasCausalSpace = random.OneIn(3) };

@@ -51,6 +51,10 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     /// <summary>When anything that it asked for last succeeded, be it a read.</summary>
     public WorldTime LastServed { get; private set; }
 
+    /// <summary>A snapshot waits for the slowest wall clock. If that takes most of the deadline, its failure says nothing about the outage that is judged.</summary>
+    private bool AvoidsSnapshots => run.Plan.Outage is not null && run.Cluster.Network.IsHealed
+        && run.InService.Max(node => node.Clock.WallOffset) - run.InService.Min(node => node.Clock.WallOffset) > plan.Deadline / 2;
+
     /// <summary>What it waits for, for people.</summary>
     public string Describe() => string.Join("; ", _doubtful.Append(_current!).Where(record => record is not null));
 
@@ -94,8 +98,8 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
             outcome = await (random.Below(10) switch
             {
                 0 or 1 => AppendPlainlyAsync(record),
-                2 => random.OneIn(2) ? ReadSnapshotAsync(record) : CountMoneyAsync(record),
-                _ when plan.UsesSnapshotIsolation && random.OneIn(2) => RunIsolatedAsync(record),
+                2 => random.OneIn(2) && !AvoidsSnapshots ? ReadSnapshotAsync(record) : CountMoneyAsync(record),
+                _ when plan.UsesSnapshotIsolation && random.OneIn(2) && !AvoidsSnapshots => RunIsolatedAsync(record),
                 3 or 4 or 5 => MoveMoneyAsync(record),
                 6 or 7 when plan.SharesKeys => MoveMoneyAsync(record),
                 _ => AppendAsync(record),
