@@ -37,8 +37,11 @@ public sealed class OutcomeUnknownException(UnknownCause cause, string lastTroub
 
 /// <summary>The deadline passed and nothing took effect: the request was a read, or was never accepted by any node.</summary>
 public sealed class RequestTimedOutException(string lastTrouble)
-    : RequestException($"The deadline passed before the request was served. {lastTrouble}".TrimEnd())
+    : RequestException($"{Summary}{(lastTrouble + " ").Replace(Summary, "", StringComparison.Ordinal)}".TrimEnd())
 {
+    // The trouble may be the message of another timeout.
+    private const string Summary = "The deadline passed before the request was served. ";
+
     public override bool MayHaveTakenEffect => false;
 }
 
