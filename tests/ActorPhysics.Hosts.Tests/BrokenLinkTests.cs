@@ -62,6 +62,8 @@ public sealed class BrokenLinkTests
         await SucceedsAsync("split", "orders", "--into", "2");
         Assert.Equal(keys, await Task.WhenAll(keys.Select(key => SucceedsAsync("get", key, "--space", "orders"))));
         await UntilLoggedAsync("Requests to it take that detour");
+        string named = $"the link between n{Math.Min(link.One, link.Other)} and n{Math.Max(link.One, link.Other)} is down";
+        await HostCluster.UntilAsync(async () => (await cluster.RunAsync("health")).Output.Contains(named, StringComparison.Ordinal));
         cluster.Network.Heal();
         await UntilLoggedAsync("answers over its link again");
 

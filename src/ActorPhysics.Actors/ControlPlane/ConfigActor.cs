@@ -72,6 +72,10 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
 
     internal IEnumerable<ControlWait> Waits() => IsStopped ? [] : _controller.Waits();
 
+    internal IEnumerable<ExpectedShard> ShardsOn(NodeId node) => _seen.Groups.Values
+        .Where(group => group.Stage == GroupStage.Serving && group.Configuration.Members.Any(member => member.Node == node))
+        .Select(group => new ExpectedShard(group.Group, group.Charter.Name, !group.Configuration.Members.Any(member => member.Node != node && member.Role == MemberRole.Voter)));
+
     /// <summary>The replica applied something, or its role changed. Called on the loop.</summary>
     public void ReplicaMoved()
     {

@@ -76,6 +76,8 @@ public sealed class NodeReporter : ITimerTarget
 
     internal Func<NodeId, bool> IsConnected { get; init; } = _ => true;
 
+    internal IExpectedShards? Shards { get; init; }
+
     public void Start() => Wait(TimeSpan.Zero);
 
     /// <summary>Another one speaks for the node from now on.</summary>
@@ -132,6 +134,7 @@ public sealed class NodeReporter : ITimerTarget
         {
             Unlinked = [.. _directory.Nodes.Select(peer => peer.Node).Where(peer => peer != _self.Node && !IsConnected(peer))],
             Sequence = ++_sequence,
+            WantsShards = Shards is { AreWanted: true },
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;
@@ -182,6 +185,7 @@ public sealed class NodeReporter : ITimerTarget
         }
 
         _knownNodes = told.NodesDigest;
+        Shards?.Learn(told.Shards);
     }
 
     /// <summary>The founding members first, then all others: the members may have been replaced since.</summary>

@@ -22,7 +22,10 @@ public static class ReportDesk
         }
 
         ulong digest = ReportAnswer.DigestOf(reports!.Nodes);
-        return new ReportAnswer(reception == ReportReception.SendEverything, knownNodes == digest ? [] : reports.Nodes, digest);
+        return new ReportAnswer(reception == ReportReception.SendEverything, knownNodes == digest ? [] : reports.Nodes, digest)
+        {
+            Shards = report.WantsShards && reports is ConfigActor leader ? [.. leader.ShardsOn(report.Node)] : [],
+        };
     }
 
     /// <summary>Who leads the config group: its own replica here knows best, else whoever took this node's last report.</summary>

@@ -25,7 +25,7 @@ internal sealed class EvidenceCollector(NodeCore node)
 
     /// <param name="asker">Null if it may see everything.</param>
     public NodeEvidence Read(GroupId only, StatusOperation asked, AccessPolicy? asker) => node.AllReplicas(only).Aggregate(
-        new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Others.Where(peer => !node.Ports.Network.IsConnected(peer))])
+        new NodeEvidence(node.Options.Protocol.ElectionTimeout.Max, [.. node.Directory.Unlinked])
         {
             SlowWrite = Journal.SlowWrite,
             Certificate = Certificate,

@@ -103,7 +103,8 @@ public sealed class Health
         return new Health(
         [
             .. missing.Select(group => new HealthProblem(HealthLevel.Unhealthy, $"group {group} has no quorum: none of its replicas answers") { Kind = ProblemKind.SilentGroup, Group = group }),
-            .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name} at {node.Address} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
+            .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name}{At(node.Address)} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
+            .. BrokenLinks(groups),
             .. groups.SelectMany(OfGroup),
             .. groups.SelectMany(group => MissingMembers(group, answers)),
             .. answers.SelectMany(Shortages),
@@ -149,6 +150,14 @@ public sealed class Health
             : problems.Append(new(HealthLevel.Unhealthy, $"group '{group.Name}' has no quorum with free disk space") { Kind = ProblemKind.NoRoomOnQuorum });
     }
 
+    /// <summary>Both nodes answer and share a group, but one has no connection to the other.</summary>
+    private static IEnumerable<HealthProblem> BrokenLinks(GroupView[] groups) => (
+        from view in groups
+        from one in view.Replicas.Select(replica => replica.Node)
+        from other in view.Replicas.Select(replica => replica.Node)
+        where one.Node.Value < other.Node.Value && (one.Unlinked.Contains(other.Node) || other.Unlinked.Contains(one.Node))
+        select new HealthProblem(HealthLevel.Degraded, $"the link between {one.Node} and {other.Node} is down")).Distinct();
+
     /// <summary>A node on an empty disk does not know what it lacks. Only the group's leader does.</summary>
     private static IEnumerable<HealthProblem> MissingMembers(GroupView view, IReadOnlyCollection<NodeStatus> answers) =>
         from member in view.Leader?.Group.Configuration?.Members ?? []
@@ -183,6 +192,8 @@ public sealed class Health
 
     private static IEnumerable<HealthProblem> NodeProblems(NodeStatus status, HealthLevel blocking) => status.Problems.Select(problem =>
         new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description) { Kind = ProblemKind.NotServing, Node = status.Node });
+
+    private static string At(string address) => address.Length > 0 ? $" at {address}" : "";
 
     private static string Because(string? reason) => string.IsNullOrEmpty(reason) ? "" : $": {reason}";
 

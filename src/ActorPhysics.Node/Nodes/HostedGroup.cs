@@ -47,12 +47,16 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public override ReplicaFitness Fitness =>
         StoppedBecause is not null ? _poison?.Fitness ?? ReplicaFitness.Unfit
-        : Node.Loop.Now < RejoinsUntil && Actor is null or { IsLost: true } or { NeverBegan: true } ? ReplicaFitness.Rejoining
+        : Node.Loop.Now < RejoinsUntil && Actor is null or { IsLost: true } or { MayBeReplaced: true } ? ReplicaFitness.Rejoining
         : Actor is { IsStopped: true } or { IsHalted: true } or { Snapshots.Refusal: not null } ? ReplicaFitness.Unfit
         : IsResident && Actor is not ({ HasCaughtUp: true } or { NeverBegan: true }) ? ReplicaFitness.CatchingUp
+        : (IsResident || RejoinsUntil is not null) && Actor is { MayBeReplaced: false } actor && (!actor.HasCaughtUp || MembersHere(actor) > 1) ? ReplicaFitness.Rejoining
         : ReplicaFitness.Fit;
 
-    /// <summary>How long a lost replica, and then its successor until it joins, keeps its node unready. It is bounded, because the successor may be placed elsewhere.</summary>
+    /// <summary>Whether it has caught up and is a member, and the lost replica that it replaces is none any more.</summary>
+    public bool HasJoined => Actor is { HasCaughtUp: true } actor && actor.Configurations.Newest.Find(Replica) is not null && MembersHere(actor) == 1;
+
+    /// <summary>How long a lost replica, and then its successor until it hears a leader, keeps its node unready. It is bounded, because the successor may be placed elsewhere.</summary>
     public Core.Time.MonotonicTime? RejoinsUntil { get; set; }
 
     /// <summary>What the replica's actor failed with; null while it runs.</summary>
@@ -198,6 +202,8 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>What an operator runs to accept other results than the log records.</summary>
     public abstract string AcceptCommand(LogIndex entry);
+
+    private int MembersHere(ReplicaActor replica) => replica.Configurations.Newest.Members.Count(member => member.Node == Node.Id);
 
     /// <summary>Null if the replica halted or stopped for another reason than a command that may be poisoned.</summary>
     private CommandFailure? CommandFailureOf(ReplicaActor replica)

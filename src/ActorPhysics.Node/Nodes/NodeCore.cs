@@ -57,6 +57,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Startup = new StagedStart(this);
         PoisonedPeers = new PoisonedPeers(this);
         DeclaredSpaces = new DeclaredSpaces(this);
+        ExpectedShards = new ExpectedShards(this);
         Status = new StatusReporter(this);
         Metrics = new NodeMetrics(this);
         Evidence = new EvidenceCollector(this);
@@ -89,7 +90,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             Reporter = NewReporter(config);
             Control = new ControlDesk(
                 config.Id,
-                options.ConfigPolicy ?? options.Config.ToPolicy(options.Spaces),
+                (options.ConfigPolicy ?? options.Config.ToPolicy(options.Spaces)) with { HasBackup = options.Cluster.RestoreFrom is not null },
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
                 new ConfigHost(Id, Requests, Directory, Clock)
@@ -150,6 +151,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public PoisonedPeers PoisonedPeers { get; }
 
     public DeclaredSpaces DeclaredSpaces { get; }
+
+    public ExpectedShards ExpectedShards { get; }
 
     public StatusReporter Status { get; }
 
@@ -220,6 +223,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Byzantine.Start();
         PoisonedPeers.Start();
         DeclaredSpaces.Start();
+        ExpectedShards.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))
@@ -287,5 +291,6 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
+        Shards = ExpectedShards,
     };
 }

@@ -55,6 +55,8 @@ internal sealed class NodeDirectory : INodeDirectory, ITimerTarget
 
     public IEnumerable<NodeId> Others => Nodes.Select(node => node.Node).Where(node => node != _core.Id);
 
+    public IEnumerable<NodeId> Unlinked => Others.Where(peer => !_core.Ports.Network.IsConnected(peer));
+
     public bool Knows(NodeId node) => _nodes.ContainsKey(node);
 
     public bool IsRemoved(NodeId node) => _removed.Contains(node);

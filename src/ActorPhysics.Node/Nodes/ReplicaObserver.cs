@@ -108,9 +108,12 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
     private void OnRetired(string reason)
     {
         group.RetiredBecause = reason;
+
+        // An empty disk starts the founder that the settings name, even if a successor ran here since.
+        bool isFromEmptyDisk = group.IsResident && group.Origin.FounderOn(node.Id) == group.Replica && Actor.Boundaries.Appended == LogIndex.Zero;
+        group.RejoinsUntil = Actor.IsLost || isFromEmptyDisk ? node.Loop.Now + RejoinPatience : null;
         if (Actor.IsLost)
         {
-            group.RejoinsUntil = node.Loop.Now + RejoinPatience;
             NodeLog.ReplicaLost(node.Logger, group.Name, group.Replica.ToString(), reason);
         }
 

@@ -51,6 +51,7 @@ internal sealed class StatusReporter(NodeCore node)
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
             ConfiguredGroups = only == default ? [.. node.Options.Groups.Select(group => group.Id)] : [],
             Problems = only == default ? [.. Problems()] : [],
+            Unlinked = [.. node.Directory.Unlinked],
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
             GroupsSilent = only == default ? node.Replicas.Actors.Count(replica => replica.IsQuiescent) : 0,
@@ -75,6 +76,7 @@ internal sealed class StatusReporter(NodeCore node)
         return spaces.Where(space => space.Stage == SpaceStage.Founding)
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
             .Concat(node.DeclaredSpaces.Problems)
+            .Concat(node.ExpectedShards.Problems)
             .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);
     }
 

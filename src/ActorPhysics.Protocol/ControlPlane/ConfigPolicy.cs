@@ -35,4 +35,7 @@ public sealed record ConfigPolicy
 
     /// <summary>Whether the planner may move anything. Without it only operators do.</summary>
     public bool Plans { get; init; } = true;
+
+    /// <summary>Whether the founders of a restored cluster still have the backup to start from.</summary>
+    internal bool HasBackup { get; init; }
 }

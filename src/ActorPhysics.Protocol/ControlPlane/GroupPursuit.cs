@@ -7,8 +7,8 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// <summary>Founds groups and retires them.</summary>
 internal sealed class GroupPursuit(ControlDesk desk)
 {
-    // Founding replicas of serving groups that their nodes are not known to hold. Soft: whole reports tell of them again.
-    private readonly SortedSet<(GroupId Group, NodeId Node)> _missing = [];
+    // Founding replicas of serving groups that their nodes are not known to hold, and since when. Soft: whole reports tell of them again.
+    private readonly SortedDictionary<(GroupId Group, NodeId Node), MonotonicTime> _missing = [];
 
     // Replicas of groups that are forgotten, which their nodes are not known to have ended. Soft as well.
     private readonly SortedDictionary<(GroupId Group, NodeId Node), GroupIncarnation> _leftovers = [];
@@ -30,7 +30,7 @@ internal sealed class GroupPursuit(ControlDesk desk)
     {
         foreach (Member member in group.Charter.Founding.Members)
         {
-            _missing.Add((group.Group, member.Node));
+            _missing.TryAdd((group.Group, member.Node), default);
         }
 
         Complete();
@@ -53,12 +53,21 @@ internal sealed class GroupPursuit(ControlDesk desk)
     /// <summary>Orders what is missing until it is there, and away what is left over until it is gone, or nobody counts on it any more.</summary>
     public void Complete()
     {
-        _missing.RemoveWhere(missing =>
-            !desk.State.Groups.TryGetValue(missing.Group, out GroupRecord? group)
-            || group.Stage != GroupStage.Serving
-            || FounderOn(group, missing.Node) is not { } founder
-            || IsLeftToLeader(group)
-            || (desk.IsPresent(missing.Node) && MayKeepId(group) && desk.Order(missing.Node, new HostOrder(group.Charter, founder.Replica, group.Configuration.Incarnation))));
+        foreach (((GroupId id, NodeId node), MonotonicTime since) in _missing.ToArray())
+        {
+            bool isOver = !desk.State.Groups.TryGetValue(id, out GroupRecord? group)
+                || group.Stage != GroupStage.Serving
+                || FounderOn(group, node) is not { } founder
+                || IsLeftToLeader(group)
+                || desk.Sight.Nodes.GetValueOrDefault(node)?.Hosted.GetValueOrDefault(id).Replica == founder.Replica
+                || (desk.IsPresent(node) && MayKeepId(group) && HasSource(group, since)
+                    && desk.Order(node, new HostOrder(group.Charter, founder.Replica, group.Configuration.Incarnation)));
+            if (isOver)
+            {
+                _missing.Remove((id, node));
+            }
+        }
+
         foreach (((GroupId group, NodeId node), GroupIncarnation incarnation) in _leftovers.ToArray())
         {
             bool isOver = !desk.State.Nodes.ContainsKey(node)
@@ -161,7 +170,7 @@ internal sealed class GroupPursuit(ControlDesk desk)
 
         if (FounderOn(group, node) is not null)
         {
-            _missing.Add((group.Group, node));
+            _missing[(group.Group, node)] = desk.Now;
         }
     }
 
@@ -184,6 +193,14 @@ internal sealed class GroupPursuit(ControlDesk desk)
             || (present.All(member => desk.Sight.Nodes.GetValueOrDefault(member.Node) is { IsWhole: true })
                 && (group.Configuration.Members.All(IsFounder) || present.Any(member => IsFounder(member) && desk.Sight.Nodes[member.Node].Hosted.ContainsKey(group.Group))));
     }
+
+    /// <summary>
+    /// Whether a founder that starts now gets the group's data: from a backup, or from a member whose node has reported it since the founder was missed.
+    /// Otherwise a group that has lost every copy would serve again, empty.
+    /// </summary>
+    private bool HasSource(GroupRecord group, MonotonicTime since) =>
+        (desk.Policy.HasBackup && RestoredConfig.IsFromBackup(group))
+        || group.Configuration.Members.Any(member => desk.Sight.Nodes.GetValueOrDefault(member.Node) is { } sight && sight.LastHeard > since && sight.Hosted.ContainsKey(group.Group));
 
     /// <summary>
     /// The member of a group on a node that was there at the founding; null when there is none. A later replica is hosted before it becomes a member; only a

@@ -31,6 +31,9 @@ public sealed record NodeReport(
 
     /// <summary>Counts the reports of the node's process. One that timed out may arrive after its successors.</summary>
     internal ulong Sequence { get; init; }
+
+    /// <summary>Whether the answer shall list the shards that have a member on the node.</summary>
+    internal bool WantsShards { get; init; }
 }
 
 /// <summary>A replica that lives on a node.</summary>

@@ -15,6 +15,9 @@ internal static class RestoredConfig
     /// <summary>The groups that a backup needs. While no space is being deleted, retiring groups own nothing.</summary>
     public static IEnumerable<GroupRecord> GroupsToKeep(ConfigState state) => state.Groups.Values.Where(group => group.Stage != GroupStage.Retiring);
 
+    /// <summary>A restore raises a group's config epoch to its generation, a time in milliseconds. No changes of members get that far.</summary>
+    public static bool IsFromBackup(GroupRecord group) => group.Configuration.Epoch.Value > uint.MaxValue;
+
     /// <summary>The names of the spaces of all kinds.</summary>
     public static IEnumerable<string> SpacesOf(ConfigState state) => state.Spaces.Keys.Concat(state.CausalSpaces.Values.Where(space => !space.IsDeleted).Select(space => space.Name));
 

@@ -33,6 +33,7 @@ public static class NodeReportCodec
             Whole = report.IsWhole,
             KnownNodes = knownNodes,
             Sequence = report.Sequence,
+            WantsShards = report.WantsShards,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
         message.Led.Add(report.Led.Select(ToMessage));
@@ -79,6 +80,7 @@ public static class NodeReportCodec
         {
             Unlinked = [.. message.Unlinked.Select(node => new NodeId(node))],
             Sequence = message.Sequence,
+            WantsShards = message.WantsShards,
         };
         return true;
     }

@@ -18,6 +18,9 @@ namespace ActorPhysics.Wire.ControlPlane;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReportAnswer(bool SendEverything, ImmutableArray<ClusterNodeStatus> Nodes, ulong NodesDigest)
 {
+    /// <summary>Empty unless the report asked for them, and from a node of 0.2.0.</summary>
+    internal ImmutableArray<ExpectedShard> Shards { get; init; } = [];
+
     /// <summary>Names a list of nodes. Equal lists have equal digests; never 0.</summary>
     public static ulong DigestOf(ImmutableArray<ClusterNodeStatus> nodes)
     {
@@ -37,6 +40,7 @@ public sealed record ReportAnswer(bool SendEverything, ImmutableArray<ClusterNod
     {
         var message = new Protos.ReportAnswer { SendEverything = SendEverything, NodesDigest = NodesDigest };
         message.Nodes.Add(Nodes.Select(node => new Protos.ListedNode { Node = node.Node.Value, Name = node.Name, Address = node.Address }));
+        message.Shards.Add(Shards.Select(shard => new Protos.ExpectedShard { Group = shard.Group.Value, Name = shard.Name, OnlyCopy = shard.IsOnlyCopy }));
         return message.ToByteArray();
     }
 
@@ -48,6 +52,9 @@ public sealed record ReportAnswer(bool SendEverything, ImmutableArray<ClusterNod
                 message.SendEverything,
                 [.. message.Nodes.Select(node => new ClusterNodeStatus(new NodeId(node.Node), node.Name, node.Address))],
                 message.NodesDigest)
+            {
+                Shards = [.. message.Shards.Select(shard => new ExpectedShard(new GroupId(shard.Group), shard.Name, shard.OnlyCopy))],
+            }
             : null;
         return answer is not null;
     }

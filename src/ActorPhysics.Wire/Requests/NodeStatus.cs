@@ -42,6 +42,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>False from a release without primary-backup groups.</summary>
     internal bool SupportsAssignedAuthority { get; init; }
 
+    /// <summary>The known nodes to which it has no connection.</summary>
+    internal ImmutableArray<NodeId> Unlinked { get; init; } = [];
+
     /// <summary>Empty unless the node leads the config group.</summary>
     internal ImmutableArray<ControlWait> Waits { get; init; } = [];
 
@@ -229,6 +232,7 @@ internal static class StatusMapping
             Evidence = status.Evidence?.ToMessage(),
             Waits = { status.Waits.Select(wait => new Protos.ControlWait { Subject = (uint)wait.Subject, Id = wait.Id, Change = wait.Change, Reason = wait.Reason }) },
             ConfiguredGroups = { status.ConfiguredGroups.Select(group => group.Value) },
+            Unlinked = { status.Unlinked.Select(node => node.Value) },
             GroupsStarted = (uint)status.GroupsStarted,
             GroupsToStart = (uint)status.GroupsToStart,
             GroupsSilent = (uint)status.GroupsSilent,
@@ -255,6 +259,7 @@ internal static class StatusMapping
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         Waits = message.Waits.Count == 0 ? [] : [.. message.Waits.Select(wait => new ControlWait((WaitSubject)wait.Subject, wait.Id, wait.Change, wait.Reason))],
         ConfiguredGroups = message.ConfiguredGroups.Count == 0 ? [] : [.. message.ConfiguredGroups.Select(group => new GroupId(group))],
+        Unlinked = message.Unlinked.Count == 0 ? [] : [.. message.Unlinked.Select(node => new NodeId(node))],
         GroupsStarted = (int)Math.Min(message.GroupsStarted, int.MaxValue),
         GroupsToStart = (int)Math.Min(message.GroupsToStart, int.MaxValue),
         GroupsSilent = (int)Math.Min(message.GroupsSilent, int.MaxValue),

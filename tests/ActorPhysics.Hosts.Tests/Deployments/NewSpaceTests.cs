@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Hosting.Monitoring;
 
@@ -59,29 +58,21 @@ public sealed class NewSpaceTests
         await UntilAsync(cluster, 3, HealthLevel.Healthy);
     }
 
-    [Fact]
-    public async Task The_cluster_is_unhealthy_when_all_nodes_answer_and_none_runs_a_shard()
+    [Theory]
+    [BothHosts]
+    public async Task The_cluster_is_unhealthy_when_a_shard_has_lost_its_only_copy(Host host)
     {
-        string machine = "echo";
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, settings: "spaces = [ { name = lone, machine = echo, replicas = 1, shards = 1 } ]")
-        {
-            Machines = (_, machines) => machines.Add(machine, () => new Echo()),
-        }.StartAsync();
+        await using HostCluster cluster = await new HostCluster(host, settings: "spaces = [ { name = lone, replicas = 1, shards = 1 } ]").StartAsync();
         int[] all = [1, 2, 3];
         await Task.WhenAll(all.Select(node => UntilAsync(cluster, node, HealthLevel.Healthy)));
         int owner = (int)(await Task.WhenAll(all.Select(cluster.StatusAsync))).Single(status => status.Groups.Any(group => group.Name == "lone/sh1")).Node.Value;
 
-        // Without the machine, the node cannot found the shard again.
-        machine = "other";
-        cluster.Overrides = _ => "actorphysics.spaces = []";
         await cluster.WipeAsync(owner);
         await cluster.StartAsync(owner);
-        await UntilAsync(cluster, owner, HealthLevel.Healthy);
+        await UntilAsync(cluster, owner, HealthLevel.Degraded, "does not run the only copy of 'lone/sh1'");
 
         CliResult? health = null;
-        await Eventually.HoldsAsync(
-            async () => (health = await cluster.RunAsync("health")).Output.TrimEnd().Split('\n') is [_, var only] && only.Contains("none of its replicas answers", StringComparison.Ordinal),
-            () => $"{health}");
+        await Eventually.HoldsAsync(async () => (health = await cluster.RunAsync("health")).Output.Contains("none of its replicas answers", StringComparison.Ordinal), () => $"{health}");
     }
 
     private static Task UntilAsync(HostCluster cluster, int node, HealthLevel level, params string[] problems) => UntilAsync(cluster, node, health =>
@@ -91,14 +82,5 @@ public sealed class NewSpaceTests
     {
         Health? health = null;
         return Eventually.HoldsAsync(async () => condition(health = Health.OfNode(await cluster.StatusAsync(node))), () => $"node {node} is {health}");
-    }
-
-    private sealed class Echo : StateMachine<int, int>
-    {
-        public override int Apply(in ApplyContext context, int command) => command;
-
-        public override IStateCapture Capture() => StateCapture.Json(0);
-
-        public override void Restore(Stream snapshot) => StateCapture.ReadJson<int>(snapshot);
     }
 }

@@ -21,6 +21,7 @@ public sealed class MissingReplicaTests : ControllerBench
         Assert.Equal(3, orders.Length);
         End(orders[0], OrderEnd.Done);
         End(orders[1], OrderEnd.Done);
+        ReportHosted(node: 1, group, replica: 1);
 
         // Two of three are enough for a leader; nobody knows of the third.
         Controller.Step(new StateDecided(Now, After(state, new NoteServing(group.Group))), Effects);
@@ -41,9 +42,13 @@ public sealed class MissingReplicaTests : ControllerBench
         ConfigState state = Founding();
         GroupRecord group = state.Groups.Values.Single();
         Controller.Step(new OfficeTaken(Now, After(state, new NoteServing(group.Group))), Effects);
+        ReportHosted(node: 2, group, replica: 2);
         Report(new NodeId(1));
 
-        SendOrder order = Assert.Single(OrdersAfter(TimeSpan.FromSeconds(3)));
+        // The second node may have lost its disk since that report.
+        Assert.Empty(OrdersAfter(TimeSpan.FromSeconds(1)));
+
+        SendOrder order = Assert.Single(OrdersOnceSecondNodeConfirms(group));
         Assert.Equal(new NodeId(1), order.To);
         End(order, OrderEnd.Unknown);
         Assert.Equal(order.Order, Assert.Single(OrdersAfter(TimeSpan.FromSeconds(3))).Order);
@@ -57,10 +62,9 @@ public sealed class MissingReplicaTests : ControllerBench
     {
         GroupRecord group = TakeOffice(hasChanged);
         Report(new NodeId(1), isLed ? [Led(group, epoch: 1)] : []);
-        Report(new NodeId(2));
         Report(new NodeId(3));
 
-        Assert.Equal(isOrdered, OrdersAfter(TimeSpan.FromSeconds(3)).Any(IsFounderOfThirdNode));
+        Assert.Equal(isOrdered, OrdersOnceSecondNodeConfirms(group).Any(IsFounderOfThirdNode));
     }
 
     [Theory]
@@ -77,10 +81,9 @@ public sealed class MissingReplicaTests : ControllerBench
         Controller.Step(new OfficeTaken(Now, After(After(state, new NoteServing(group.Group)), new NoteConfiguration(changed))), Effects);
 
         ReportHosted(node: 1, group, replica: 11);
-        ReportHosted(node: 2, group, second);
         Report(new NodeId(3));
 
-        Assert.Equal(isOrdered, OrdersAfter(TimeSpan.FromSeconds(3)).Any(IsFounderOfThirdNode));
+        Assert.Equal(isOrdered, OrdersOnceSecondNodeConfirms(group, second).Any(IsFounderOfThirdNode));
     }
 
     [Fact]
@@ -89,12 +92,12 @@ public sealed class MissingReplicaTests : ControllerBench
         GroupRecord group = TakeOffice(hasChanged: true);
         ReportHosted(node: 2, group, replica: 2);
         Report(new NodeId(3));
-        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(2)), IsFounderOfThirdNode);
+        Assert.DoesNotContain(OrdersOnceSecondNodeConfirms(group), IsFounderOfThirdNode);
 
         Report(new NodeId(1), Led(group, epoch: 1));
 
         Assert.DoesNotContain(Sent(), IsFounderOfThirdNode);
-        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(2)), IsFounderOfThirdNode);
+        Assert.DoesNotContain(OrdersOnceSecondNodeConfirms(group), IsFounderOfThirdNode);
     }
 
     [Fact]
@@ -104,7 +107,7 @@ public sealed class MissingReplicaTests : ControllerBench
         Report(new NodeId(1), Led(group, epoch: 1) with { Configuration = Changed(group.Configuration) });
         Report(new NodeId(3));
 
-        Assert.DoesNotContain(OrdersAfter(TimeSpan.FromSeconds(3)), IsFounderOfThirdNode);
+        Assert.DoesNotContain(OrdersOnceSecondNodeConfirms(group), IsFounderOfThirdNode);
     }
 
     [Fact]
@@ -231,6 +234,15 @@ public sealed class MissingReplicaTests : ControllerBench
     {
         var hosted = new HostedReplica(group.Group, group.Charter.Incarnation, new ReplicaId(replica));
         Controller.Step(new ReportArrived(Now, new NodeReport(new NodeId(node), $"n{node}", $"n{node}:1", default, 1, IsWhole: true, [], [hosted])), Effects);
+    }
+
+    /// <summary>Lets the controller notice what is missing, and then hear that the group's data still exists.</summary>
+    private SendOrder[] OrdersOnceSecondNodeConfirms(GroupRecord group, ulong replica = 2)
+    {
+        SendOrder[] earlier = [.. OrdersAfter(TimeSpan.FromSeconds(1)), .. OrdersAfter(TimeSpan.FromSeconds(1))];
+        Effects.Clear();
+        ReportHosted(node: 2, group, replica);
+        return [.. earlier, .. Sent()];
     }
 
     private GroupRecord TakeOffice(bool hasChanged)
