@@ -72,8 +72,7 @@ public sealed class Health
             .. Starting(status, HealthLevel.Unhealthy),
             .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
             .. Behind(replicas),
-            .. status.Groups.Where(group => group.Fitness == ReplicaFitness.Rejoining).Select(group =>
-                new HealthProblem(HealthLevel.Unhealthy, $"group '{group.Name}' on {status.Node} has lost its storage, and has not rejoined yet") { Kind = ProblemKind.Starting, Node = status.Node }),
+            .. Rejoining(status),
             .. replicas.SelectMany(replica => Leaderless([replica], replica.Group is { Fitness: ReplicaFitness.Poisoned } or { AwaitsFounders: true } ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
@@ -126,7 +125,7 @@ public sealed class Health
         // If all others wait, as for the first spaces of a new cluster, this node cannot serve either.
         NodeStatus[] hosts = [.. answers.Where(status => LocalReplica.OfAllKinds(status).Any())];
         NodeStatus[] decisive = hosts.All(status => status.Problems.Any(problem => problem.BlocksReadiness)) ? [own, .. hosts] : [own];
-        return new Health(decisive.SelectMany(status => NodeProblems(status, HealthLevel.Unhealthy))
+        return new Health(decisive.SelectMany(status => NodeProblems(status, HealthLevel.Unhealthy)).Concat(Rejoining(own))
             .UnionBy(OfCluster(answers, groups).Problems, problem => problem.Description, StringComparer.Ordinal)
             .Select(problem => problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup ? problem with { Level = HealthLevel.Degraded } : problem));
     }
@@ -207,6 +206,9 @@ public sealed class Health
     private static IEnumerable<HealthProblem> Starting(NodeStatus status, HealthLevel level) => status.GroupsStarted < status.GroupsToStart
         ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups") { Kind = ProblemKind.Starting, Node = status.Node }]
         : [];
+
+    private static IEnumerable<HealthProblem> Rejoining(NodeStatus status) => status.Groups.Where(group => group.Fitness == ReplicaFitness.Rejoining).Select(group =>
+        new HealthProblem(HealthLevel.Unhealthy, $"group '{group.Name}' on {status.Node} has lost its storage, and has not rejoined yet") { Kind = ProblemKind.Starting, Node = status.Node });
 
     private static IEnumerable<HealthProblem> Outages(IEnumerable<LocalReplica> replicas, Func<LocalReplica, HealthLevel> levelOf) =>
         replicas.Where(replica => replica.Outage is not null)

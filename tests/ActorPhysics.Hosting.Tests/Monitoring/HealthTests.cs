@@ -33,6 +33,11 @@ public sealed class HealthTests
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster([leader]).Level);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(followers).Level);
         Assert.Equal(HealthLevel.Unhealthy, Health.OfCluster(all, [new GroupId(9)]).Level);
+        Assert.Equal("degraded\nthe link between n1 and n3 is down", Health.OfCluster([.. all.Select(status => status.Node.Value == 3 ? status with { Unlinked = [new NodeId(1)] } : status)]).ToString());
+
+        // A node that has lost all its replicas is not ready, although the others would serve it.
+        NodeStatus wiped = followers[1] with { Groups = [followers[1].Groups[0] with { Replicas = [], Fitness = ReplicaFitness.Rejoining }] };
+        Assert.Equal(HealthLevel.Unhealthy, Health.OfUser(wiped, [leader, followers[0], wiped], []).Level);
 
         int survivor = (int)(leaderSurvives ? leader : followers[0]).Node.Value;
         await Task.WhenAll(cluster.Running.Except([survivor]).ToArray().Select(cluster.KillAsync));
