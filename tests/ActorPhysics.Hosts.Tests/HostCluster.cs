@@ -77,6 +77,8 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public global::Akka.Actor.ActorSystem SystemOf(int node) => _akka![node];
 
+    public Node StandaloneOf(int node) => _standalone[node];
+
     /// <summary>A node's data folder, or its database.</summary>
     public string DataOf(int node) => _akka?.DatabaseOf(node) ?? Path.Combine(Folder, $"n{node}");
 

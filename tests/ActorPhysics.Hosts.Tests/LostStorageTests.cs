@@ -22,6 +22,8 @@ public sealed class LostStorageTests
         }
         """;
 
+    private const int FillerBytes = 300_000;
+
     // The group of the first causal space.
     private const string SalesStream = "%4611686018427387905%";
 
@@ -45,7 +47,7 @@ public sealed class LostStorageTests
         // A quarter of the quota brings a checkpoint. Only this disk has the sales before and after it.
         await cluster.KillAsync(1);
         Assert.Equal(SpendOutcome.Spent, await holder.SpendAsync("a", 2));
-        await sales.UpdateAsync(CrdtUpdate.Put("filler", new byte[300_000]));
+        await sales.UpdateAsync(CrdtUpdate.Put("filler", new byte[FillerBytes]));
         await UntilAsync(() => HasTrimmedAsync(cluster, host));
         Assert.Equal(SpendOutcome.Spent, await holder.SpendAsync("b", 2));
         await cluster.KillAsync(2);
@@ -117,7 +119,7 @@ public sealed class LostStorageTests
         const string Settings = "quota.max-state-bytes = 1 MiB, spaces = [{ name = sales, mode = causal, replicas = 1 }]";
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, Settings).StartAsync();
         var sales = new CausalSpaceClient(await cluster.ConnectAsync(), "sales");
-        await sales.UpdateAsync(CrdtUpdate.Put("filler", new byte[300_000]));
+        await sales.UpdateAsync(CrdtUpdate.Put("filler", new byte[FillerBytes]));
         await UntilAsync(() => HasTrimmedAsync(cluster, host, node: 1));
         await RestartAsync(cluster, 1);
         await sales.ReadAsync(new CrdtQuery("filler"));
@@ -259,7 +261,7 @@ public sealed class LostStorageTests
 
     private static async Task<bool> HasTrimmedAsync(HostCluster cluster, Host host, int node = 2) => host == Host.Akka
         ? await QueryAsync(cluster, node, $"SELECT COUNT(*) FROM actorphysics_journal WHERE persistence_id LIKE '{SalesStream}' AND manifest LIKE 'discard%'") > 0
-        : Directory.GetFiles(Path.Combine(cluster.DataOf(node), "snapshots"), "*.snapshot").Length > 0;
+        : await cluster.StandaloneOf(node).OnLoopAsync(() => cluster.StandaloneOf(node).Core.Causal.Replicas.Single().Driver!.Storage is { CheckpointBytes: > FillerBytes, JournalBytes: < FillerBytes });
 
     /// <param name="loss">A folder of a standalone node, or a statement for the database of an Akka.NET node.</param>
     private static async Task LoseAsync(HostCluster cluster, Host host, int node, string loss)
