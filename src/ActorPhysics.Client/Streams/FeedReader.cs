@@ -22,6 +22,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     /// <summary>Resumes the feed after the entry that was returned last.</summary>
     public FeedOffset Offset => new(_ranges ??= Array.ConvertAll(_cursors, cursor => cursor.Range), Array.ConvertAll(_cursors, cursor => cursor.Position));
 
+    /// <summary>Whether the reading fails once it meets a second shard. Until then, positions only rise.</summary>
+    public bool NeedsOneShard { get; init; }
+
     public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
     {
         await BeginPassAsync(cancellation).ConfigureAwait(false);
@@ -34,10 +37,10 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         {
             ShardReply[] clocks = await BeginPassAsync(cancellation).ConfigureAwait(false);
             bool hadNews = false;
-            while (await NextAsync(cancellation).ConfigureAwait(false) is { } entry)
+            while (await NextCursorAsync(cancellation).ConfigureAwait(false) is { } cursor)
             {
                 hadNews = true;
-                yield return entry;
+                yield return cursor.Take();
             }
 
             if (!isLive)
@@ -48,6 +51,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             await _watch.WaitAsync(clocks.Select(shard => shard.Known), hadNews, cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <summary>The entry that <see cref="ReadAsync"/> returns next; null at the end of a pass.</summary>
+    public async ValueTask<FeedEntry?> PeekAsync(CancellationToken cancellation) => (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Page.Peek();
 
     private static UInt128 PositionOf(FeedEntry entry) => new(entry.Clock, entry.Group);
 
@@ -77,7 +83,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         return clocks;
     }
 
-    private async ValueTask<FeedEntry?> NextAsync(CancellationToken cancellation)
+    private async ValueTask<Cursor?> NextCursorAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         while (Array.Exists(_cursors, cursor => cursor.NeedsPage))
@@ -86,7 +92,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             Replace(filled.SelectMany(cursors => cursors));
         }
 
-        return _cursors.Where(cursor => cursor.Page.Count > 0).MinBy(cursor => PositionOf(cursor.Page.Peek()))?.Take();
+        return _cursors.Where(cursor => cursor.Page.Count > 0).MinBy(cursor => PositionOf(cursor.Page.Peek()));
     }
 
     /// <summary>Returns one cursor for each shard that owns a part of the range by now.</summary>
@@ -115,7 +121,14 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         return [.. answers.Select(answer => new ShardReply(answer, query, StreamMapping.Decode(request, answer.Reply)))];
     }
 
-    private void Replace(IEnumerable<Cursor> cursors) => (_cursors, _ranges) = (cursors.ToArray(), null);
+    private void Replace(IEnumerable<Cursor> cursors)
+    {
+        (_cursors, _ranges) = (cursors.ToArray(), null);
+        if (NeedsOneShard && _cursors.Length > 1)
+        {
+            throw new NotSupportedException($"Sequence offsets need one shard, and the space '{source.Space.Space}' has {_cursors.Length}. Merge them, or use vector offsets.");
+        }
+    }
 
     private sealed record ShardReply(ShardAnswer Answer, byte[] Query, StreamReply Reply)
     {

@@ -23,7 +23,7 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
 
     internal ActorPhysicsClient Client { get; } = client;
 
-    private FeedSource Feeds => new(Client, Space, Timeout, PageSize);
+    internal FeedSource Feeds => new(Client, Space, Timeout, PageSize);
 
     /// <summary>Returns the limit that an append would break, or null.</summary>
     public static string? ValidateAppend(string stream, IReadOnlyList<NewEvent> events)

@@ -1,0 +1,83 @@
+using ActorPhysics.Akka.Plugins;
+using ActorPhysics.Client.Control;
+using Akka.Actor;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using static ActorPhysics.Hosts.Tests.Plugins.PluginSystem;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests.Plugins;
+
+public sealed class SequenceOffsetTests
+{
+    private const string Space = "akka-persistence";
+
+    [Theory]
+    [BothHosts]
+    public async Task A_split_fails_the_queries_and_after_a_merge_each_offset_resumes_at_the_next_event(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 1).StartAsync();
+        using ActorSystem system = SystemOn(cluster);
+        var queries = system.Queries<ActorPhysicsReadJournal>();
+        var control = new ControlClient(await cluster.ConnectAsync());
+        ISinkQueue<EventEnvelope> live = queries.EventsByTag("t", await queries.CurrentSequenceAsync()).RunWith(Sink.Queue<EventEnvelope>(), system.Materializer());
+        Entity[] entities = await Task.WhenAll(Enumerable.Range(0, 16).Select(number => Entity.StartAsync(system, $"e{number}")));
+        await entities[0].PersistAsync(Tag("first", "t"));
+        Offset stored = (await live.PullAsync().WaitAsync(CommandLine.Patience)).Value.Offset;
+
+        await HostCluster.UntilAsync(async () => (await control.SplitIntoAsync(Space, 2)).IsSo);
+
+        // Shards that write in the same millisecond use the same clocks.
+        await Task.WhenAll(entities.Select(entity => entity.PersistAsync(Tag("a", "t"), Tag("b", "t"))));
+        await Task.WhenAll(entities.Select(entity => entity.PersistAsync(Tag("c", "t"), "untagged")));
+        await Assert.ThrowsAsync<NotSupportedException>(() => live.PullAsync().WaitAsync(CommandLine.Patience));
+        await Assert.ThrowsAsync<NotSupportedException>(() => system.RunAsync(queries.CurrentEventsByTag("t", stored)));
+        await HostCluster.UntilAsync(async () => (await control.MergeIntoAsync(Space, 1)).IsSo);
+
+        List<EventEnvelope> seen = [];
+        while (await system.RunAsync(queries.CurrentEventsByTag("t", stored).Take(1)) is [var next])
+        {
+            Assert.True(Assert.IsType<Sequence>(next.Offset).CompareTo(stored) > 0);
+            seen.Add(next);
+            stored = next.Offset;
+        }
+
+        Assert.Equal(Enumerable.Repeat("abc", 16), seen.GroupBy(each => each.PersistenceId, each => each.Event).Select(events => string.Concat(events)));
+    }
+
+    [Fact]
+    public async Task An_offset_outlives_its_event_and_a_restore_and_one_that_the_space_lacks_is_refused()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1).StartAsync();
+        using ActorSystem system = SystemOn(cluster), other = SystemOn(cluster, "space = other");
+        Entity entity = await Entity.StartAsync(system, "id");
+        await entity.PersistAsync(new Pair("a", "b"));
+        await (await Entity.StartAsync(other, "id")).PersistAsync("meanwhile");
+        await entity.PersistAsync("c");
+        EventEnvelope[] events = await ReadAsync(system, Offset.NoOffset());
+        Assert.Equal(["v2:a", "v2:b", "c"], (await ReadAsync(system, events[0].Offset)).Select(each => each.Event));
+        await entity.DeleteAsync(1);
+        string backup = Path.Combine(cluster.Folder, "backup"), target = Path.Combine(cluster.Folder, "restored");
+        await cluster.SucceedsAsync("backup", backup);
+        Sequence end = await system.Queries<ActorPhysicsReadJournal>().CurrentSequenceAsync();
+        await entity.PersistAsync("lost");
+        Offset lost = Assert.Single(await ReadAsync(system, end)).Offset;
+
+        Assert.Equal(0, (await CommandLine.RunAsync("restore", backup, "--data", target)).ExitCode);
+        string text = await File.ReadAllTextAsync(Path.Combine(target, "restore.conf"));
+        await using HostCluster restored = await new HostCluster(Host.Standalone, nodes: 1, "group-defaults.members = [1]") { Overrides = _ => text }.StartAsync();
+        using ActorSystem again = SystemOn(restored);
+
+        Assert.Equal("c", Assert.Single(await ReadAsync(again, events[1].Offset)).Event);
+        Offset[] foreign = [lost, (await ReadAsync(other, Offset.NoOffset()))[0].Offset, Offset.Sequence(7), Offset.Sequence(-1), Offset.Sequence(long.MaxValue)];
+        await Assert.AllAsync(foreign, offset => Assert.ThrowsAsync<ArgumentException>(() => ReadAsync(again, offset)));
+        await (await Entity.StartAsync(again, "id")).PersistAsync("new");
+        Assert.Equal("new", Assert.Single(await ReadAsync(again, lost)).Event);
+    }
+
+    private static ActorSystem SystemOn(HostCluster cluster, string settings = "") =>
+        Create($"{Ours(cluster, settings)}{Adapters("actorphysics")}{ActorPhysicsReadJournal.Identifier}.offsets = sequence");
+
+    private static Task<EventEnvelope[]> ReadAsync(ActorSystem system, Offset after) => system.RunAsync(system.Queries<ActorPhysicsReadJournal>().CurrentAllEvents(after));
+}
