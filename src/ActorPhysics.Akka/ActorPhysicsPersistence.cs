@@ -11,7 +11,10 @@ public sealed class ActorPhysicsPersistence : ExtensionIdProvider<PluginConnecti
     public const string SnapshotStoreId = "akka.persistence.snapshot-store.actorphysics";
     public const string ReadJournalId = "akka.persistence.query.journal.actorphysics";
 
-    /// <summary>The defaults of the three plugins. They do not make them the system's default plugins.</summary>
+    /// <summary>The <c>JournalPluginId</c> of an actor that recovers an id only to look at it. It fences no writer, and can change neither events nor snapshots.</summary>
+    public const string ReadOnlyJournalId = "akka.persistence.journal.actorphysics-read-only";
+
+    /// <summary>The defaults of the plugins. They do not make them the system's default plugins.</summary>
     public static Config DefaultConfiguration() => ConfigurationFactory.FromResource("akka-persistence.conf", typeof(ActorPhysicsPersistence).Assembly);
 
     public static new PluginConnections Get(ActorSystem system)

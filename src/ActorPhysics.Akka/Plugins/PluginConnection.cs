@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Event;
@@ -53,6 +54,9 @@ internal sealed class PluginConnection
     }
 
     public WriterClaims Claims { get; } = new();
+
+    /// <summary>The actors that the snapshot store has seen recover with a read-only journal.</summary>
+    public ConditionalWeakTable<IActorRef, ReadOnlyRecovery> Readers { get; } = [];
 
     /// <summary>Orders the fences, appends and deletions of events of each persistence id.</summary>
     public KeyedQueue Writes { get; } = new();
@@ -115,6 +119,23 @@ internal sealed class PluginConnection
         }
 
         return await Writes.RunAsync(claim.PersistenceId, () => CallAsync(streams => claim.FenceAsync(streams, CancellationToken.None))).ConfigureAwait(false);
+    }
+
+    /// <summary>The pages of a replay, each with the number that it was read from. Deleted events are skipped.</summary>
+    public async IAsyncEnumerable<(long From, StreamPage Page)> ReplayAsync(string persistenceId, long from, long to, long max)
+    {
+        for (long next = Math.Max(1, from); max > 0 && next <= to;)
+        {
+            int limit = (int)Math.Min(max, StreamLimits.MaxPageEvents);
+            StreamPage page = await CallAsync(streams => streams.ReadPageAsync(persistenceId, next, to, limit, skipDeleted: true)).ConfigureAwait(false);
+            yield return (next, page);
+            if (!page.HasMore)
+            {
+                yield break;
+            }
+
+            (next, max) = (page.Events[^1].Sequence + 1, max - page.Events.Count);
+        }
     }
 
     public async IAsyncEnumerable<T> ReadAsync<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read, [EnumeratorCancellation] CancellationToken cancellation = default)

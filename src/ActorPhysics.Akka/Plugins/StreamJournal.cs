@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka;
 using Akka.Actor;
@@ -48,19 +47,11 @@ internal sealed class StreamJournal(Config config) : AsyncWriteJournal
     public override async Task ReplayMessagesAsync(
         IActorContext context, string persistenceId, long fromSequenceNr, long toSequenceNr, long max, Action<IPersistentRepresentation> recoveryCallback)
     {
-        for (long next = Math.Max(1, fromSequenceNr); max > 0 && next <= toSequenceNr;)
+        await foreach ((_, StreamPage page) in _connection.ReplayAsync(persistenceId, fromSequenceNr, toSequenceNr, max).ConfigureAwait(false))
         {
-            int limit = (int)Math.Min(max, StreamLimits.MaxPageEvents);
-            StreamPage page = await _connection.CallAsync(streams => streams.ReadPageAsync(persistenceId, next, toSequenceNr, limit, skipDeleted: true)).ConfigureAwait(false);
             foreach (StreamEvent stored in page.Events)
             {
                 recoveryCallback(_codec.Decode(stored));
-                (next, max) = (stored.Sequence + 1, max - 1);
-            }
-
-            if (!page.HasMore)
-            {
-                return;
             }
         }
     }

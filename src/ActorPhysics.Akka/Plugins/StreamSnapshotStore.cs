@@ -19,11 +19,11 @@ internal sealed class StreamSnapshotStore : SnapshotStore
     private readonly PayloadCodec _codec;
     private readonly int _partBytes;
     private readonly KeyedQueue _queue = new();
-    private readonly RecoveryStarts _recoveries = new();
+    private readonly RecoveryStarts _recoveries = new(Context.System.Settings);
     private bool _isHandlingFailedSave;
 
-    // The claim of the recovery whose request is being handled.
-    private WriterClaim? _recovery;
+    // The first step of the recovery whose request is being handled.
+    private Func<Task>? _startRecovery;
 
     public StreamSnapshotStore(Config config)
     {
@@ -42,13 +42,13 @@ internal sealed class StreamSnapshotStore : SnapshotStore
 
     protected override Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
-        WriterClaim? recovery = _recovery;
+        Func<Task>? startRecovery = _startRecovery;
         return _queue.RunAsync(persistenceId, async () =>
         {
             // With the fence before the read, a snapshot of an earlier incarnation is either seen or refused.
-            if (recovery is not null)
+            if (startRecovery is not null)
             {
-                await _connection.FenceAsync(recovery).ConfigureAwait(false);
+                await startRecovery().ConfigureAwait(false);
             }
 
             return criteria.MaxSequenceNr >= 0
@@ -82,10 +82,10 @@ internal sealed class StreamSnapshotStore : SnapshotStore
     protected override bool AroundReceive(Receive receive, object message)
     {
         _isHandlingFailedSave = message is SaveSnapshotFailure;
-        _recovery = null;
-        if (message is LoadSnapshot load && _recoveries.IsStart(Sender))
+        _startRecovery = null;
+        if (message is LoadSnapshot load && _recoveries.Find(Sender) is { } actor)
         {
-            _recovery = _connection.Claims.Add(Context.Watch(Sender), load.PersistenceId);
+            _startRecovery = _recoveries.IsReadOnly(actor) ? AddReader(load.PersistenceId) : AddWriter(load.PersistenceId);
             message = load.Criteria.Equals(SnapshotSelectionCriteria.None) ? new LoadSnapshot(load.PersistenceId, NoSnapshot, load.ToSequenceNr) : load;
         }
 
@@ -102,11 +102,30 @@ internal sealed class StreamSnapshotStore : SnapshotStore
         return message is Terminated;
     }
 
+    private Func<Task> AddReader(string persistenceId)
+    {
+        var recovery = new ReadOnlyRecovery(persistenceId);
+        _connection.Readers.AddOrUpdate(Sender, recovery);
+        return () => recovery.DescribeAsync(_connection, CancellationToken.None);
+    }
+
+    private Func<Task> AddWriter(string persistenceId)
+    {
+        _connection.Readers.Remove(Sender);
+        WriterClaim claim = _connection.Claims.Add(Context.Watch(Sender), persistenceId);
+        return () => _connection.FenceAsync(claim);
+    }
+
     private SnapshotBlobs BlobsOf(StreamClient streams, string persistenceId, WriterClaim? claim, CancellationToken cancellation) =>
         new(streams, persistenceId, cancellation) { Writer = claim?.Writer, Turns = _connection.SnapshotParts };
 
     private async Task ChangeAsync<T>(string persistenceId, Func<SnapshotBlobs, Task<T>> change, CancellationToken cancellation)
     {
+        if (_connection.Readers.TryGetValue(Sender, out _))
+        {
+            throw ReadOnlyRecovery.Refusal(persistenceId);
+        }
+
         WriterClaim? claim = _connection.Claims.Find(Sender, persistenceId);
         try
         {

@@ -15,10 +15,11 @@ internal sealed class Entity(IActorRef actor, Recovered recovered)
 
     public IActorRef Actor => actor;
 
-    public static async Task<Entity> StartAsync(ActorSystem system, string id, Recovery? recovery = null, string plugin = "actorphysics", string? journal = null)
+    public static async Task<Entity> StartAsync(
+        ActorSystem system, string id, Recovery? recovery = null, string plugin = "actorphysics", string? journal = null, Action? onSnapshot = null)
     {
         var done = new TaskCompletionSource<Recovered>(TaskCreationOptions.RunContinuationsAsynchronously);
-        IActorRef actor = system.ActorOf(Props.Create<EntityActor>(id, recovery ?? Recovery.Default, journal ?? plugin, plugin, done));
+        IActorRef actor = system.ActorOf(Props.Create<EntityActor>(id, recovery ?? Recovery.Default, journal ?? plugin, plugin, onSnapshot ?? (() => { }), done));
         return new Entity(actor, await done.Task.WaitAsync(CommandLine.Patience));
     }
 
@@ -41,13 +42,17 @@ internal sealed class Entity(IActorRef actor, Recovered recovered)
         private List<Rejected> _rejections = [];
         private IActorRef _caller = ActorRefs.Nobody;
 
-        public EntityActor(string id, Recovery recovery, string journal, string plugin, TaskCompletionSource<Recovered> done)
+        public EntityActor(string id, Recovery recovery, string journal, string plugin, Action onSnapshot, TaskCompletionSource<Recovered> done)
         {
             (PersistenceId, Recovery, _done) = (id, recovery, done);
             (JournalPluginId, SnapshotPluginId) = ($"akka.persistence.journal.{journal}", $"akka.persistence.snapshot-store.{plugin}");
             List<object> events = [];
             SnapshotOffer? snapshot = null;
-            Recover<SnapshotOffer>(offer => { snapshot = offer; });
+            Recover<SnapshotOffer>(offer =>
+            {
+                snapshot = offer;
+                onSnapshot();
+            });
             Recover<RecoveryCompleted>(_ => { done.TrySetResult(new Recovered(events, snapshot, LastSequenceNr)); });
             RecoverAny(events.Add);
             Command<object[][]>(writes =>

@@ -17,6 +17,7 @@ namespace ActorPhysics.Hosts.Tests.Plugins;
 public sealed class RemoteContractTests(RemoteFixture fixture) : PluginContract(fixture), IClassFixture<RemoteFixture>
 {
     private const string Space = "akka-persistence";
+    private const string ReadOnly = "actorphysics-read-only";
 
     private readonly HostCluster _cluster = fixture.Cluster;
 
@@ -45,6 +46,37 @@ public sealed class RemoteContractTests(RemoteFixture fixture) : PluginContract(
         Assert.Equal(["a"], (await Entity.StartAsync(host.Services.GetRequiredService<ActorSystem>(), Id)).Recovered.Events);
         await Assert.ThrowsAsync<WriterSupersededException>(() => stale.PersistAsync("stale"));
         await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task A_read_only_recovery_sees_the_snapshot_and_adapted_events_changes_nothing_and_fences_nobody()
+    {
+        Entity writer = await WriteAsync(Id, "a");
+        await writer.SaveAsync("kept");
+        await writer.PersistAsync(new Pair("b", "c"));
+
+        Entity reader = await Entity.StartAsync(Actors, Id, journal: ReadOnly);
+        Assert.Equal(("kept", "v2:bv2:c", 2), (reader.Recovered.Snapshot?.Snapshot, string.Concat(reader.Recovered.Events), reader.Recovered.Highest));
+        await writer.PersistAsync("d");
+        Assert.IsType<NotSupportedException>((await reader.CallAsync<SaveSnapshotFailure>(self => self.SaveSnapshot("other"))).Cause);
+        Assert.IsType<NotSupportedException>((await reader.CallAsync<DeleteSnapshotFailure>(self => self.DeleteSnapshot(1))).Cause);
+        Assert.IsType<NotSupportedException>((await reader.CallAsync<DeleteMessagesFailure>(self => self.DeleteMessages(2))).Cause);
+        await Assert.ThrowsAsync<NotSupportedException>(() => reader.PersistAsync("other"));
+
+        Recovered after = (await StartAsync()).Recovered;
+        Assert.Equal(("kept", "v2:bv2:cd"), (after.Snapshot?.Snapshot, string.Concat(after.Events)));
+    }
+
+    [Fact]
+    public async Task A_read_only_recovery_fails_if_the_writer_deletes_what_it_has_not_read()
+    {
+        Entity writer = await WriteAsync(Id, "a");
+        await writer.SaveAsync("a");
+        await writer.PersistAsync("b", "c");
+
+        Exception overtaken = await Assert.ThrowsAsync<InvalidOperationException>(() => Entity.StartAsync(Actors, Id, journal: ReadOnly, onSnapshot: () => writer.DeleteAsync(2).Wait()));
+        Assert.Contains("has deleted", overtaken.Message, StringComparison.Ordinal);
+        Assert.Equal(["c"], (await Entity.StartAsync(Actors, Id, journal: ReadOnly)).Recovered.Events);
     }
 
     [Fact]
