@@ -97,7 +97,7 @@ internal static class TypedOptions
     }
 
     // An empty use-lease is Akka's default, which earlier calls on the builder may have added.
-    private static Config WithLeases(Config config, string group) => string.Concat(
+    public static Config WithLeases(Config config, string group) => string.Concat(
         ((string[])["akka.cluster.singleton.use-lease", "akka.cluster.sharding.use-lease"])
             .Where(key => string.IsNullOrEmpty(config.GetString(key)))
             .Select(key => $"{key} = {Quote(PhysicsLease.ConfigPath)}\n")

@@ -22,21 +22,30 @@ internal interface ILeaseStore
 }
 
 /// <summary>Keeps a lease as JSON under one key of a <c>kv</c> group.</summary>
-internal sealed class KvLeaseStore(KvClient kv, string key, TimeSpan timeout) : ILeaseStore
+internal sealed class KvLeaseStore(Func<Task<KvClient>> findGroup, string key, TimeSpan timeout) : ILeaseStore
 {
-    public async Task<LeaseRecord?> ReadAsync(CancellationToken cancellation) =>
-        RecordIn((await kv.GetAsync(key, ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false)).Result);
+    public KvLeaseStore(KvClient kv, string key, TimeSpan timeout)
+        : this(() => Task.FromResult(kv), key, timeout)
+    {
+    }
+
+    public async Task<LeaseRecord?> ReadAsync(CancellationToken cancellation)
+    {
+        KvClient kv = await findGroup().WaitAsync(cancellation).ConfigureAwait(false);
+        return RecordIn(kv, (await kv.GetAsync(key, ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false)).Result);
+    }
 
     public async Task<LeaseRecord?> CompareAndSetAsync(LeaseRecord? expected, LeaseRecord next, CancellationToken cancellation)
     {
+        KvClient kv = await findGroup().WaitAsync(cancellation).ConfigureAwait(false);
         ReadOnlyMemory<byte>? present = expected is null ? default(ReadOnlyMemory<byte>?) : Encode(expected);
         KvResult result = (await kv.CompareAndSetAsync(key, present, Encode(next), timeout, cancellation).ConfigureAwait(false)).Result;
-        return result.Outcome == KvOutcome.Stored ? next : RecordIn(result);
+        return result.Outcome == KvOutcome.Stored ? next : RecordIn(kv, result);
     }
 
     private static ReadOnlyMemory<byte> Encode(LeaseRecord record) => JsonSerializer.SerializeToUtf8Bytes(record, JsonSerializerOptions.Web);
 
-    private LeaseRecord? RecordIn(KvResult result)
+    private LeaseRecord? RecordIn(KvClient kv, KvResult result)
     {
         if (result.Outcome is not (KvOutcome.Found or KvOutcome.NotFound or KvOutcome.Mismatch))
         {

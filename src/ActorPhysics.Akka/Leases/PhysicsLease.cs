@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Time;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster;
@@ -19,6 +20,8 @@ public sealed class PhysicsLease : Lease
     /// <summary>The value for Akka's <c>use-lease</c> settings.</summary>
     public const string ConfigPath = "akka.coordination.lease.actorphysics";
 
+    internal const string DefaultGroup = "leases";
+
     private const double GraceShare = 0.2;
 
     private readonly Lock _gate = new();
@@ -32,9 +35,9 @@ public sealed class PhysicsLease : Lease
     /// <summary>Called by <see cref="LeaseProvider"/>.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings name no <c>kv</c> group, or their times cannot work.</exception>
     public PhysicsLease(LeaseSettings settings, ExtendedActorSystem system)
-        : this(settings, ClaimOf(settings, system.GetActorPhysics()), Logging.GetLogger(system, typeof(PhysicsLease)), ResolverAcquisition.For(settings, system))
+        : this(settings, ClaimOf(settings, system), Logging.GetLogger(system, typeof(PhysicsLease)), ResolverAcquisition.For(settings, system))
     {
-        _guard = system.GetActorPhysics().SingleNode?.AddUser();
+        _guard = RemoteLeaseGroup.Of(system, settings.LeaseConfig) is null ? system.GetActorPhysics().SingleNode?.AddUser() : null;
 
         // Singletons and shards do not wait for their Release. If it were cut off, their successors would wait for the timeout.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExitingDone, $"finish-lease-{settings.LeaseName}", async () =>
@@ -87,18 +90,31 @@ public sealed class PhysicsLease : Lease
         });
     }
 
+    internal static string MissingGroup(string name) => $"leases need a kv group named '{name}': add it to actorphysics.groups, or name another in {ConfigPath}.group";
+
     private static PhysicsLease OfMember(ActorSystem system, string name, string configPath) =>
         (PhysicsLease)LeaseProvider.Get(system).GetLease($"{system.Name}-{name}", configPath, Cluster.Get(system).SelfAddress.HostPort());
 
-    private static LeaseClaim ClaimOf(LeaseSettings settings, PhysicsNode node)
+    private static (KvLeaseStore Store, ClockDriftBound Drift) StoreOf(LeaseSettings settings, ActorSystem system)
     {
-        string name = settings.LeaseConfig.GetString("group", "leases");
+        (string key, TimeSpan timeout) = ($"akka-lease/{settings.LeaseName}", settings.TimeoutSettings.OperationTimeout);
+        if (RemoteLeaseGroup.Of(system, settings.LeaseConfig) is { } remote)
+        {
+            return (new KvLeaseStore(remote.FindAsync, key, timeout), remote.MaxClockDrift);
+        }
+
+        PhysicsNode node = system.GetActorPhysics();
+        string name = settings.LeaseConfig.GetString("group", DefaultGroup);
         GroupSetting group = node.Settings.Groups.FirstOrDefault(each => each.Name == name && each.Machine == "kv")
-            ?? throw new PhysicsConfigurationException($"leases need a kv group named '{name}': add it to actorphysics.groups, or name another in {ConfigPath}.group");
+            ?? throw new PhysicsConfigurationException($"{MissingGroup(name)}. For another cluster's group, set contact-points there");
+        return (new KvLeaseStore(new KvClient(node.Client, group.Id), key, timeout), node.Settings.Options.Protocol.Lease.MaxClockDrift);
+    }
+
+    private static LeaseClaim ClaimOf(LeaseSettings settings, ActorSystem system)
+    {
+        (KvLeaseStore store, ClockDriftBound drift) = StoreOf(settings, system);
         TimeoutSettings times = settings.TimeoutSettings;
-        var claim = new LeaseClaim(
-            new KvLeaseStore(new KvClient(node.Client, group.Id), $"akka-lease/{settings.LeaseName}", times.OperationTimeout),
-            BootClock.Read, settings.OwnerName, times.HeartbeatTimeout, node.Settings.Options.Protocol.Lease.MaxClockDrift, times.HeartbeatTimeout * GraceShare);
+        var claim = new LeaseClaim(store, BootClock.Read, settings.OwnerName, times.HeartbeatTimeout, drift, times.HeartbeatTimeout * GraceShare);
         return times.OperationTimeout > TimeSpan.Zero && times.HeartbeatInterval >= TimeSpan.FromMilliseconds(1) && times.HeartbeatInterval < claim.Validity
             ? claim
             : throw new PhysicsConfigurationException($"lease-operation-timeout must be positive, and heartbeat-interval at least 1 ms and below {claim.Validity}, for which a heartbeat is valid");
@@ -231,6 +247,7 @@ public sealed class PhysicsLease : Lease
                 string what = $"The lease '{Settings.LeaseName}' could not be {verb}";
                 throw failure is OperationCanceledException or RequestTimedOutException or OutcomeUnknownException
                     ? new LeaseTimeoutException($"{what}: no quorum of its group answered within {timeout}.", failure)
+                    : failure is LeaseTimeoutException ? new LeaseTimeoutException($"{what}: {failure.Message}", failure)
                     : new LeaseException($"{what}: {failure.Message}", failure);
             }
         }

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Akka.Clients;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
@@ -27,7 +26,7 @@ internal sealed class PluginConnection
     public PluginConnection(ActorSystem system, JournalSettings settings)
     {
         (_settings, _log) = (settings, system.Log);
-        _node = settings.ContactPoints.IsEmpty ? system.GetActorPhysics() : null;
+        _node = settings.Client is null ? system.GetActorPhysics() : null;
         if (_node is not null && _node.Settings.ConfigGroup == default)
         {
             throw new PhysicsConfigurationException(
@@ -37,17 +36,7 @@ internal sealed class PluginConnection
         _guard = _node?.SingleNode?.AddUser();
 
         // This client dials on demand, so the cluster may start after the application.
-        _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(new ClientOptions
-        {
-            Nodes = settings.ContactPoints,
-            Name = "akka-persistence",
-            Tls = settings.Tls,
-            MaxPendingRequests = SystemClient.MaxPendingRequests,
-            MaxPendingBytes = SystemClient.MaxPendingBytes,
-
-            // A failed write stops its actor, so only the request timeout ends the retries.
-            MaxOverloadRetries = int.MaxValue,
-        }));
+        _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(settings.Client!));
         _streams = new StreamClient(_client, settings.Space.Name) { Timeout = settings.RequestTimeout };
         _opened = EnsureSpaceAsync();
         _ = CloseAfterAsync(system.WhenTerminated);

@@ -53,6 +53,32 @@ public sealed class LeaseSpecs
     }
 
     [Fact]
+    public async Task A_system_without_a_node_competes_for_the_same_leases_through_contact_points()
+    {
+        const string Patient = $"{PhysicsLease.ConfigPath} {{ heartbeat-timeout = 10 m, lease-operation-timeout = 1 m }}";
+        await using var nodes = new HostedNodes();
+        ActorSystem pod = SystemOf(await nodes.StartAsync(
+            akka => akka.WithActorPhysicsLeases(new() { ContactPoints = [nodes.Addresses[0]], Group = "locks" }),
+            $$"""
+            {{Patient}}
+            wrong { lease-class = "{{typeof(PhysicsLease).AssemblyQualifiedName}}", contact-points = ["{{nodes.Addresses[0]}}"], lease-operation-timeout = 1 m }
+            """));
+        var remote = (PhysicsLease)LeaseProvider.Get(pod).GetLease("job", pod.Settings.Config.GetString("akka.cluster.sharding.use-lease"), "pod");
+        await Assert.ThrowsAsync<LeaseTimeoutException>(remote.Acquire);
+
+        ActorSystem node = SystemOf(await nodes.StartAsync(new ActorPhysicsOptions { ClientAddress = nodes.Addresses[0] }.AddGroup("main").AddLeases("locks"), Patient));
+        Lease local = LeaseProvider.Get(node).GetLease("job", PhysicsLease.ConfigPath, "node");
+        Assert.True(await local.Acquire());
+        await UntilAsync(async () => await Record.ExceptionAsync(remote.Acquire) is null);
+
+        Assert.Equal((false, true, true, false), (await remote.Acquire(), await local.Release(), await remote.Acquire(), await local.Acquire()));
+        Assert.Equal(2, remote.FencingToken);
+        Assert.False(pod.HasExtension<PhysicsNode>());
+        LeaseException missing = await Assert.ThrowsAnyAsync<LeaseException>(LeaseProvider.Get(pod).GetLease("job", "wrong", "pod").Acquire);
+        Assert.Contains("'leases'", missing.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task After_AddLeases_a_shard_waits_for_its_lease_and_mistakes_are_named()
     {
         await using var nodes = new HostedNodes();
