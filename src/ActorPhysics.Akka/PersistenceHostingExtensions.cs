@@ -1,9 +1,7 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Plugins;
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
-using Akka.Persistence;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
@@ -35,8 +33,8 @@ public sealed class ActorPhysicsPersistenceOptions
 public static class PersistenceHostingExtensions
 {
     /// <summary>
-    /// Keeps the events and snapshots of persistent actors in ActorPhysics, and adds the health check <c>actorphysics.persistence</c>. Call it after any calls
-    /// that configure remoting or clustering.
+    /// Keeps the events and snapshots of persistent actors in ActorPhysics, and adds the health check <c>actorphysics.plugin-connections</c>, which is at
+    /// worst degraded. Call it after any calls that configure remoting or clustering.
     /// </summary>
     /// <exception cref="PhysicsConfigurationException">The options contradict each other. Other mistakes fail the start of the host.</exception>
     public static AkkaConfigurationBuilder WithActorPhysicsPersistence(this AkkaConfigurationBuilder builder, Action<ActorPhysicsPersistenceOptions>? configure = null)
@@ -64,19 +62,8 @@ public static class PersistenceHostingExtensions
             UseNode(builder, options.Node, config);
         }
 
-        builder.WithHealthCheck("actorphysics.persistence", (system, _, cancellation) => CheckAsync(system, cancellation), tags: options.IsDefaultPlugin ? ["persistence", "ready"] : ["persistence"]);
+        builder.WithHealthCheck(ConnectionHealthCheck.Name, new ConnectionHealthCheck(), HealthStatus.Degraded, tags: ["persistence"]);
         return builder.WithExtension<ActorPhysicsPersistence>();
-    }
-
-    private static async Task<HealthCheckResult> CheckAsync(ActorSystem system, CancellationToken cancellation)
-    {
-        PersistenceHealthCheckResult result = await ActorPhysicsPersistence.Get(system).Of(ActorPhysicsPersistence.JournalId).CheckHealthAsync(cancellation).ConfigureAwait(false);
-        return result.Status switch
-        {
-            PersistenceHealthStatus.Healthy => HealthCheckResult.Healthy(result.Description),
-            PersistenceHealthStatus.Degraded => HealthCheckResult.Degraded(result.Description),
-            _ => HealthCheckResult.Unhealthy(result.Description, result.Exception),
-        };
     }
 
     private static void UseNode(AkkaConfigurationBuilder builder, ActorPhysicsOptions? given, Config config)

@@ -26,6 +26,9 @@ public sealed class PluginConnections : IExtension
     /// <exception cref="Configuration.PhysicsConfigurationException">The settings are wrong, or the space cannot be created as they say.</exception>
     public Task ReadyAsync(string journalId = ActorPhysicsPersistence.JournalId) => Of(journalId).OpenAsync();
 
+    /// <summary>The connections of the default journal and of those that were used.</summary>
+    internal IEnumerable<PluginConnection> InUse => _connections.Values.Select(connection => connection.Value);
+
     internal PluginConnection Of(string journalId) =>
         _connections.GetOrAdd(journalId, id => new Lazy<PluginConnection>(() => new PluginConnection(_system, JournalSettings.Read(_system.Settings.Config, id)))).Value;
 }

@@ -55,22 +55,6 @@ public sealed class AkkaHostingSpecs
         Assert.Equal(HealthStatus.Healthy, await HealthAsync(hosts[0], "live"));
     }
 
-    [Fact]
-    public async Task The_health_of_the_plugins_follows_a_remote_cluster()
-    {
-        await using var nodes = new HostedNodes();
-        IHost application = await nodes.StartAsync(akka => akka.WithActorPhysicsPersistence(plugins => plugins.ContactPoints = [nodes.Addresses[0]]).WithActorPhysicsPersistence());
-        Assert.Equal(HealthStatus.Unhealthy, (await application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("ready"))).Status);
-
-        ActorPhysicsOptions options = new ActorPhysicsOptions { ClientAddress = nodes.Addresses[0] }.AddGroup("main");
-        IHost cluster = await nodes.StartAsync(options);
-        await UntilAsync(async () => await HealthAsync(application, "persistence") == HealthStatus.Healthy);
-
-        await cluster.StopAsync();
-        await nodes.StartAsync(options, "actorphysics.quota.min-free-disk-bytes = 1000000 GiB");
-        await UntilAsync(async () => await HealthAsync(application, "persistence") == HealthStatus.Degraded);
-    }
-
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
