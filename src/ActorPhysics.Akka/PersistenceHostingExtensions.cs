@@ -2,6 +2,7 @@ using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Plugins;
 using Akka.Configuration;
 using Akka.Hosting;
+using Akka.Persistence.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
@@ -27,6 +28,15 @@ public sealed class ActorPhysicsPersistenceOptions
 
     /// <summary>False leaves the system's default journal and snapshot store as they are.</summary>
     public bool IsDefaultPlugin { get; set; } = true;
+
+    /// <summary>Whether queries give and take <c>Sequence</c> offsets instead of a <see cref="VectorOffset"/>. They fail while the space has several shards.</summary>
+    public bool? SequenceOffsets { get; set; }
+
+    /// <summary>Adds event adapters and health checks to the journal.</summary>
+    public Action<AkkaPersistenceJournalBuilder>? JournalBuilder { get; set; }
+
+    /// <summary>Adds health checks to the snapshot store.</summary>
+    public Action<AkkaPersistenceSnapshotBuilder>? SnapshotBuilder { get; set; }
 }
 
 /// <summary>The Akka.Persistence plugins for Akka.Hosting.</summary>
@@ -43,12 +53,18 @@ public static class PersistenceHostingExtensions
         var options = new ActorPhysicsPersistenceOptions();
         configure?.Invoke(options);
         const string Journal = ActorPhysicsPersistence.JournalId;
+        var journal = new ActorPhysicsJournalOptions(options.IsDefaultPlugin)
+        {
+            ContactPoints = options.ContactPoints,
+            Space = options.Space,
+            Shards = options.Shards,
+            Replicas = options.Replicas,
+            SequenceOffsets = options.SequenceOffsets,
+        };
+        RunBuilders(builder, options, journal);
         string?[] settings =
         [
-            options.ContactPoints.Count == 0 ? null : $"{Journal}.contact-points = [{string.Join(", ", options.ContactPoints.Select(Quote))}]",
-            options.Space is null ? null : $"{Journal}.space = {Quote(options.Space)}",
-            options.Shards is null ? null : $"{Journal}.shards = {options.Shards}",
-            options.Replicas is null ? null : $"{Journal}.replicas = {options.Replicas}",
+            .. PluginHocon.SettingsOf(journal),
             options.IsDefaultPlugin ? $"akka.persistence {{ journal.plugin = {Quote(Journal)}, snapshot-store.plugin = {Quote(ActorPhysicsPersistence.SnapshotStoreId)} }}" : null,
         ];
         foreach (string setting in settings.OfType<string>())
@@ -64,6 +80,23 @@ public static class PersistenceHostingExtensions
 
         builder.WithHealthCheck(ConnectionHealthCheck.Name, new ConnectionHealthCheck(), HealthStatus.Degraded, tags: ["persistence"]);
         return builder.WithExtension<ActorPhysicsPersistence>();
+    }
+
+    private static void RunBuilders(AkkaConfigurationBuilder builder, ActorPhysicsPersistenceOptions options, ActorPhysicsJournalOptions journal)
+    {
+        // Akka's options overwrite a plugin's serializer even if they name none.
+        Config config = builder.Configuration.GetOrElse(Config.Empty);
+        if (options.JournalBuilder is not null)
+        {
+            journal.Serializer = config.GetString($"{journal.PluginId}.serializer");
+            builder.WithJournal(journal, options.JournalBuilder);
+        }
+
+        if (options.SnapshotBuilder is not null)
+        {
+            string? serializer = config.GetString($"{ActorPhysicsPersistence.SnapshotStoreId}.serializer");
+            builder.WithSnapshot(new ActorPhysicsSnapshotOptions(options.IsDefaultPlugin) { Serializer = serializer }, options.SnapshotBuilder);
+        }
     }
 
     private static void UseNode(AkkaConfigurationBuilder builder, ActorPhysicsOptions? given, Config config)

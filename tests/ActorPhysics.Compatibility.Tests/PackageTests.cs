@@ -9,7 +9,7 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     private static readonly string[] Ours = ["ActorPhysics.Akka", "ActorPhysics.Akka.TestKit", "ActorPhysics.RocksDb", "ActorPhysics.Simulation"];
 
     private static readonly string[] Theirs =
-        ["Akka.Cluster.Sharding", "Akka.Discovery", "Akka.Hosting", "Akka.Persistence.Sql", "Akka.Serialization.Hyperion", "Microsoft.Data.Sqlite"];
+        ["Akka.Cluster.Sharding", "Akka.Discovery", "Akka.Hosting", "Akka.Persistence.Hosting", "Akka.Persistence.Sql", "Akka.Serialization.Hyperion", "Microsoft.Data.Sqlite"];
 
     [Fact]
     public async Task An_application_resolves_the_versions_that_it_resolves_on_Akka_alone()

@@ -39,6 +39,23 @@ public sealed class PluginHostingSpecs
         Assert.Equal((HealthStatus.Healthy, "own"), (report.Status, report.Entries["actorphysics.persistence"].Description));
     }
 
+    [Fact]
+    public async Task A_check_that_the_application_asks_for_fails_its_readiness_and_keeps_its_HOCON()
+    {
+        await using var nodes = new HostedNodes();
+        IHost application = await nodes.StartAsync(
+            akka => akka.WithActorPhysicsPersistence(plugins =>
+            {
+                plugins.ContactPoints = [nodes.Addresses[0]];
+                plugins.JournalBuilder = journal => journal.WithHealthCheck(HealthStatus.Unhealthy, tags: ["ready"]);
+            }).AddHocon($"{ActorPhysicsPersistence.JournalId}.space = appended", HoconAddMode.Append),
+            $"{ActorPhysicsPersistence.JournalId}.serializer = json");
+
+        HealthReportEntry check = Assert.Single((await ReportAsync(application, "ready")).Entries).Value;
+        Assert.Equal((HealthStatus.Unhealthy, "No quorum of the space 'appended' answers."), (check.Status, check.Description));
+        Assert.Equal("json", SystemOf(application).Settings.Config.GetString($"{ActorPhysicsPersistence.JournalId}.serializer"));
+    }
+
     private static Task<HealthReport> ReportAsync(IHost host, string? tag = null) =>
         host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => tag is null || check.Tags.Contains(tag));
 }

@@ -6,8 +6,10 @@ using ActorPhysics.Client.Streams;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
+using Akka.Persistence.Hosting;
 using Akka.Persistence.Query;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Hosts.Tests.Plugins.PluginSystem;
 
@@ -46,6 +48,37 @@ public sealed class RemoteContractTests(RemoteFixture fixture) : PluginContract(
         Assert.Equal(["a"], (await Entity.StartAsync(host.Services.GetRequiredService<ActorSystem>(), Id)).Recovered.Events);
         await Assert.ThrowsAsync<WriterSupersededException>(() => stale.PersistAsync("stale"));
         await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData("actorphysics")]
+    [InlineData("second")]
+    public async Task Typed_options_set_up_adapters_health_checks_and_readers(string plugin)
+    {
+        string[] contactPoints = [$"{_cluster.AddressOf(1)}"];
+        Action<AkkaPersistenceJournalBuilder> journal = each => each.AddEventAdapter<PairAdapter>("pairs", [typeof(Pair), typeof(StoredPair)]).WithHealthCheck(tags: ["own"]);
+        Action<AkkaPersistenceSnapshotBuilder> snapshots = each => each.WithHealthCheck(tags: ["own"]);
+        using IHost host = await new HostBuilder().ConfigureServices(services => services.AddAkka("typed", Configure).AddHealthChecks()).StartAsync();
+        var system = host.Services.GetRequiredService<ActorSystem>();
+
+        Entity writer = await Entity.StartAsync(system, Id, plugin: plugin);
+        await writer.PersistAsync(new Pair("a", "b"));
+        Assert.Equal(["v2:a", "v2:b"], (await Entity.StartAsync(system, Id, plugin: plugin, journal: $"{plugin}-read-only")).Recovered.Events);
+        await writer.SaveAsync("state");
+
+        Assert.NotEmpty(new StreamClient(await _cluster.ConnectAsync(), plugin).ListBlobsAsync(Id));
+        Assert.IsType<Sequence>((await system.RunAsync(system.Queries<ActorPhysicsReadJournal>(plugin).CurrentEventsByTag("a")))[1].Offset);
+        Assert.All(["journal", "snapshot-store"], kind => Assert.Equal($"akka.persistence.{kind}.{plugin}", system.Settings.Config.GetString($"akka.persistence.{kind}.plugin")));
+        await HostCluster.UntilAsync(async () =>
+            await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("own")) is { Status: HealthStatus.Healthy, Entries.Count: 2 });
+        await host.StopAsync();
+
+        void Configure(AkkaConfigurationBuilder akka) => _ = plugin == "second"
+            ? akka.WithJournalAndSnapshot(
+                new ActorPhysicsJournalOptions(identifier: plugin) { ContactPoints = contactPoints, Space = plugin, SequenceOffsets = true },
+                new ActorPhysicsSnapshotOptions(identifier: plugin), journal, snapshots)
+            : akka.WithActorPhysicsPersistence(options =>
+                (options.ContactPoints, options.Space, options.SequenceOffsets, options.JournalBuilder, options.SnapshotBuilder) = (contactPoints, plugin, true, journal, snapshots));
     }
 
     [Fact]
