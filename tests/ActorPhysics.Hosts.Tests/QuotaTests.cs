@@ -1,4 +1,5 @@
 using ActorPhysics.Client;
+using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Wire.Machines;
 
@@ -44,6 +45,24 @@ public sealed class QuotaTests
         await HostCluster.UntilAsync(async () => (await client.StatusAsync())[0].Status?.Groups.Any(group => group.QuotaReached.Length > 0) == true);
 
         await AssertRefusedAsync(new KvClient(client, Main), quota);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_full_heap_stops_streams_in_memory_but_not_those_on_disk(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, nodes: 2, "quota.max-memory-bytes = 1 MiB").StartAsync();
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await cluster.UntilRegisteredAsync();
+        await Task.WhenAll(CreateAsync("disk"), CreateAsync("memory"));
+        await HostCluster.UntilAsync(async () => (await client.StatusAsync()).All(node => node.Status?.Groups.Any(group => group.QuotaReached.Length > 0) == true));
+
+        RequestException refusal = await Assert.ThrowsAnyAsync<RequestException>(() => new StreamClient(client, "memory").AppendAsync("id", [new NewEvent(new byte[1])]));
+        Assert.Contains("quota.max-memory-bytes", refusal.Message, StringComparison.Ordinal);
+        await new StreamClient(client, "disk").AppendAsync("id", [new NewEvent(new byte[1])]);
+        Assert.Equal(1, (await new StreamClient(client, "disk").DescribeAsync("id")).LastSequence);
+
+        Task CreateAsync(string storage) => cluster.SucceedsAsync("spaces", "create", storage, "--machine", "stream", "--storage", storage, "--replicas", "2");
     }
 
     private static async Task AssertRefusedAsync(KvClient kv, string quota)

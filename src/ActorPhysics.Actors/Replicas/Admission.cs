@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
 using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
@@ -56,7 +57,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
             }
 
             CapacityReading reading = capacity.Reading;
-            return reading.DiskShortage ?? reading.MemoryShortage
+            return reading.DiskShortage ?? MemoryShortageIn(reading)
                 ?? (engine.StateBytes >= capacity.MaxStateBytes ? $"the group's state has {engine.StateBytes} bytes, and quota.max-state-bytes is {capacity.MaxStateBytes}"
                     : _isAnyPeerShort && engine.Role == LineRole.Leader ? QuorumShortage()
                     : null);
@@ -88,7 +89,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     public void RefreshReport()
     {
         CapacityReading reading = ports.Capacity?.Reading ?? CapacityReading.Ample;
-        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, reading.MemoryShortage is not null, reading.DiskShortage is not null) { SharesKeys = true };
+        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, MemoryShortageIn(reading) is not null, reading.DiskShortage is not null) { SharesKeys = true };
     }
 
     /// <summary>Whether a part may be logged as one that shares keys. Until every member can apply that, it locks them exclusively.</summary>
@@ -228,6 +229,9 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
         return true;
     }
+
+    /// <summary>Streams on disk do not grow the heap, so refusing them frees nothing. Other machines on disk may keep effects or objects in memory.</summary>
+    private string? MemoryShortageIn(CapacityReading reading) => engine.State is { Machine: StreamMachine, Definition.Disk: not null } ? null : reading.MemoryShortage;
 
     private bool IsQuorum(ReadOnlySpan<ReplicaId> replicas)
     {

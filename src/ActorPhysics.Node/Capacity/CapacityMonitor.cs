@@ -57,7 +57,7 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
             long live = _meter.MeasureLiveBytes(MaxMemoryBytes), free = _folders.Min(_meter.FreeDiskBytes), reserved = Interlocked.Read(ref _reservedBytes);
             long diskRoom = free - reserved - _minFreeDiskBytes;
             Publish(new CapacityReading(
-                live < MaxMemoryBytes ? null : $"the node uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {MaxMemoryBytes / Mebibyte} MiB",
+                live < MaxMemoryBytes ? null : $"the node's whole process uses {live / Mebibyte} MiB of memory, and quota.max-memory-bytes is {MaxMemoryBytes / Mebibyte} MiB",
                 diskRoom > 0 ? null : $"the disk has {free / Mebibyte} MiB free, snapshots need {reserved / Mebibyte} MiB, and quota.min-free-disk-bytes is {_minFreeDiskBytes / Mebibyte} MiB",
                 IsTight: live >= MaxMemoryBytes / 3 * 2 || diskRoom < _minFreeDiskBytes,
                 free)
