@@ -8,7 +8,7 @@ namespace ActorPhysics.Akka.Plugins;
 
 /// <summary>A journal's section of the configuration, as akka-persistence.conf explains it.</summary>
 /// <param name="Client">Null for the node of this actor system.</param>
-internal sealed record JournalSettings(string Id, ClientOptions? Client, SpaceSettings Space, TimeSpan RequestTimeout, TimeSpan StartTimeout)
+internal sealed record JournalSettings(string Id, ClientOptions? Client, SpaceSettings Space, TimeSpan RequestTimeout, TimeSpan StartTimeout, TimeSpan StopTimeout)
 {
     // Akka.Persistence and its hosting package read these from any journal's section, besides those of journal-plugin-fallback.
     private static readonly string[] AkkaKeys = ["event-adapters", "event-adapter-bindings", "max-concurrent-recoveries", "auto-initialize", "plugin-id"];
@@ -46,7 +46,7 @@ internal sealed record JournalSettings(string Id, ClientOptions? Client, SpaceSe
                 _ => throw new FormatException("must be auto, disk or memory"),
             }),
         };
-        return new JournalSettings(id, section.ReadClient("akka-persistence"), space, Duration("request-timeout"), Duration("start-timeout"))
+        return new JournalSettings(id, section.ReadClient("akka-persistence"), space, Duration("request-timeout"), Duration("start-timeout"), Duration("stop-timeout"))
         {
             FallsBackToMemory = own.GetString("storage") == "auto",
         };

@@ -23,7 +23,7 @@ internal sealed class PluginConnection
     private readonly Lock _gate = new();
     private Task _opened;
 
-    public PluginConnection(ActorSystem system, JournalSettings settings)
+    public PluginConnection(ExtendedActorSystem system, JournalSettings settings)
     {
         (_settings, _log) = (settings, system.Log);
         _node = settings.Client is null ? system.GetActorPhysics() : null;
@@ -34,6 +34,10 @@ internal sealed class PluginConnection
         }
 
         _guard = _node?.SingleNode?.AddUser();
+        if (_node is not null && system.Settings.HasCluster)
+        {
+            StopBarrier.Start(system, settings);
+        }
 
         // This client dials on demand, so the cluster may start after the application.
         _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(settings.Client!));
