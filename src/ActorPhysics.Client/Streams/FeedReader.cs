@@ -62,6 +62,12 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     private async Task<ShardReply[]> BeginPassAsync(CancellationToken cancellation)
     {
         ShardReply[] clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        if (NeedsOneShard && clocks.Length > 1)
+        {
+            // The client may have learned of a merge only by asking, and then has an answer for each former shard.
+            clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        }
+
         _kind = (await source.Space.KnownMapAsync(source.Timeout, cancellation).ConfigureAwait(false)).Kind;
         if (!_cursors[0].Range.Fits(_kind))
         {
