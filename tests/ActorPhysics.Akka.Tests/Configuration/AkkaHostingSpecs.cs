@@ -5,7 +5,6 @@ using ActorPhysics.Core.Space;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;

@@ -28,10 +28,12 @@ public sealed class StopTogetherTests
 
         var written = new TaskCompletionSource<Done>();
         CoordinatedShutdown.Get(systems[2]).AddTask(CoordinatedShutdown.PhaseServiceStop, "slow", () => written.Task);
+        Cluster leaving = Cluster.Get(systems[1]);
         Task last = cluster.StopAsync(3), second = cluster.StopAsync(2);
         try
         {
             await UntilMembersAsync(systems[2], 1);
+            await HostCluster.UntilAsync(() => Task.FromResult(leaving.IsTerminated));
             for (int count = 0; count < 20; count++)
             {
                 await entity.PersistAsync("final");
