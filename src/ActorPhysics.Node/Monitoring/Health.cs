@@ -72,8 +72,7 @@ public sealed class Health
             .. Starting(status, HealthLevel.Unhealthy),
             .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
             .. Behind(replicas),
-            .. status.Groups.Where(group => group.Fitness == ReplicaFitness.Rejoining).Select(group =>
-                new HealthProblem(HealthLevel.Unhealthy, $"group '{group.Name}' on {status.Node} has lost its storage, and has not rejoined yet") { Kind = ProblemKind.Starting, Node = status.Node }),
+            .. Rejoining(status),
             .. replicas.SelectMany(replica => Leaderless([replica], replica.Group is { Fitness: ReplicaFitness.Poisoned } or { AwaitsFounders: true } ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
@@ -103,7 +102,8 @@ public sealed class Health
         return new Health(
         [
             .. missing.Select(group => new HealthProblem(HealthLevel.Unhealthy, $"group {group} has no quorum: none of its replicas answers") { Kind = ProblemKind.SilentGroup, Group = group }),
-            .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name} at {node.Address} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
+            .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name}{At(node.Address)} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
+            .. BrokenLinks(groups),
             .. groups.SelectMany(OfGroup),
             .. groups.SelectMany(group => MissingMembers(group, answers)),
             .. answers.SelectMany(Shortages),
@@ -125,7 +125,7 @@ public sealed class Health
         // If all others wait, as for the first spaces of a new cluster, this node cannot serve either.
         NodeStatus[] hosts = [.. answers.Where(status => LocalReplica.OfAllKinds(status).Any())];
         NodeStatus[] decisive = hosts.All(status => status.Problems.Any(problem => problem.BlocksReadiness)) ? [own, .. hosts] : [own];
-        return new Health(decisive.SelectMany(status => NodeProblems(status, HealthLevel.Unhealthy))
+        return new Health(decisive.SelectMany(status => NodeProblems(status, HealthLevel.Unhealthy)).Concat(Rejoining(own))
             .UnionBy(OfCluster(answers, groups).Problems, problem => problem.Description, StringComparer.Ordinal)
             .Select(problem => problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup ? problem with { Level = HealthLevel.Degraded } : problem));
     }
@@ -148,6 +148,14 @@ public sealed class Health
             ? problems
             : problems.Append(new(HealthLevel.Unhealthy, $"group '{group.Name}' has no quorum with free disk space") { Kind = ProblemKind.NoRoomOnQuorum });
     }
+
+    /// <summary>Both nodes answer and share a group, but one has no connection to the other.</summary>
+    private static IEnumerable<HealthProblem> BrokenLinks(GroupView[] groups) => (
+        from view in groups
+        from one in view.Replicas.Select(replica => replica.Node)
+        from other in view.Replicas.Select(replica => replica.Node)
+        where one.Node.Value < other.Node.Value && (one.Unlinked.Contains(other.Node) || other.Unlinked.Contains(one.Node))
+        select new HealthProblem(HealthLevel.Degraded, $"the link between {one.Node} and {other.Node} is down")).Distinct();
 
     /// <summary>A node on an empty disk does not know what it lacks. Only the group's leader does.</summary>
     private static IEnumerable<HealthProblem> MissingMembers(GroupView view, IReadOnlyCollection<NodeStatus> answers) =>
@@ -184,6 +192,8 @@ public sealed class Health
     private static IEnumerable<HealthProblem> NodeProblems(NodeStatus status, HealthLevel blocking) => status.Problems.Select(problem =>
         new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description) { Kind = ProblemKind.NotServing, Node = status.Node });
 
+    private static string At(string address) => address.Length > 0 ? $" at {address}" : "";
+
     private static string Because(string? reason) => string.IsNullOrEmpty(reason) ? "" : $": {reason}";
 
     private static IEnumerable<HealthProblem> Divergences(IEnumerable<LocalReplica> replicas) => replicas
@@ -196,6 +206,9 @@ public sealed class Health
     private static IEnumerable<HealthProblem> Starting(NodeStatus status, HealthLevel level) => status.GroupsStarted < status.GroupsToStart
         ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups") { Kind = ProblemKind.Starting, Node = status.Node }]
         : [];
+
+    private static IEnumerable<HealthProblem> Rejoining(NodeStatus status) => status.Groups.Where(group => group.Fitness == ReplicaFitness.Rejoining).Select(group =>
+        new HealthProblem(HealthLevel.Unhealthy, $"group '{group.Name}' on {status.Node} has lost its storage, and has not rejoined yet") { Kind = ProblemKind.Starting, Node = status.Node });
 
     private static IEnumerable<HealthProblem> Outages(IEnumerable<LocalReplica> replicas, Func<LocalReplica, HealthLevel> levelOf) =>
         replicas.Where(replica => replica.Outage is not null)
