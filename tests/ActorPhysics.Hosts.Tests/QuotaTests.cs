@@ -12,7 +12,8 @@ public sealed class QuotaTests
     private static readonly GroupId Main = new(1);
     private static readonly byte[] Value = new byte[256 * 1024];
 
-    [Fact]
+    [Theory]
+    [BothHosts]
     public async Task A_full_group_refuses_growth_and_deletes_give_the_room_back(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, "quota.max-state-bytes = 6 MiB, snapshots.every-log-bytes = 2 MiB").StartAsync();
@@ -46,8 +47,7 @@ public sealed class QuotaTests
         await AssertRefusedAsync(new KvClient(client, Main), quota);
     }
 
-    [Theory]
-    [BothHosts]
+    [Fact]
     public async Task A_full_heap_stops_streams_in_memory_but_not_those_on_disk()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 2, "quota.max-memory-bytes = 1 MiB").StartAsync();
