@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Akka.Clients;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
 using Akka.Event;
@@ -23,10 +23,10 @@ internal sealed class PluginConnection
     private readonly Lock _gate = new();
     private Task _opened;
 
-    public PluginConnection(ActorSystem system, JournalSettings settings)
+    public PluginConnection(ExtendedActorSystem system, JournalSettings settings)
     {
         (_settings, _log) = (settings, system.Log);
-        _node = settings.ContactPoints.IsEmpty ? system.GetActorPhysics() : null;
+        _node = settings.Client is null ? system.GetActorPhysics() : null;
         if (_node is not null && _node.Settings.ConfigGroup == default)
         {
             throw new PhysicsConfigurationException(
@@ -34,25 +34,22 @@ internal sealed class PluginConnection
         }
 
         _guard = _node?.SingleNode?.AddUser();
+        if (_node is not null && system.Settings.HasCluster)
+        {
+            StopBarrier.Start(system, settings);
+        }
 
         // This client dials on demand, so the cluster may start after the application.
-        _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(new ClientOptions
-        {
-            Nodes = settings.ContactPoints,
-            Name = "akka-persistence",
-            Tls = settings.Tls,
-            MaxPendingRequests = SystemClient.MaxPendingRequests,
-            MaxPendingBytes = SystemClient.MaxPendingBytes,
-
-            // A failed write stops its actor, so only the request timeout ends the retries.
-            MaxOverloadRetries = int.MaxValue,
-        }));
+        _client = _node?.Client ?? new ActorPhysicsClient(new ClientCore(settings.Client!));
         _streams = new StreamClient(_client, settings.Space.Name) { Timeout = settings.RequestTimeout };
         _opened = EnsureSpaceAsync();
         _ = CloseAfterAsync(system.WhenTerminated);
     }
 
     public WriterClaims Claims { get; } = new();
+
+    /// <summary>The actors that the snapshot store has seen recover with a read-only journal.</summary>
+    public ConditionalWeakTable<IActorRef, ReadOnlyRecovery> Readers { get; } = [];
 
     /// <summary>Orders the fences, appends and deletions of events of each persistence id.</summary>
     public KeyedQueue Writes { get; } = new();
@@ -115,6 +112,23 @@ internal sealed class PluginConnection
         }
 
         return await Writes.RunAsync(claim.PersistenceId, () => CallAsync(streams => claim.FenceAsync(streams, CancellationToken.None))).ConfigureAwait(false);
+    }
+
+    /// <summary>The pages of a replay, each with the number that it was read from. Deleted events are skipped.</summary>
+    public async IAsyncEnumerable<(long From, StreamPage Page)> ReplayAsync(string persistenceId, long from, long to, long max)
+    {
+        for (long next = Math.Max(1, from); max > 0 && next <= to;)
+        {
+            int limit = (int)Math.Min(max, StreamLimits.MaxPageEvents);
+            StreamPage page = await CallAsync(streams => streams.ReadPageAsync(persistenceId, next, to, limit, skipDeleted: true)).ConfigureAwait(false);
+            yield return (next, page);
+            if (!page.HasMore)
+            {
+                yield break;
+            }
+
+            (next, max) = (page.Events[^1].Sequence + 1, max - page.Events.Count);
+        }
     }
 
     public async IAsyncEnumerable<T> ReadAsync<T>(Func<StreamClient, CancellationToken, IAsyncEnumerable<T>> read, [EnumeratorCancellation] CancellationToken cancellation = default)

@@ -22,6 +22,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     /// <summary>Resumes the feed after the entry that was returned last.</summary>
     public FeedOffset Offset => new(_ranges ??= Array.ConvertAll(_cursors, cursor => cursor.Range), Array.ConvertAll(_cursors, cursor => cursor.Position));
 
+    /// <summary>Whether the reading fails once it meets a second shard. Until then, positions only rise.</summary>
+    public bool NeedsOneShard { get; init; }
+
     public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
     {
         await BeginPassAsync(cancellation).ConfigureAwait(false);
@@ -34,10 +37,10 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         {
             ShardReply[] clocks = await BeginPassAsync(cancellation).ConfigureAwait(false);
             bool hadNews = false;
-            while (await NextAsync(cancellation).ConfigureAwait(false) is { } entry)
+            while (await NextCursorAsync(cancellation).ConfigureAwait(false) is { } cursor)
             {
                 hadNews = true;
-                yield return entry;
+                yield return cursor.Take();
             }
 
             if (!isLive)
@@ -49,6 +52,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         }
     }
 
+    /// <summary>The entry that <see cref="ReadAsync"/> returns next; null at the end of a pass.</summary>
+    public async ValueTask<FeedEntry?> PeekAsync(CancellationToken cancellation) => (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Page.Peek();
+
     private static UInt128 PositionOf(FeedEntry entry) => new(entry.Clock, entry.Group);
 
     private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
@@ -56,6 +62,12 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     private async Task<ShardReply[]> BeginPassAsync(CancellationToken cancellation)
     {
         ShardReply[] clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        if (NeedsOneShard && clocks.Length > 1)
+        {
+            // The client may have learned of a merge only by asking, and then has an answer for each former shard.
+            clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
+        }
+
         _kind = (await source.Space.KnownMapAsync(source.Timeout, cancellation).ConfigureAwait(false)).Kind;
         if (!_cursors[0].Range.Fits(_kind))
         {
@@ -77,7 +89,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         return clocks;
     }
 
-    private async ValueTask<FeedEntry?> NextAsync(CancellationToken cancellation)
+    private async ValueTask<Cursor?> NextCursorAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         while (Array.Exists(_cursors, cursor => cursor.NeedsPage))
@@ -86,7 +98,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             Replace(filled.SelectMany(cursors => cursors));
         }
 
-        return _cursors.Where(cursor => cursor.Page.Count > 0).MinBy(cursor => PositionOf(cursor.Page.Peek()))?.Take();
+        return _cursors.Where(cursor => cursor.Page.Count > 0).MinBy(cursor => PositionOf(cursor.Page.Peek()));
     }
 
     /// <summary>Returns one cursor for each shard that owns a part of the range by now.</summary>
@@ -115,7 +127,14 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         return [.. answers.Select(answer => new ShardReply(answer, query, StreamMapping.Decode(request, answer.Reply)))];
     }
 
-    private void Replace(IEnumerable<Cursor> cursors) => (_cursors, _ranges) = (cursors.ToArray(), null);
+    private void Replace(IEnumerable<Cursor> cursors)
+    {
+        (_cursors, _ranges) = (cursors.ToArray(), null);
+        if (NeedsOneShard && _cursors.Length > 1)
+        {
+            throw new NotSupportedException($"Sequence offsets need one shard, and the space '{source.Space.Space}' has {_cursors.Length}. Merge them, or use vector offsets.");
+        }
+    }
 
     private sealed record ShardReply(ShardAnswer Answer, byte[] Query, StreamReply Reply)
     {

@@ -5,7 +5,6 @@ using ActorPhysics.Core.Space;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
@@ -53,22 +52,6 @@ public sealed class AkkaHostingSpecs
         await Task.WhenAll(hosts[1..].Select(host => SystemOf(host).Terminate()));
         await BothAreAsync(HealthStatus.Unhealthy);
         Assert.Equal(HealthStatus.Healthy, await HealthAsync(hosts[0], "live"));
-    }
-
-    [Fact]
-    public async Task The_health_of_the_plugins_follows_a_remote_cluster()
-    {
-        await using var nodes = new HostedNodes();
-        IHost application = await nodes.StartAsync(akka => akka.WithActorPhysicsPersistence(plugins => plugins.ContactPoints = [nodes.Addresses[0]]).WithActorPhysicsPersistence());
-        Assert.Equal(HealthStatus.Unhealthy, (await application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("ready"))).Status);
-
-        ActorPhysicsOptions options = new ActorPhysicsOptions { ClientAddress = nodes.Addresses[0] }.AddGroup("main");
-        IHost cluster = await nodes.StartAsync(options);
-        await UntilAsync(async () => await HealthAsync(application, "persistence") == HealthStatus.Healthy);
-
-        await cluster.StopAsync();
-        await nodes.StartAsync(options, "actorphysics.quota.min-free-disk-bytes = 1000000 GiB");
-        await UntilAsync(async () => await HealthAsync(application, "persistence") == HealthStatus.Degraded);
     }
 
     [Theory]

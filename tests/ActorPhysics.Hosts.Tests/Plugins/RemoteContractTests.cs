@@ -6,8 +6,10 @@ using ActorPhysics.Client.Streams;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
+using Akka.Persistence.Hosting;
 using Akka.Persistence.Query;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Hosts.Tests.Plugins.PluginSystem;
 
@@ -17,6 +19,7 @@ namespace ActorPhysics.Hosts.Tests.Plugins;
 public sealed class RemoteContractTests(RemoteFixture fixture) : PluginContract(fixture), IClassFixture<RemoteFixture>
 {
     private const string Space = "akka-persistence";
+    private const string ReadOnly = "actorphysics-read-only";
 
     private readonly HostCluster _cluster = fixture.Cluster;
 
@@ -45,6 +48,68 @@ public sealed class RemoteContractTests(RemoteFixture fixture) : PluginContract(
         Assert.Equal(["a"], (await Entity.StartAsync(host.Services.GetRequiredService<ActorSystem>(), Id)).Recovered.Events);
         await Assert.ThrowsAsync<WriterSupersededException>(() => stale.PersistAsync("stale"));
         await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData("actorphysics")]
+    [InlineData("second")]
+    public async Task Typed_options_set_up_adapters_health_checks_and_readers(string plugin)
+    {
+        string[] contactPoints = [$"{_cluster.AddressOf(1)}"];
+        Action<AkkaPersistenceJournalBuilder> journal = each => each.AddEventAdapter<PairAdapter>("pairs", [typeof(Pair), typeof(StoredPair)]).WithHealthCheck(tags: ["own"]);
+        Action<AkkaPersistenceSnapshotBuilder> snapshots = each => each.WithHealthCheck(tags: ["own"]);
+        using IHost host = await new HostBuilder().ConfigureServices(services => services.AddAkka("typed", Configure).AddHealthChecks()).StartAsync();
+        var system = host.Services.GetRequiredService<ActorSystem>();
+
+        Entity writer = await Entity.StartAsync(system, Id, plugin: plugin);
+        await writer.PersistAsync(new Pair("a", "b"));
+        Assert.Equal(["v2:a", "v2:b"], (await Entity.StartAsync(system, Id, plugin: plugin, journal: $"{plugin}-read-only")).Recovered.Events);
+        await writer.SaveAsync("state");
+
+        Assert.NotEmpty(new StreamClient(await _cluster.ConnectAsync(), plugin).ListBlobsAsync(Id));
+        Assert.IsType<Sequence>((await system.RunAsync(system.Queries<ActorPhysicsReadJournal>(plugin).CurrentEventsByTag("a")))[1].Offset);
+        Assert.All(["journal", "snapshot-store"], kind => Assert.Equal($"akka.persistence.{kind}.{plugin}", system.Settings.Config.GetString($"akka.persistence.{kind}.plugin")));
+        await HostCluster.UntilAsync(async () =>
+            await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Tags.Contains("own")) is { Status: HealthStatus.Healthy, Entries.Count: 2 });
+        await host.StopAsync();
+
+        void Configure(AkkaConfigurationBuilder akka) => _ = plugin == "second"
+            ? akka.WithJournalAndSnapshot(
+                new ActorPhysicsJournalOptions(identifier: plugin) { ContactPoints = contactPoints, Space = plugin, SequenceOffsets = true },
+                new ActorPhysicsSnapshotOptions(identifier: plugin), journal, snapshots)
+            : akka.WithActorPhysicsPersistence(options =>
+                (options.ContactPoints, options.Space, options.SequenceOffsets, options.JournalBuilder, options.SnapshotBuilder) = (contactPoints, plugin, true, journal, snapshots));
+    }
+
+    [Fact]
+    public async Task A_read_only_recovery_sees_the_snapshot_and_adapted_events_changes_nothing_and_fences_nobody()
+    {
+        Entity writer = await WriteAsync(Id, "a");
+        await writer.SaveAsync("kept");
+        await writer.PersistAsync(new Pair("b", "c"));
+
+        Entity reader = await Entity.StartAsync(Actors, Id, journal: ReadOnly);
+        Assert.Equal(("kept", "v2:bv2:c", 2), (reader.Recovered.Snapshot?.Snapshot, string.Concat(reader.Recovered.Events), reader.Recovered.Highest));
+        await writer.PersistAsync("d");
+        Assert.IsType<NotSupportedException>((await reader.CallAsync<SaveSnapshotFailure>(self => self.SaveSnapshot("other"))).Cause);
+        Assert.IsType<NotSupportedException>((await reader.CallAsync<DeleteSnapshotFailure>(self => self.DeleteSnapshot(1))).Cause);
+        Assert.IsType<NotSupportedException>((await reader.CallAsync<DeleteMessagesFailure>(self => self.DeleteMessages(2))).Cause);
+        await Assert.ThrowsAsync<NotSupportedException>(() => reader.PersistAsync("other"));
+
+        Recovered after = (await StartAsync()).Recovered;
+        Assert.Equal(("kept", "v2:bv2:cd"), (after.Snapshot?.Snapshot, string.Concat(after.Events)));
+    }
+
+    [Fact]
+    public async Task A_read_only_recovery_fails_if_the_writer_deletes_what_it_has_not_read()
+    {
+        Entity writer = await WriteAsync(Id, "a");
+        await writer.SaveAsync("a");
+        await writer.PersistAsync("b", "c");
+
+        Exception overtaken = await Assert.ThrowsAsync<InvalidOperationException>(() => Entity.StartAsync(Actors, Id, journal: ReadOnly, onSnapshot: () => writer.DeleteAsync(2).Wait()));
+        Assert.Contains("has deleted", overtaken.Message, StringComparison.Ordinal);
+        Assert.Equal(["c"], (await Entity.StartAsync(Actors, Id, journal: ReadOnly)).Recovered.Events);
     }
 
     [Fact]
