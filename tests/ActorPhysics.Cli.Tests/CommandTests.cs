@@ -99,7 +99,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
         ulong leader = (await StatusPicture.TakeAsync(Cluster)).Groups.Single().Leader!.Value;
         ulong target = leader % NodeProcesses.Count + 1;
 
-        CliResult transfer = await Cluster.RunAsync("transfer-leadership", "1", $"{target}");
+        CliResult transfer = await Cluster.RunAsync("transfer-leadership", "1", $"n{target}");
 
         Assert.True(transfer.ExitCode == 0, transfer.ToString());
         await Eventually.HoldsAsync(

@@ -63,6 +63,11 @@ public sealed class NodeRemovalTests
 
         Assert.Equal([false, false, false, true], (await control.NodesAsync()).Select(each => each.Node.Draining));
 
+        // Its name is node-4, and every message calls it n4.
+        await cluster.SucceedsAsync("drain", "n4", "--undo");
+        await cluster.SucceedsAsync("members", "2", "replace", "n3", "--with", "n4", "--dry-run");
+        Assert.DoesNotContain(await control.NodesAsync(), each => each.Node.Draining);
+
         async Task AssertRefusedAsync(NodeId node, string reason) => Assert.Contains(reason, (await control.RemoveNodeAsync(node)).Detail, StringComparison.Ordinal);
     }
 

@@ -3,7 +3,6 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 
@@ -85,16 +84,19 @@ internal sealed class ControlCommandLine
     public static async Task<NodeRecord> NodeOfAsync(ControlClient control, string text, CancellationToken cancellation)
     {
         var nodes = await control.NodesAsync(cancellation).ConfigureAwait(false);
-        bool isNumber = ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number);
-        return nodes.Select(node => node.Node).FirstOrDefault(node => node.Name == text || (isNumber && node.Node == new NodeId(number)))
+        return nodes.FirstOrDefault(answer => answer.Node.Name == text)?.Node
+            ?? nodes.FirstOrDefault(answer => answer.Node.Node.Value == TryNumberOf(text, "n"))?.Node
             ?? throw new ArgumentException($"the cluster has no node '{text}'; it has {string.Join(", ", nodes.Select(node => node.Node.Name))}");
     }
 
     /// <summary>A number as ids are written: plain, or with the letters that they are printed with.</summary>
-    public static ulong NumberOf(string text, string letters, string what) =>
+    public static ulong NumberOf(string text, string letters, string what) => TryNumberOf(text, letters) ?? throw new ArgumentException($"'{text}' is not a {what} number");
+
+    /// <inheritdoc cref="NumberOf"/>
+    public static ulong? TryNumberOf(string text, string letters) =>
         ulong.TryParse(text.StartsWith(letters, StringComparison.Ordinal) ? text.AsSpan(letters.Length) : text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
             ? number
-            : throw new ArgumentException($"'{text}' is not a {what} number");
+            : null;
 
     /// <summary>Said at once, in order; the framework's own class says it some time later, on another thread.</summary>
     private sealed class ErrorOutput : IProgress<string>

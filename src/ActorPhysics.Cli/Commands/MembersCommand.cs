@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Membership;
@@ -185,7 +184,7 @@ internal sealed class MembersCommand
             }
         }
 
-        return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
+        return ControlCommandLine.TryNumberOf(text, "n") is { } number
             ? new NodeId(number)
             : throw new ArgumentException($"the cluster has no node '{text}'; it has {string.Join(", ", view.Nodes.Select(node => node.Name))}");
     }

@@ -82,7 +82,7 @@ internal sealed class RemovalPlan
         }
         else
         {
-            Refusal ??= $"no other node can take the place of {_node} in group '{name}': add a node, or shrink the group with 'members {group.Group.Value} remove {_node.Value}'";
+            Refusal ??= $"no other node can take the place of {_node} in group '{name}': add a node, undo a drain, or shrink the group with 'members {group.Group.Value} remove {_node.Value}'";
         }
     }
 
