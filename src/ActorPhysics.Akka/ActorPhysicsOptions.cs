@@ -24,6 +24,7 @@ public sealed class ActorPhysicsOptions
     public long? NodeId { get; set; }
 
     /// <summary>The <c>host:port</c> of each node's Akka.Remote, node 1 first. Empty for a single node without remoting, and with <see cref="DiscoveryService"/>.</summary>
+    /// <remarks>After <c>actorphysics nodes remove</c>, the word <c>removed</c> keeps that node's place, and frees its address for another.</remarks>
     public IList<string> Nodes { get; set; } = [];
 
     /// <summary>The service under which Akka.Discovery lists the nodes. Requires <see cref="NodeId"/> and <see cref="Founders"/>.</summary>

@@ -22,7 +22,7 @@ internal sealed record RestoreSettings(string ClusterId, string Folder)
             return folder.FindSettings() is not null && folder.IsPresent
                 ? new RestoreSettings(folder.ReadManifest().Cluster, folder.Location)
                 : throw Refusal($"'{Path.GetFullPath(path)}' is not a folder that 'actorphysics restore FILE --data FOLDER' wrote. "
-                    + "If the restored cluster serves already, set ClusterId to its id instead.");
+                    + "If the restored cluster serves already, do not copy the folder here again: remove RestoreFrom, and set ClusterId to the cluster.id in another node's restore.conf.");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or InvalidDataException)
         {

@@ -11,6 +11,7 @@ internal static class TypedOptions
     public const int ConfigGroup = 1000;
 
     private const string Tcp = "akka.remote.dot-netty.tcp";
+    private const string RemovedNode = "removed";
     private const int DefaultVoters = 3;
     private const int MaxFounders = 64;
 
@@ -21,7 +22,7 @@ internal static class TypedOptions
         Check(options, application);
         long self = options.NodeId ?? application.GetLong("actorphysics.node.id", 1);
         (long Id, string Address)[] nodes = options.DiscoveryService is null
-            ? [.. options.Nodes.Select((address, index) => (index + 1L, address))]
+            ? [.. options.Nodes.Select((address, index) => (index + 1L, address)).Where(node => node.address != RemovedNode)]
             : [(self, options.Address ?? RemotingAddress(application))];
         int founders = FoundersOf(options);
         string members = string.Join(", ", Enumerable.Range(1, founders));
@@ -77,6 +78,11 @@ internal static class TypedOptions
         {
             _ when !hasId && (discovers || options.Nodes.Count > 1) => "NodeId must be set: every node has a number of its own, the same at every start",
             _ when discovers && listsNodes => "set either Nodes or DiscoveryService",
+            _ when listsNodes && options.NodeId > options.Nodes.Count =>
+                $"NodeId is {options.NodeId}, and Nodes has only {options.Nodes.Count}. A node's id is its position there: write '{RemovedNode}' in the place of a removed node",
+            { NodeId: > 0 and long id } when listsNodes && options.Nodes[(int)id - 1] == RemovedNode => $"NodeId is {id}, which Nodes lists as removed",
+            { RestoreFrom.Length: > 0 } when options.Nodes.Take(FoundersOf(options)).Contains(RemovedNode) =>
+                "a restore needs all founders, and Nodes lists one as removed: number the nodes from 1 again. If the restored cluster serves already, replace RestoreFrom with ClusterId",
             { Address: not null } when !discovers => "Address is for DiscoveryService; otherwise the node's address is its entry in Nodes",
             { Founders: null } when hasGroups && !listsNodes && (discovers || application.HasPath("actorphysics.cluster.nodes")) =>
                 "Founders must be set: nodes 1 to that number found the groups",

@@ -187,9 +187,11 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             $"the config group's machine is {ConfigSettings.MachineName}, not {config.Machine}",
             $"{Root}.groups[{options.Groups.IndexOf(config)}].machine",
             ConfigGroup);
+
+        // Any other node will do as a seed, since all founders may have been removed.
         Require(
-            options.Cluster.Discovery is not null || config.Members.Any(member => options.Cluster.Nodes.Any(node => node.Id == member)),
-            $"none of the config group's founding members is in {Nodes}: nobody would know where to begin",
+            options.Cluster.Discovery is not null || options.Cluster.Nodes.Any(node => node.Id != options.Node.Id || config.Members.Contains(node.Id)),
+            $"none of the config group's founding members is in {Nodes}, nor any other node: nobody would know where to begin",
             $"{Root}.groups[{options.Groups.IndexOf(config)}].members",
             Nodes);
         Advise(

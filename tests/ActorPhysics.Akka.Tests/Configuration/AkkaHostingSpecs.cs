@@ -1,6 +1,9 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using Akka.Actor;
 using Akka.Cluster;
@@ -94,6 +97,28 @@ public sealed class AkkaHostingSpecs
     }
 
     [Fact]
+    public async Task The_last_founder_is_removed_from_the_list_and_a_new_node_takes_its_address()
+    {
+        await using var nodes = new HostedNodes();
+        Task<IHost> StartAsync(int id, params string[] addresses) => nodes.StartAsync(new ActorPhysicsOptions { NodeId = id, Nodes = addresses, Founders = 1 }.AddGroup("main"));
+        static ActorPhysicsClient ClientOf(IHost host) => SystemOf(host).GetActorPhysics().Client;
+        IHost[] old = await Task.WhenAll(StartAsync(1, nodes.Addresses[..2]), StartAsync(2, nodes.Addresses[..2]));
+        await new KvClient(ClientOf(old[1]), new GroupId(1)).PutAsync("key", new byte[] { 7 }, timeout: Patience);
+        Task<ControlResult> RemoveAsync() => new ControlClient(ClientOf(old[1])).RemoveNodeAsync(new NodeId(1), timeout: TimeSpan.FromSeconds(2));
+        await UntilAsync(async () => (await RemoveAsync()).Detail.Contains("holds nothing any more", StringComparison.Ordinal));
+        await old[0].StopAsync();
+        await UntilAsync(async () => (await RemoveAsync()).IsSo);
+        await old[1].StopAsync();
+
+        string[] listed = ["removed", nodes.Addresses[1], nodes.Addresses[0]];
+        IHost[] hosts = await Task.WhenAll(StartAsync(2, listed), StartAsync(3, listed));
+
+        await UntilAsync(async () => await HealthAsync(hosts[1], "ready") == HealthStatus.Healthy && Cluster.Get(SystemOf(hosts[1])).State.Members.Count == 2);
+        Assert.Equal(7, (await new KvClient(ClientOf(hosts[1]), new GroupId(1)).GetAsync("key", timeout: Patience)).Result.Value!.Value.Span[0]);
+        await UntilAsync(async () => (await new ControlClient(ClientOf(hosts[1])).NodesAsync()).Select(each => each.Node.Address).SequenceEqual(listed[1..]));
+    }
+
+    [Fact]
     public async Task Discovery_finds_the_founders_and_follows_one_that_moves()
     {
         await using var nodes = new HostedNodes();
@@ -145,6 +170,9 @@ public sealed class AkkaHostingSpecs
         AssertRefused("Founders must be set", new() { DiscoveryService = "shop", NodeId = 2 });
         AssertRefused("Address must be set", new() { DiscoveryService = "shop", NodeId = 2, Founders = 3 });
         AssertRefused("Nodes has only 1", new() { Nodes = ["127.0.0.1:1"], Founders = 3 });
+        AssertRefused("write 'removed' in the place", new() { Nodes = ["127.0.0.1:1", "127.0.0.1:3"], NodeId = 3 });
+        AssertRefused("lists as removed", new() { Nodes = ["127.0.0.1:1", "removed"], NodeId = 2 });
+        AssertRefused("a restore needs all founders", new() { Nodes = ["127.0.0.1:1", "removed"], NodeId = 1, RestoreFrom = "restored" });
         AssertRefused("both here and in HOCON", new(), "actorphysics.groups = [ { id = 1, members = [1] } ]");
     }
 
