@@ -1,3 +1,4 @@
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Control;
@@ -27,7 +28,10 @@ public sealed class SpaceBackupTests
         (string file, string target) = (Path.Combine(old.Folder, "backup"), Path.Combine(old.Folder, "restored"));
 
         Assert.Equal(["scratch", "carts"], (await new BackupClient(client) { Spaces = ["orders"], RequiresComplete = true }.WriteAsync(Stream.Null)).SkippedSpaces.ToArray());
-        Assert.Contains("skipped: scratch, carts", await old.SucceedsAsync("backup", file, "--skip-space", "scratch", "--skip-space", "carts"), StringComparison.Ordinal);
+        CliResult saved = await old.RunAsync("backup", file, "--skip-space", "scratch", "--skip-space", "carts", "--skip-space", "cart");
+        Assert.True(saved.ExitCode == 0, $"{saved}");
+        Assert.Contains("skipped: scratch, carts", saved.Output, StringComparison.Ordinal);
+        Assert.Contains("no space 'cart' to skip", Assert.Single(saved.Errors.Split('\n'), line => line.StartsWith("warning", StringComparison.Ordinal)), StringComparison.Ordinal);
         var misspelt = new ClusterCut(client, CancellationToken.None) { Spaces = new SpaceSelection(["order"], []) };
         Assert.Null(await misspelt.TakeAsync(pauseMs: 1000));
         Assert.Contains("there is no space 'order'", misspelt.Trouble, StringComparison.Ordinal);

@@ -36,6 +36,11 @@ internal static class BackupCommands
                 var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete), Spaces = parsed.GetValue(only) ?? [], SkippedSpaces = parsed.GetValue(skipped) ?? [] };
                 return await backup.WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
+            foreach (string space in (parsed.GetValue(skipped) ?? []).Except(summary.SkippedSpaces, StringComparer.Ordinal))
+            {
+                await Console.Error.WriteLineAsync($"warning: there is no space '{space}' to skip").ConfigureAwait(false);
+            }
+
             return Report("saved", path, summary, folder: null, parsed.GetValue(json));
         });
         return command;
@@ -112,7 +117,7 @@ internal static class BackupCommands
         if (settings is not null)
         {
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
-            Console.WriteLine("Under Akka.Hosting, set the option RestoreFrom to the folder.");
+            Console.WriteLine("Under Akka.Hosting, set the option RestoreFrom to the folder, and start nodes 1, 2, ... on empty databases.");
         }
 
         return ExitCodes.Done;

@@ -88,6 +88,11 @@ public sealed class BackupClient(ActorPhysicsClient client)
         }
 
         await writer.CompleteAsync().ConfigureAwait(false);
-        await cut.ReportCompletedAsync().ConfigureAwait(false);
+
+        // A copy of one space must not silence the alert about a nightly backup that fails.
+        if (cut.Spaces.Only.IsEmpty || manifest.SkippedSpaces.IsEmpty)
+        {
+            await cut.ReportCompletedAsync().ConfigureAwait(false);
+        }
     }
 }
