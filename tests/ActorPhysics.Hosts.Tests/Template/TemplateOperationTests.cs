@@ -46,27 +46,34 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         await using CliProcess prometheus = StartPrometheus();
         await prometheus.SaysAsync("ready to receive");
         Array.ForEach(All, node => Service.StartOnEmptyDisk(node));
-        await UntilHealthyAsync();
+        await UntilHealthyAsync(All);
         await UntilAlertsAreAsync("BackupOld");
 
         // The load goes to node 1, and ends with it.
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         Task load = DepositAsync(pace);
         long[] beforeBackup = await NextWritesAsync();
         await SucceedsAsync("backup", backup, "--timeout", "60");
         await UntilAlertsAreAsync();
 
         await Service.KillAsync(3);
-        await UntilAlertsAreAsync("NodeDown");
-        Assert.Contains("Node down", (await Service.RunAsync("diagnose", "--timeout", "60")).Output, StringComparison.Ordinal);
         await NextWritesAsync();
         Service.StartOnEmptyDisk(3);
-        await UntilHealthyAsync();
-        await SucceedsAsync("nodes", "list", "--timeout", "60");
-        await AssertKeptAsync(await NextWritesAsync());
+        await UntilHealthyAsync(All);
+        await AssertKeptAsync(3, await NextWritesAsync());
 
         await Service.KillAsync(2);
+        await UntilAlertsAreAsync("NodeDown");
+        Assert.Contains("Node down", (await Service.RunAsync("diagnose", "--timeout", "60")).Output, StringComparison.Ordinal);
+        Service.StartOnEmptyDisk(4, "--Physics:Nodes:3", Service.AddressOf(4, 4053));
+        await UntilReadyAsync(4);
+        await UntilSucceedsAsync("nodes", "remove", "n2");
+        await UntilHealthyAsync([1, 3, 4]);
+        Assert.DoesNotContain("n2", await UntilSucceedsAsync("nodes", "list"), StringComparison.Ordinal);
+        await AssertKeptAsync(4, await NextWritesAsync());
+
         await Service.KillAsync(3);
+        await Service.KillAsync(4);
         await UntilAlertsAreAsync("NoLeader", "NodeDown", "NodeNotReady");
         pace.Dispose();
         await Service.KillAsync(1);
@@ -79,8 +86,8 @@ public sealed class TemplateOperationTests : IAsyncLifetime
             Service.StartOnEmptyDisk(node, "--Physics:RestoreFrom", $"{restored}{node}");
         }
 
-        await UntilHealthyAsync();
-        await AssertKeptAsync(beforeBackup);
+        await UntilHealthyAsync(All);
+        await AssertKeptAsync(3, beforeBackup);
         await UntilAlertsAreAsync();
     }
 
@@ -88,7 +95,9 @@ public sealed class TemplateOperationTests : IAsyncLifetime
     private CliProcess StartPrometheus()
     {
         string rules = Regex.Replace(Service.Localize("alerts.yaml"), @"for: \w+|7 \* 86400|2\^30", found => found.Value[0] == 'f' ? "for: 0s" : "3600", RegexOptions.NonBacktracking);
-        string job = Service.Localize("prometheus.yaml").Replace("15s", "2s", StringComparison.Ordinal);
+
+        // A scrape times out after one interval, and the node then counts as down.
+        string job = Service.Localize("prometheus.yaml").Replace("15s", "5s", StringComparison.Ordinal);
         File.WriteAllText($"{Service.Folder}/alerts.yaml", rules);
         File.WriteAllText($"{Service.Folder}/prometheus.yaml", $"global: {{ evaluation_interval: 1s }}\n{job}");
         return CliProcess.StartOther(
@@ -105,11 +114,24 @@ public sealed class TemplateOperationTests : IAsyncLifetime
             () => $"expected [{string.Join(", ", expected)}]: {answer}");
     }
 
-    private async Task UntilHealthyAsync()
+    private async Task UntilHealthyAsync(int[] nodes)
     {
-        await Task.WhenAll(All.Select(node => Service.UntilAsync(async () => await Service.TryAsync(node, "/readyz") is not null)));
-        CliResult? health = null;
-        await Service.UntilAsync(async () => (health = await Service.RunAsync("health", "--strict")).ExitCode == 0, () => $"{health}");
+        foreach (int node in nodes)
+        {
+            await UntilReadyAsync(node);
+        }
+
+        await UntilSucceedsAsync("health", "--strict");
+    }
+
+    private Task UntilReadyAsync(int node) => Service.UntilAsync(async () => await Service.TryAsync(node, "/readyz") is not null, () => $"node {node} is not ready");
+
+    // The default timeout leaves a new process on a busy machine too little time for its first TLS handshake.
+    private async Task<string> UntilSucceedsAsync(params string[] command)
+    {
+        CliResult? result = null;
+        await Service.UntilAsync(async () => (result = await Service.RunAsync([.. command, "--timeout", "60"])).ExitCode == 0, () => $"{result}");
+        return result!.Output;
     }
 
     private async Task SucceedsAsync(params string[] command)
@@ -137,6 +159,11 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         return [.. _acknowledged];
     }
 
-    private Task AssertKeptAsync(long[] deposits) =>
-        Task.WhenAll(deposits.Select(async (count, account) => Assert.InRange(await Service.BalanceAsync(3, $"{account}"), count, long.MaxValue)));
+    private async Task AssertKeptAsync(int node, long[] deposits)
+    {
+        for (int account = 0; account < Accounts; account++)
+        {
+            Assert.InRange(await Service.BalanceAsync(node, $"{account}"), deposits[account], long.MaxValue);
+        }
+    }
 }

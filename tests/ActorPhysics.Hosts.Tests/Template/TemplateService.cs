@@ -11,22 +11,25 @@ using Microsoft.CodeAnalysis.Emit;
 
 namespace ActorPhysics.Hosts.Tests.Template;
 
-/// <summary>The template's program as three processes, with the settings of its manifests. Only addresses and paths are replaced.</summary>
+/// <summary>The template's program as processes, with the settings of its manifests. Only addresses and paths are replaced.</summary>
 internal sealed partial class TemplateService : IAsyncDisposable
 {
     private const int WebPort = 8080;
+    private const int MaxNodes = 4;
+    private const int DownedExitCode = 255;
 
     private static readonly int[] PodPorts = [WebPort, 4053, 7101, 9100];
     private static readonly Lazy<string> Program = new(Compile);
 
     private readonly CertificateMaker _certificates = new();
-    private readonly int[] _ports = LoopbackPorts.Find(3 * PodPorts.Length);
+    private readonly int[] _ports = LoopbackPorts.Find(MaxNodes * PodPorts.Length);
     private readonly Dictionary<int, CliProcess> _nodes = [];
+    private readonly Dictionary<int, string[]> _commandLines = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
 
     public TemplateService()
     {
-        foreach (Match certificate in Certificates().Matches(File.ReadAllText(PathOf("certificates.yaml"))))
+        foreach (Match certificate in Certificates().Matches(File.ReadAllText(PathOf("certificates.yaml")).Replace("node-3.bank", "node-3.bank, node-4.bank", StringComparison.Ordinal)))
         {
             TlsOptions files = _certificates.Issue(certificate.Groups["name"].Value, certificate.Groups["names"].Value.Split(", "));
             string secret = Directory.CreateDirectory($"{Folder}/tls/{certificate.Groups["name"]}").FullName;
@@ -42,6 +45,8 @@ internal sealed partial class TemplateService : IAsyncDisposable
 
     public static string PathOf(string file) => Path.Combine(AppContext.BaseDirectory, "Template", file);
 
+    public string AddressOf(int node, int podPort) => $"127.0.0.1:{_ports[(Array.IndexOf(PodPorts, podPort) * MaxNodes) + node - 1]}";
+
     /// <summary>A file of the folder <c>deploy</c>, as it applies on this machine.</summary>
     public string Localize(string file, int node = 1) => Addresses()
         .Replace(File.ReadAllText(PathOf(file)), found => AddressOf(found.Groups["pod"].Success ? found.Groups["pod"].Value[0] - '0' : node, int.Parse(found.Groups["port"].Value, provider: null)))
@@ -50,13 +55,13 @@ internal sealed partial class TemplateService : IAsyncDisposable
     public CliProcess StartOnEmptyDisk(int node, params string[] arguments)
     {
         string disk = Directory.CreateDirectory($"{Folder}/{Guid.NewGuid():n}").FullName, tool = Path.Combine(AppContext.BaseDirectory, "actorphysics");
-        _nodes.Add(node, CliProcess.StartOther(
-            "env",
-            [
-                .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__ConnectionString={Quoted.DataSource($"{disk}/node.db")}", "Logging__LogLevel__Default=Warning",
-                Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json", "--depsfile", $"{tool}.deps.json",
-                Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,
-            ]));
+        _commandLines[node] =
+        [
+            .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__ConnectionString={Quoted.DataSource($"{disk}/node.db")}", "Logging__LogLevel__Default=Warning",
+            Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json", "--depsfile", $"{tool}.deps.json",
+            Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,
+        ];
+        _nodes.Add(node, CliProcess.StartOther("env", _commandLines[node]));
         return _nodes[node];
     }
 
@@ -80,14 +85,19 @@ internal sealed partial class TemplateService : IAsyncDisposable
         }
     }
 
-    /// <summary>Asks seldom, so that the nodes get the processor.</summary>
+    /// <summary>Asks seldom, so that the nodes get the processor. One call at a time.</summary>
     public async Task UntilAsync(Func<Task<bool>> condition, Func<string>? complaint = null)
     {
         using var deadline = new CancellationTokenSource(Cli.Tests.Cli.Patience);
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
         while (!await condition() && await pace.WaitForNextTickAsync(CancellationToken.None))
         {
-            Assert.False(deadline.IsCancellationRequested, $"{complaint?.Invoke()}\n{Logs}");
+            if (deadline.IsCancellationRequested)
+            {
+                Assert.Fail($"{complaint?.Invoke()}\n{Logs}");
+            }
+
+            await RestartDownedNodesAsync();
         }
     }
 
@@ -116,7 +126,16 @@ internal sealed partial class TemplateService : IAsyncDisposable
         return path;
     }
 
-    private string AddressOf(int node, int podPort) => $"127.0.0.1:{_ports[(Array.IndexOf(PodPorts, podPort) * 3) + node - 1]}";
+    /// <summary>As Kubernetes does. The resolver ends a node that has been without a majority for 20 s; any other end is a failure.</summary>
+    private async Task RestartDownedNodesAsync()
+    {
+        foreach ((int node, CliProcess ended) in _nodes.Where(each => each.Value.ExitCode is not null).ToArray())
+        {
+            Assert.True(ended.ExitCode == DownedExitCode, $"node {node} ended with {ended.ExitCode}:\n{ended.Text}");
+            await ended.DisposeAsync();
+            _nodes[node] = CliProcess.StartOther("env", _commandLines[node]);
+        }
+    }
 
     private IEnumerable<string> EnvironmentOf(int node) => Variables().Matches(Localize("kubernetes.yaml", node)).Select(found => $"{found.Groups["name"]}={found.Groups["value"]}");
 
