@@ -47,6 +47,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
         {
             _links.TryAdd(address, new NodeLink(this, address, isConfigured: true));
         }
+        ClientMetrics.Publish();
     }
 
     /// <summary>Guards every member of this and of what hangs on it, unless it says otherwise.</summary>
@@ -159,6 +160,11 @@ internal sealed partial class ClientCore : IAsyncDisposable
             if (Refusal(request, isInternal) is { } refusal)
             {
                 request.Registration.Unregister();
+                if (refusal is OverloadedException)
+                {
+                    ClientMetrics.Refused(ResponseOutcome.Overloaded);
+                }
+
                 throw refusal;
             }
 
@@ -187,6 +193,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
                 TimeSpan advised = request.Route!.Allowance.Advised;
                 Remove(request);
+                ClientMetrics.Refused(ResponseOutcome.Overloaded);
                 request.Fail(new OverloadedException("the node is refusing most requests, so this one was not sent.", advised));
             }
             else

@@ -1,15 +1,20 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using ActorPhysics.Akka;
+using ActorPhysics.Akka.Messages;
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Tests.Transport;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Hosts.Tests.Dashboard;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
+using Akka.Actor;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -17,7 +22,7 @@ public sealed class MetricsTests : IDisposable
 {
     private const string Streams = """
         groups = [ { id = 1, name = main, members = [1] }, { id = 2, name = config, machine = config, members = [1] } ]
-        config.group = 2, spaces = [ { name = events, machine = stream, replicas = 1, shards = 1, storage = disk } ]
+        config.group = 2, spaces = [ { name = events, machine = stream, replicas = 1, shards = 1, storage = disk }, { name = scratch, replicas = 1, shards = 1 } ]
         """;
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri($"http://127.0.0.1:{LoopbackPorts.Find(1)[0]}") };
@@ -61,15 +66,16 @@ public sealed class MetricsTests : IDisposable
 
         using var tooSmall = new MemoryStream(new byte[1000]);
         await Assert.ThrowsAsync<NotSupportedException>(() => new BackupClient(client).WriteAsync(tooSmall));
+        await new BackupClient(client) { Spaces = ["scratch"] }.WriteAsync(Stream.Null);
         await streams.DeleteConsumerAsync("orders", "billing");
         await UntilAsync("consumer_lag", values => values is [0]);
         await UntilAsync("backup_timestamp_seconds", values => values is []);
-        long takenAt = (await new BackupClient(client).WriteAsync(Stream.Null)).TakenAt.ToUnixTimeSeconds();
+        long takenAt = (await new BackupClient(client) { SkippedSpaces = ["scratch"] }.WriteAsync(Stream.Null)).TakenAt.ToUnixTimeSeconds();
         await UntilAsync("backup_timestamp_seconds", values => values is [var time] && time >= takenAt && time <= DateTimeOffset.UtcNow.ToUnixTimeSeconds());
     }
 
     [Fact]
-    public async Task Under_tls_the_expiry_is_measured_and_only_readers_of_a_space_see_its_consumers()
+    public async Task Under_tls_the_expiry_and_refusals_are_measured_and_only_readers_of_a_space_see_its_consumers()
     {
         using var certificates = new CertificateMaker();
         TlsOptions files = certificates.Issue("node", ["node-1.test"]);
@@ -86,6 +92,11 @@ public sealed class MetricsTests : IDisposable
 
         Assert.Equal((1, 0), (await CountConsumersAsync(admin), await CountConsumersAsync(other)));
 
+        await Assert.ThrowsAsync<ClusterUnreachableException>(() => ConnectAsync("stranger"));
+        await UntilAsync("connections_refused_total", values => values is [> 0], "reason=\"NotAuthorized\"");
+        await Assert.ThrowsAsync<ClusterUnreachableException>(() => shop.ConnectAsync(tls: null));
+        await UntilAsync("connections_refused_total", values => values is [> 0], "reason=\"Tls\"");
+
         static async Task<int> CountConsumersAsync(ActorPhysicsClient client) =>
             (await client.SurveyAsync(new StatusOperation { WithEvidence = true }, only: default, Cli.Tests.Cli.Patience, CancellationToken.None))[0].Status!.Evidence!.Consumers.Length;
 
@@ -94,6 +105,37 @@ public sealed class MetricsTests : IDisposable
             TlsOptions own = certificates.Issue(name, [name]);
             return shop.ConnectAsync(ClientTlsOptions.FromFiles(own.AuthorityPath, own.CertificatePath, own.KeyPath) with { NodeNamePattern = "node-{node}.test" });
         }
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task The_limits_of_the_port_and_of_a_client_are_counted(Host host)
+    {
+        await using var shop = new ShopApplication(host, settings: $"{Endpoint}, transport.max-accepted-connections = 1");
+        await shop.App.StartAsync(CancellationToken.None);
+        await UntilAsync("health", values => values is [0]);
+        await using ActorPhysicsClient client = await shop.ConnectAsync();
+
+        await Assert.ThrowsAsync<ClusterUnreachableException>(() => shop.ConnectAsync());
+        await Assert.ThrowsAsync<RequestRefusedException>(async () => await client.WriteAsync(new GroupId(1), new byte[client.Options.MaxPayloadBytes + 1]));
+
+        await UntilAsync("connections_refused_total", values => values is [> 0], "reason=\"Overloaded\"");
+        await UntilAsync("client_refused_total", values => values is [> 0], "reason=\"TooLarge\"");
+    }
+
+    [Fact]
+    public async Task An_operation_past_the_limit_of_an_actor_system_is_counted()
+    {
+        await using var shop = new ShopApplication(Host.Akka, settings: $"{Streams}, {Endpoint}");
+        await shop.App.StartAsync(CancellationToken.None);
+        IActorRef space = await shop.App.Services.GetRequiredService<ActorSystem>().GetActorPhysics().SpaceAsync("nowhere");
+        var write = new SpaceOperation("nowhere", SpaceKey.OfText("key"), new StrongWrite(new byte[1 << 20], Cli.Tests.Cli.Patience));
+
+        // 128 MiB may wait for the space.
+        OperationReply first = await await Task.WhenAny(Enumerable.Range(0, 129).Select(_ => space.Ask<OperationReply>(write, Cli.Tests.Cli.Patience)));
+
+        Assert.Equal(ResponseOutcome.Overloaded, first.Outcome);
+        await UntilAsync("client_refused_total", values => values is [> 0], "reason=\"Overloaded\"");
     }
 
     [Fact]

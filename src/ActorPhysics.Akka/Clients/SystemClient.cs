@@ -21,6 +21,7 @@ internal sealed class SystemClient
 {
     public const int MaxPendingRequests = 256 * 1024;
     public const long MaxPendingBytes = 512L * 1024 * 1024;
+    public const string GroupIsFull = "too many operations are pending for this group";
 
     private readonly ExtendedActorSystem _system;
     private readonly PhysicsSettings _settings;
@@ -55,11 +56,15 @@ internal sealed class SystemClient
         Client = new ActorPhysicsClient(new ClientCore(options)) { IsOwnedByNode = true };
     }
 
-    public static OperationReply GroupOverloaded { get; } = new(ResponseOutcome.Overloaded, MayHaveTakenEffect: false) { Detail = "too many operations are pending for this group" };
-
     public ActorPhysicsClient Client { get; }
 
     public FrameLimit Frame { get; }
+
+    public static void RefuseAsOverloaded(IActorRef asker, string detail, IActorRef self)
+    {
+        ClientMetrics.Refused(ResponseOutcome.Overloaded);
+        asker.Tell(new OperationReply(ResponseOutcome.Overloaded, MayHaveTakenEffect: false) { Detail = detail }, self);
+    }
 
     /// <summary>Runs an operation and tells <paramref name="asker"/> exactly one <see cref="OperationReply"/>.</summary>
     /// <param name="target">A key of a space, or a group.</param>
@@ -69,7 +74,7 @@ internal sealed class SystemClient
         GroupId group = target.Group == default && target.Space.Length > 0 ? OwnerOf(target.Space, target.Key).GetValueOrDefault() : target.Group;
         if (!_limits.TryAdd(group, operation.Payload.Length))
         {
-            Reply(asker, GroupOverloaded, self);
+            RefuseAsOverloaded(asker, GroupIsFull, self);
             return;
         }
 
@@ -94,6 +99,7 @@ internal sealed class SystemClient
         int bytes = reply.Result.Length + reply.Proof.Length + (reply.Token?.Bytes.Length ?? 0);
         if (!Frame.Fits(asker, bytes))
         {
+            ClientMetrics.Refused(ResponseOutcome.ResultTooLarge);
             reply = new OperationReply(reply.IsDone ? ResponseOutcome.ResultTooLarge : reply.Outcome, reply.MayHaveTakenEffect) { Detail = Frame.Refusal(bytes), Token = reply.Token };
         }
 

@@ -32,7 +32,7 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
     public void Listen(HostPort address)
     {
         _endpoint.Loop.Start();
-        IPEndPoint bound = _endpoint.Loop.InvokeAsync(() => _endpoint.Listen(address, this)).GetAwaiter().GetResult();
+        IPEndPoint bound = _endpoint.Loop.InvokeAsync(() => _endpoint.Listen(address, this, core.Metrics)).GetAwaiter().GetResult();
         bool isWildcard = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any);
         addresses.Announce(new HostPort(isWildcard ? core.Options.OwnNode.Address.Host : address.Host, bound.Port).ToString());
     }

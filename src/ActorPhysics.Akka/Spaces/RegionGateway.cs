@@ -26,7 +26,7 @@ internal sealed class RegionGateway(SystemClient client, string space, IActorRef
         switch (message)
         {
             case SpaceOperation when Volatile.Read(ref _pending) >= SystemClient.MaxPendingRequests || Volatile.Read(ref _pendingBytes) >= SystemClient.MaxPendingBytes:
-                Sender.Tell(new OperationReply(ResponseOutcome.Overloaded, MayHaveTakenEffect: false) { Detail = $"{_pending} operations wait for the shard region already" });
+                SystemClient.RefuseAsOverloaded(Sender, $"{_pending} operations wait for the shard region already", Self);
                 break;
             case SpaceOperation keyed when MayTravel(keyed) && client.OwnerOf(space, keyed.Key) is { } owner:
                 _ = AskEntityAsync(owner, keyed, Sender, Self);
@@ -59,7 +59,7 @@ internal sealed class RegionGateway(SystemClient client, string space, IActorRef
     {
         if (!_limits.TryAdd(owner, keyed.Operation.Payload.Length))
         {
-            client.Reply(asker, SystemClient.GroupOverloaded, self);
+            SystemClient.RefuseAsOverloaded(asker, SystemClient.GroupIsFull, self);
             return;
         }
 

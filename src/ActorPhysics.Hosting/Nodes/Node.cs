@@ -222,7 +222,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         Address = OnLoopAsync(() =>
         {
             _core.Start(_storage.TakenAt);
-            return endpoint.Listen(_options.ListenAddress, _core.Router);
+            return endpoint.Listen(_options.ListenAddress, _core.Router, _core.Metrics);
         }).GetAwaiter().GetResult();
         NodeLog.Started(_logger, _options.OwnNode.Name, _options.Cluster.Id, Address.ToString()!, groups, Path.GetFullPath(_options.Node.DataDir));
     }

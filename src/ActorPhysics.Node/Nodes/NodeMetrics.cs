@@ -26,6 +26,7 @@ public sealed class NodeMetrics : IDisposable
     private readonly Counter<long> _entries;
     private readonly Counter<long> _commands;
     private readonly Counter<long> _refused;
+    private readonly Counter<long> _refusedConnections;
     private readonly Counter<long> _dropped;
     private readonly Counter<long> _roles;
     private readonly Counter<long> _elections;
@@ -38,6 +39,7 @@ public sealed class NodeMetrics : IDisposable
         _entries = _meter.CreateCounter<long>("actorphysics.entries.applied", "{entry}", "Trunk entries applied to state machines.");
         _commands = _meter.CreateCounter<long>("actorphysics.commands.applied", "{command}", "Client commands applied to state machines.");
         _refused = _meter.CreateCounter<long>("actorphysics.requests.refused", "{request}", "Requests that ended without a result, by reason.");
+        _refusedConnections = _meter.CreateCounter<long>("actorphysics.connections.refused", "{connection}", "Connections that the node's TCP port did not admit, by reason.");
         _dropped = _meter.CreateCounter<long>("actorphysics.messages.dropped", "{message}", "Messages between replicas that could not be sent or taken in.");
         _roles = _meter.CreateCounter<long>("actorphysics.roles.entered", "{change}", "Roles entered by replicas.");
         _elections = _meter.CreateCounter<long>("actorphysics.elections", "{election}", "Elections that replicas of this node started.");
@@ -80,6 +82,8 @@ public sealed class NodeMetrics : IDisposable
             CountRefusal(QuotaRefusal.Is(detail) ? "Quota" : Enum.GetName(outcome));
         }
     }
+
+    internal void ConnectionRefused(string reason) => _refusedConnections.Add(1, new KeyValuePair<string, object?>("reason", reason));
 
     internal void MessageDropped() => _dropped.Add(1);
 

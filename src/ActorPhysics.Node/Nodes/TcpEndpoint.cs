@@ -31,9 +31,10 @@ internal sealed class TcpEndpoint
 
     /// <summary>Binds the port. Call it on <see cref="Loop"/>.</summary>
     /// <exception cref="TransportConfigurationException">The address is in use, unknown, or not allowed without TLS.</exception>
-    public IPEndPoint Listen(HostPort address, IRequestSink sink)
+    public IPEndPoint Listen(HostPort address, IRequestSink sink, NodeMetrics metrics)
     {
-        var listener = new Listener(Loop, Peers.Options, Peers.Credentials, new Gatekeeper(Peers.Local, Peers.Options, Peers, new Clients(sink, Peers, _options)), Peers.Logger);
+        var gatekeeper = new Gatekeeper(Peers.Local, Peers.Options, Peers, new Clients(sink, Peers, _options)) { OnRefused = metrics.ConnectionRefused };
+        var listener = new Listener(Loop, Peers.Options, Peers.Credentials, gatekeeper, Peers.Logger) { OnRefused = metrics.ConnectionRefused };
         foreach (IPEndPoint each in ListenAddresses.Resolve(address, Peers.Logger))
         {
             // Port 0 is chosen once for all addresses.

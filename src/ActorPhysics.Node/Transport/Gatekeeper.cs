@@ -22,6 +22,9 @@ public interface IClientHost
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Gatekeeper(LocalNode local, TransportOptions options, PeerConnections peers, IClientHost clients) : IConnectionHandler
 {
+    /// <summary>Told the name of the <see cref="GoodbyeReason"/>.</summary>
+    internal Action<string>? OnRefused { get; init; }
+
     public void FrameArrived(Connection connection, in Frame frame)
     {
         if (frame.Kind != FrameKind.Hello)
@@ -45,7 +48,10 @@ public sealed class Gatekeeper(LocalNode local, TransportOptions options, PeerCo
 
     public void ConnectionClosed(Connection connection, CloseReason reason)
     {
-        // Nobody knows this connection yet.
+        if (reason is { Kind: CloseKind.Refused or CloseKind.Malformed, LastWords: { } goodbye })
+        {
+            OnRefused?.Invoke(goodbye.Reason.ToString());
+        }
     }
 
     private void Admit(Connection connection, Hello theirs)

@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Wire.Handshake;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Transport;
@@ -38,6 +39,9 @@ public sealed class Listener(
 
     /// <summary>Where it listens, with the port that the system chose if none was given.</summary>
     public EndPoint? Address { get; private set; }
+
+    /// <summary>Told why a connection was closed before it could say hello. Called on any thread.</summary>
+    internal Action<string>? OnRefused { get; init; }
 
     /// <summary>Binds and listens, at one more address with each call. On the loop.</summary>
     /// <exception cref="TransportConfigurationException">The address is not allowed without TLS, not this machine's, or in use.</exception>
@@ -142,6 +146,7 @@ public sealed class Listener(
             if (remote is not null)
             {
                 TransportLog.AcceptRefused(logger, remote, $"too many connections are open: {limit}");
+                OnRefused?.Invoke(nameof(GoodbyeReason.Overloaded));
             }
 
             socket.Dispose();
@@ -178,6 +183,7 @@ public sealed class Listener(
             socket.Dispose();
             loop.Post(new Arrival(this, null, default, remote, limit));
             TransportLog.AcceptRefused(logger, remote, cause is OperationCanceledException ? "the TLS handshake took too long" : cause.Message);
+            OnRefused?.Invoke("Tls");
         }
     }
 

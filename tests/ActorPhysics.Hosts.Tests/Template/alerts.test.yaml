@@ -57,6 +57,8 @@ tests:
       - { series: 'actorphysics_quota_room_bytes{job="actorphysics", quota="disk"}', values: 2000000000x20 1000000000x20 }
       - { series: 'actorphysics_requests_refused_total{job="actorphysics", reason="Overloaded"}', values: 0+30x20 720+120x20 }
       - { series: 'actorphysics_requests_refused_total{job="actorphysics", reason="NotLeader"}', values: 0+900x41 }
+      - { series: 'actorphysics_client_refused_total{job="actorphysics", reason="Overloaded"}', values: 0+30x20 720+120x20 }
+      - { series: 'actorphysics_connections_refused_total{job="actorphysics", reason="Tls"}', values: 0+15x20 360+60x20 }
       - { series: 'actorphysics_diverged{job="actorphysics"}', values: 0x20 1x20 }
       - { series: 'actorphysics_outbox_age_seconds{job="actorphysics"}', values: 590x20 610x20 }
       - { series: 'actorphysics_consumer_lag{job="actorphysics"}', values: 9000x20 11000x20 }
@@ -71,6 +73,8 @@ tests:
           - { labels: '{alertname="ActorPhysicsQuotaReached"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsQuotaNear"}', value: 2 }
           - { labels: '{alertname="ActorPhysicsRequestsRefused"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsClientAtLimit"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsConnectionsRefused"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsStateDiverged"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsEffectsStuck"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsConsumerBehind"}', value: 1 }

@@ -37,6 +37,16 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.job }} keeps refusing requests as {{ $labels.reason }}." }
+      - alert: ActorPhysicsClientAtLimit
+        expr: sum by (job, instance, reason) (rate(actorphysics_client_refused_total[5m])) > 1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "The client in {{ $labels.instance }} keeps refusing requests as {{ $labels.reason }}." }
+      - alert: ActorPhysicsConnectionsRefused
+        expr: sum by (job, instance, reason) (rate(actorphysics_connections_refused_total[5m])) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} keeps refusing connections ({{ $labels.reason }}). See its log." }
       - alert: ActorPhysicsStateDiverged
         expr: sum by (job, instance) (actorphysics_diverged) > 0
         for: 1m
