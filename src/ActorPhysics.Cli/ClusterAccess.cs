@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using System.Diagnostics;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
@@ -90,8 +91,21 @@ internal sealed class ClusterAccess
         return timeout / PartsOfTimeout > options.ConnectTimeout ? options with { ConnectTimeout = timeout / PartsOfTimeout } : options;
     }
 
-    public Task<ActorPhysicsClient> ConnectAsync(ParseResult parsed, CancellationToken cancellation) =>
-        ActorPhysicsClient.ConnectAsync(OptionsOf(parsed), cancellation);
+    public Task<ActorPhysicsClient> ConnectAsync(ParseResult parsed, CancellationToken cancellation) => ConnectAsync(OptionsOf(parsed), cancellation);
+
+    /// <summary>A slow failure gets the rest of the timeout, since a new process on a busy machine needs seconds for its first TLS handshake. A quick one is final.</summary>
+    public static async Task<ActorPhysicsClient> ConnectAsync(ClientOptions options, CancellationToken cancellation)
+    {
+        long start = Stopwatch.GetTimestamp();
+        try
+        {
+            return await ActorPhysicsClient.ConnectAsync(options, cancellation).ConfigureAwait(false);
+        }
+        catch (ClusterUnreachableException) when (Stopwatch.GetElapsedTime(start) is var spent && spent > options.ConnectTimeout / 2 && options.RequestTimeout - spent > options.ConnectTimeout)
+        {
+            return await ActorPhysicsClient.ConnectAsync(options with { ConnectTimeout = options.RequestTimeout - spent }, cancellation).ConfigureAwait(false);
+        }
+    }
 
     public static ImmutableArray<NodeAddress> ParseNodes(string list) =>
         [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(NodeAddress.Parse)];

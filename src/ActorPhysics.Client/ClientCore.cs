@@ -47,6 +47,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
         {
             _links.TryAdd(address, new NodeLink(this, address, isConfigured: true));
         }
+
         ClientMetrics.Publish();
     }
 

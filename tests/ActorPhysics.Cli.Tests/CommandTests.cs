@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 
 namespace ActorPhysics.Cli.Tests;
@@ -91,6 +93,22 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
         Assert.All(group.Replicas, replica => Assert.NotNull(replica.StateHash));
         Assert.Equal(0, table.ExitCode);
         Assert.Contains("Follower", table.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_command_connects_again_when_its_first_handshake_times_out()
+    {
+        using var proxy = new TcpListener(IPAddress.Loopback, 0);
+        proxy.Start();
+        Task<CliResult> command = Cli.RunAsync("status", "--timeout", "30", "--nodes", $"{proxy.LocalEndpoint}");
+        using TcpClient unanswered = await proxy.AcceptTcpClientAsync().WaitAsync(Cli.Patience);
+
+        Task<TcpClient> retry = proxy.AcceptTcpClientAsync();
+        Assert.Same(retry, await Task.WhenAny(retry, command));
+        using TcpClient caller = await retry, node = new("127.0.0.1", Cluster.Ports[0]);
+        await Task.WhenAny(caller.GetStream().CopyToAsync(node.GetStream()), node.GetStream().CopyToAsync(caller.GetStream()));
+
+        Assert.Equal(0, (await command).ExitCode);
     }
 
     [Fact]

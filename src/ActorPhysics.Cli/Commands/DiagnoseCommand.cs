@@ -79,7 +79,7 @@ internal static class DiagnoseCommand
 
     private static async Task<(IEnumerable<Finding>, IEnumerable<string>)> WatchAsync(ClientOptions options, TimeSpan certificateWarning, CancellationToken cancellation)
     {
-        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options, cancellation);
+        await using ActorPhysicsClient client = await ClusterAccess.ConnectAsync(options, cancellation);
         ClusterDiagnosis diagnosis = ClusterDiagnosis.Empty with { CertificateWarning = certificateWarning };
         var clock = Stopwatch.StartNew();
         List<GroupId>? expected = null;

@@ -72,7 +72,7 @@ internal static class KeyChangeCommands
         {
             ClientOptions options = access.OptionsOf(parsed);
             GroupCredentials credentials = options.Credentials is [var only] ? only : throw new ArgumentException("a Byzantine group needs both --public-keys and --signing-key");
-            await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options, cancellation);
+            await using ActorPhysicsClient client = await ClusterAccess.ConnectAsync(options, cancellation);
             string outcome = await run(parsed, new KeyReplacement(client, credentials), credentials.PublicKeys, cancellation);
             AddLines(parsed.GetRequiredValue(access.PublicKeys), [.. credentials.PublicKeys.NewLines()]);
             Console.WriteLine(outcome);

@@ -126,7 +126,6 @@ public sealed class TemplateOperationTests : IAsyncLifetime
 
     private Task UntilReadyAsync(int node) => Service.UntilAsync(async () => await Service.TryAsync(node, "/readyz") is not null, () => $"node {node} is not ready");
 
-    // The default timeout leaves a new process on a busy machine too little time for its first TLS handshake.
     private async Task<string> UntilSucceedsAsync(params string[] command)
     {
         CliResult? result = null;
