@@ -161,11 +161,6 @@ internal sealed partial class ClientCore : IAsyncDisposable
             if (Refusal(request, isInternal) is { } refusal)
             {
                 request.Registration.Unregister();
-                if (refusal is OverloadedException)
-                {
-                    ClientMetrics.Refused(ResponseOutcome.Overloaded);
-                }
-
                 throw refusal;
             }
 
@@ -194,8 +189,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
                 TimeSpan advised = request.Route!.Allowance.Advised;
                 Remove(request);
-                ClientMetrics.Refused(ResponseOutcome.Overloaded);
-                request.Fail(new OverloadedException("the node is refusing most requests, so this one was not sent.", advised));
+                request.Fail(ClientMetrics.CountedOverload("the node is refusing most requests, so this one was not sent.", advised));
             }
             else
             {
@@ -460,12 +454,12 @@ internal sealed partial class ClientCore : IAsyncDisposable
 
         if (!isInternal && _pendingBytes + request.Payload.Length > Options.MaxPendingBytes)
         {
-            return new OverloadedException($"{_pendingBytes} payload bytes are pending; the limit is {Options.MaxPendingBytes}.", TimeSpan.Zero);
+            return ClientMetrics.CountedOverload($"{_pendingBytes} payload bytes are pending; the limit is {Options.MaxPendingBytes}.", TimeSpan.Zero);
         }
 
         return Pending.TryAdd(request, isInternal)
             ? null
-            : new OverloadedException($"{Pending.CallersCount} requests are pending; the limit is {Options.MaxPendingRequests}.", TimeSpan.Zero);
+            : ClientMetrics.CountedOverload($"{Pending.CallersCount} requests are pending; the limit is {Options.MaxPendingRequests}.", TimeSpan.Zero);
     }
 
     /// <summary>No node hosts the group any more: nobody will answer what was asked of it.</summary>

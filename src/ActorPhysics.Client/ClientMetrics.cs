@@ -12,5 +12,11 @@ internal static class ClientMetrics
     /// <summary>Starts the series at 0, so that a rate shows the first burst.</summary>
     public static void Publish() => Refused(ResponseOutcome.Overloaded, count: 0);
 
+    public static OverloadedException CountedOverload(string detail, TimeSpan retryAfter)
+    {
+        Refused(ResponseOutcome.Overloaded);
+        return new OverloadedException(detail, retryAfter);
+    }
+
     public static void Refused(ResponseOutcome reason, int count = 1) => Refusals.Add(count, new KeyValuePair<string, object?>("reason", Enum.GetName(reason)));
 }
