@@ -98,6 +98,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
             return;
         }
 
+        ClientMetrics.Refused(ResponseOutcome.TooLarge);
         var refusal = new ClientResponse { RequestId = envelope.RequestId, Outcome = ResponseOutcome.TooLarge, Detail = Encoding.UTF8.GetBytes(frame.Refusal(bytes)) };
         detour.LinkActor.Tell(NodeResponse.Of(refusal) with { TakesBatches = false }, ActorRefs.NoSender);
     }
