@@ -21,8 +21,8 @@ internal sealed class SpaceLife(SpaceRun run, IReadOnlyList<SimulatedClient> cli
 
     private (Symptom Symptom, string What)? UnfinishedPart => run.Parts.Select(part => part.Unfinished).FirstOrDefault(unfinished => unfinished is not null);
 
-    /// <summary>Whether a node holds a lost replica that got no successor there. The manual lets that keep the node unready for a minute.</summary>
-    public bool HasLostReplica => run.InService.SelectMany(node => node.Replicas).Any(replica => replica.Actor is { IsLost: true });
+    /// <summary>Whether a node holds a lost replica, or a removed founder on an empty disk, with no successor. The manual lets that keep the node unready for a minute.</summary>
+    public bool HasLostReplica => run.InService.SelectMany(node => node.Replicas).Any(replica => replica.Actor is { IsLost: true } or { Role: LineRole.Retired, Boundaries.Appended.Value: 0 });
 
     /// <summary>What the shipped health check holds against a node.</summary>
     public string? HealthProblem => HealthProbe.ProblemOf(run.InService);
