@@ -11,7 +11,8 @@ internal abstract record BftRecord
     /// <param name="PublicKeys">The text of the public keys file.</param>
     public sealed record Identity(Digest Domain, string Machine, string PublicKeys) : BftRecord;
 
-    public sealed record ViewEntered(ulong View) : BftRecord;
+    /// <param name="Complaints">Those that ended the view before. Empty once the view has started.</param>
+    public sealed record ViewEntered(ulong View, Vote[] Complaints) : BftRecord;
 
     public sealed record ViewStarted(BftMessage.NewView Start) : BftRecord;
 

@@ -49,6 +49,9 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
 
     public ulong View { get; private set; } = BftGroup.FirstView;
 
+    /// <summary>The complaints by which this member last left a view.</summary>
+    public Vote[] Complaints { get; private set; } = [];
+
     /// <summary>Of the last view that started here; null for the first view.</summary>
     public BftMessage.NewView? Start { get; private set; }
 
@@ -156,7 +159,7 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
         [
             identity,
             new BftRecord.Checkpointed(checkpoint),
-            new BftRecord.ViewEntered(View),
+            new BftRecord.ViewEntered(View, IsViewStarted ? [] : Complaints),
             Start is null ? null : new BftRecord.ViewStarted(Start),
             Prepared is null ? null : new BftRecord.Prepared(Prepared),
             Lock is null ? null : new BftRecord.Locked(Lock),
@@ -190,7 +193,7 @@ internal sealed class MemberState(BftGroup group, NodeId self, ISigner key, BftO
                 Group = Group.With(changed.Proof);
                 break;
             case BftRecord.ViewEntered entered:
-                View = entered.View;
+                (View, Complaints) = (entered.View, entered.Complaints);
                 break;
             case BftRecord.ViewStarted started:
                 (Start, View) = (started.Start, Math.Max(View, started.Start.View));

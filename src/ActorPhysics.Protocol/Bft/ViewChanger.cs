@@ -55,6 +55,12 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
         {
             Complain(state.View);
             ReportLock();
+
+            // Their authors forget them in a restart, and this member cannot return to the old view.
+            foreach (Vote[] complaints in state.Complaints.Chunk(BftMessage.Votes.MaxItems))
+            {
+                state.Send(new BftMessage.Votes(complaints));
+            }
         }
 
         if (WantedBy(state.Self) > state.StartedView)
@@ -149,7 +155,7 @@ internal sealed class ViewChanger(MemberState state, RequestPool pool)
         Complain(WantedByAtLeast(Group.WeakQuorumSize));
         if (WantedByAtLeast(Group.QuorumSize) is var view && view > state.View)
         {
-            state.Store(new BftRecord.ViewEntered(view));
+            state.Store(new BftRecord.ViewEntered(view, [.. _complaints.Values.Where(complaint => complaint.Statement.View >= view)]));
             _doublings = Math.Min(_doublings + 1, MaxDoublings);
             ResetTimers();
             ReportLock();

@@ -49,7 +49,7 @@ internal static class BftCodec
     public static byte[] Encode(BftRecord record) => (record switch
     {
         BftRecord.Identity identity => new Proto.JournalRecord { Identity = new() { Domain = Write(identity.Domain), Machine = identity.Machine, PublicKeys = identity.PublicKeys } },
-        BftRecord.ViewEntered entered => new() { ViewEntered = entered.View },
+        BftRecord.ViewEntered entered => new() { ViewEntered = entered.View, Complaints = { entered.Complaints.Select(Write) } },
         BftRecord.ViewStarted started => new() { ViewStarted = Write(started.Start) },
         BftRecord.BlockHeld held => new() { Block = Write(held.Block) },
         BftRecord.Prepared prepared => new() { Prepared = Write(prepared.Vote) },
@@ -67,7 +67,7 @@ internal static class BftCodec
     public static BftRecord? DecodeRecord(ReadOnlySpan<byte> bytes) => Decode<Proto.JournalRecord, BftRecord>(Proto.JournalRecord.Parser, bytes, static record => record switch
     {
         { Identity: { } identity } => new BftRecord.Identity(Digest.Read(identity.Domain.Span), identity.Machine, identity.PublicKeys),
-        { ViewEntered: > 0 } => new BftRecord.ViewEntered(record.ViewEntered),
+        { ViewEntered: > 0 } => new BftRecord.ViewEntered(record.ViewEntered, [.. record.Complaints.Select(Read)]),
         { ViewStarted: { } start } => new BftRecord.ViewStarted(Read(start)),
         { Block: { } block } => new BftRecord.BlockHeld(Read(block)),
         { Prepared: { } vote } => new BftRecord.Prepared(Read(vote)),
