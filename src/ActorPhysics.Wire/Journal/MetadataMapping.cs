@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Sessions;
@@ -16,6 +17,7 @@ internal static class MetadataMapping
         LeaseTicks = metadata.Lease.Ticks,
         Lineage = metadata.Lineage.Id,
         LineageStage = (uint)metadata.Lineage.Stage,
+        FirstRuns = { metadata.FirstRuns.Select(first => new Protos.FirstRun { Peer = first.Peer.Value, Nonce = first.Nonce }) },
     };
 
     public static Protos.SessionLimits? ToMessage(SessionLimits? limits) => limits is null ? null : new()
@@ -36,6 +38,9 @@ internal static class MetadataMapping
             && TryFromMessage(message.Sessions, out SessionLimits? sessions) && sessions is not null
                 ? new ReplicaMetadata(
                     founding, message.Machine, sessions, new TimeSpan(message.LeaseTicks), new Lineage(message.Lineage, (LineageStage)message.LineageStage))
+                {
+                    FirstRuns = [.. message.FirstRuns.Select(first => new FirstRun(new ReplicaId(first.Peer), first.Nonce))],
+                }
                 : null;
         return message is null || metadata is not null;
     }

@@ -65,6 +65,28 @@ public sealed class WipedNodeTests
         Assert.All(holders, node => Assert.Contains("'other/sh1'", Health.OfNode(node.Process!.Core.Status.Read()).ToString(), StringComparison.Ordinal));
     });
 
+    [Fact]
+    public void A_wiped_leader_does_not_elect_a_restarted_peer_that_lacks_its_last_writes() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
+    {
+        SimulatedNode leader = world.Leader;
+        SimulatedNode[] others = [.. world.Run.Nodes.Where(node => node != leader)];
+        (SimulatedNode behind, SimulatedNode whole) = (others[0], others[1]);
+        world.Pass(TimeSpan.FromSeconds(1));
+        behind.Crash();
+        world.Pass(TimeSpan.FromSeconds(1));
+        world.Await(new ControlClient(world.Connect(leader)).CreateSpaceAsync(world.Run.OtherSpace with { InitialShards = 1 }));
+
+        whole.Crash();
+        Wipe(leader);
+        behind.Start(ProcessVersion.Same);
+        world.Pass(TimeSpan.FromSeconds(5));
+        Assert.Contains("has lost its storage", Health.OfNode(leader.Process!.Core.Status.Read()).ToString(), StringComparison.Ordinal);
+
+        whole.Start(ProcessVersion.Same);
+        world.Until(() => Health.OfNode(behind.Process!.Core.Status.Read()).Level != HealthLevel.Unhealthy);
+        Assert.Contains(world.Run.OtherSpace.Name, world.State.Spaces.Keys);
+    });
+
     private static void Wipe(SimulatedNode node)
     {
         if (node.IsRunning)

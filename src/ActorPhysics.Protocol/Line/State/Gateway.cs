@@ -75,7 +75,7 @@ internal sealed class Gateway(ReplicaState state)
         {
             state.SendNow(farewell);
         }
-        else if (envelope.Stamp.IsPresent && ReplicaMap.Get(_marks, envelope.From) is var seen && seen.IsAheadOf(envelope.FromRun, envelope.Stamp))
+        else if (envelope.Stamp.IsPresent && MarkOf(envelope.From) is var seen && seen.IsAheadOf(envelope.FromRun, envelope.Stamp))
         {
             // It is still a member, and its leader may never have heard what it lost.
             state.SendNow(new RollbackSuspected(state.EnvelopeTo(envelope.From), seen, acknowledged: default));
@@ -115,7 +115,7 @@ internal sealed class Gateway(ReplicaState state)
     private bool IsFromNewestRun(in Envelope envelope)
     {
         SenderStamp stamp = envelope.Stamp;
-        JournalMark known = ReplicaMap.Get(_marks, envelope.From);
+        JournalMark known = MarkOf(envelope.From);
         if (known.IsAheadOf(envelope.FromRun, stamp))
         {
             if (stamp.IsPresent)
@@ -126,12 +126,37 @@ internal sealed class Gateway(ReplicaState state)
             return false;
         }
 
+        if (known == default && stamp.IsPresent)
+        {
+            state.Remember(new FirstRun(envelope.From, envelope.FromRun == FirstRun.Number ? stamp.Nonce : FirstRun.UnknownNonce));
+        }
+
         if (envelope.FromRun != known.Run || stamp.Durable > known.Durable)
         {
             ReplicaMap.Set(ref _marks, envelope.From, new JournalMark(envelope.FromRun, stamp.Nonce, stamp.Durable));
         }
 
         return true;
+    }
+
+    /// <summary>The most that this run has seen of the peer's journal, or else what an earlier run stored.</summary>
+    private JournalMark MarkOf(ReplicaId peer)
+    {
+        JournalMark seen = ReplicaMap.Get(_marks, peer);
+        if (seen != default || state.Metadata is not { } stored)
+        {
+            return seen;
+        }
+
+        foreach (FirstRun first in stored.FirstRuns)
+        {
+            if (first.Peer == peer)
+            {
+                return new JournalMark(FirstRun.Number, first.Nonce, Durable: default);
+            }
+        }
+
+        return default;
     }
 
     /// <summary>

@@ -269,6 +269,16 @@ internal sealed class ReplicaState
         _promiseRecord = Record(PromiseWithMetadata());
     }
 
+    /// <summary>Records that a peer has run, and forgets removed ones. This promises nothing, so messages do not wait for it.</summary>
+    public void Remember(FirstRun heard)
+    {
+        if (Metadata is { } metadata)
+        {
+            Metadata = metadata with { FirstRuns = metadata.FirstRuns.RemoveAll(first => FarewellTo(first.Peer) is not null).Add(heard) };
+            Record(PromiseWithMetadata());
+        }
+    }
+
     private EpochPromised PromiseWithMetadata() => new(Epoch, VotedFor, Run) { Metadata = Metadata, NeverAppliedFrom = NeverAppliedFrom };
 
     /// <summary>This replica had to hand leadership over, and now knows to whom, or that it came to nothing.</summary>
