@@ -126,29 +126,37 @@ internal sealed class Gateway(ReplicaState state)
             return false;
         }
 
-        if (known == default && stamp.IsPresent)
-        {
-            state.Remember(new FirstRun(envelope.From, envelope.FromRun == FirstRun.Number ? stamp.Nonce : FirstRun.UnknownNonce));
-        }
-
         if (envelope.FromRun != known.Run || stamp.Durable > known.Durable)
         {
             ReplicaMap.Set(ref _marks, envelope.From, new JournalMark(envelope.FromRun, stamp.Nonce, stamp.Durable));
         }
 
+        // A fenced message changes nothing on disk. Its sender is stored when the next other one comes.
+        if (envelope.Epoch >= state.Epoch && state.Metadata is not null)
+        {
+            StoreNewPeers();
+        }
+
         return true;
     }
 
-    /// <summary>The most that this run has seen of the peer's journal, or else what an earlier run stored.</summary>
-    private JournalMark MarkOf(ReplicaId peer)
+    private void StoreNewPeers()
     {
-        JournalMark seen = ReplicaMap.Get(_marks, peer);
-        if (seen != default || state.Metadata is not { } stored)
+        foreach ((ReplicaId peer, JournalMark seen) in _marks)
         {
-            return seen;
+            if (seen.Nonce != 0 && StoredMarkOf(peer) == default && !state.Configuration.HasRemoved(peer))
+            {
+                state.Remember(new FirstRun(peer, seen.Run == FirstRun.Number ? seen.Nonce : FirstRun.UnknownNonce));
+            }
         }
+    }
 
-        foreach (FirstRun first in stored.FirstRuns)
+    /// <summary>The most that this run has seen of the peer's journal, or else what an earlier run stored.</summary>
+    private JournalMark MarkOf(ReplicaId peer) => ReplicaMap.Get(_marks, peer) is var seen && seen != default ? seen : StoredMarkOf(peer);
+
+    private JournalMark StoredMarkOf(ReplicaId peer)
+    {
+        foreach (FirstRun first in state.Metadata?.FirstRuns ?? [])
         {
             if (first.Peer == peer)
             {
