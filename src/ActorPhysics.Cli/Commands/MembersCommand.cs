@@ -184,7 +184,8 @@ internal sealed class MembersCommand
             }
         }
 
-        return ControlCommandLine.TryNumberOf(text, "n") is { } number
+        // A bare number may name a node that nobody knows any more.
+        return ControlCommandLine.TryNumberOf(text, "n") is { } number && (char.IsAsciiDigit(text[0]) || view.Nodes.Any(node => node.Node.Value == number))
             ? new NodeId(number)
             : throw new ArgumentException($"the cluster has no node '{text}'; it has {string.Join(", ", view.Nodes.Select(node => node.Name))}");
     }
