@@ -146,7 +146,9 @@ internal sealed class Gateway(ReplicaState state)
         {
             if (seen.Nonce != 0 && StoredMarkOf(peer) == default && !state.Configuration.HasRemoved(peer))
             {
-                state.Remember(new FirstRun(peer, seen.Run == FirstRun.Number ? seen.Nonce : FirstRun.UnknownNonce));
+                ImmutableArray<FirstRun> kept = state.Metadata!.FirstRuns.RemoveAll(first => state.FarewellTo(first.Peer) is not null);
+                var heard = new FirstRun(peer, seen.Run == FirstRun.Number ? seen.Nonce : FirstRun.UnknownNonce);
+                state.Store(state.Metadata with { FirstRuns = kept.Add(heard) }, isPromise: false);
             }
         }
     }

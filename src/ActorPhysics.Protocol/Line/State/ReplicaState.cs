@@ -262,21 +262,12 @@ internal sealed class ReplicaState
 
     public EpochPromised CurrentPromise() => new(Epoch, VotedFor, Run) { NeverAppliedFrom = NeverAppliedFrom };
 
-    /// <summary>Records the metadata. As after a promise, no message leaves until the record is durable.</summary>
-    public void Store(ReplicaMetadata metadata)
+    /// <summary>Records the metadata. If it is a promise, no message leaves until the record is durable.</summary>
+    public void Store(ReplicaMetadata metadata, bool isPromise = true)
     {
         Metadata = metadata;
-        _promiseRecord = Record(PromiseWithMetadata());
-    }
-
-    /// <summary>Records that a peer has run, and forgets removed ones. This promises nothing, so messages do not wait for it.</summary>
-    public void Remember(FirstRun heard)
-    {
-        if (Metadata is { } metadata)
-        {
-            Metadata = metadata with { FirstRuns = metadata.FirstRuns.RemoveAll(first => FarewellTo(first.Peer) is not null).Add(heard) };
-            Record(PromiseWithMetadata());
-        }
+        RecordNumber record = Record(PromiseWithMetadata());
+        _promiseRecord = isPromise ? record : _promiseRecord;
     }
 
     private EpochPromised PromiseWithMetadata() => new(Epoch, VotedFor, Run) { Metadata = Metadata, NeverAppliedFrom = NeverAppliedFrom };
