@@ -34,6 +34,15 @@ public sealed class TemplateTests
         Assert.Null(Record.Exception(tests.GetMethod(test)!.CreateDelegate<Action>(Activator.CreateInstance(tests))));
     }
 
+    [Fact]
+    public void The_bank_of_the_benchmark_compiles_in_the_template()
+    {
+        const string Benchmark = "tests/ActorPhysics.Peers/TemplateBank";
+        string[] files = [$"{ExampleTests.Template}/machine/Program.cs", $"{ExampleTests.Template}/machine/Problems.cs", $"{Benchmark}/Bank.cs", $"{Benchmark}/Transfers.cs"];
+        Compilation service = ExampleTests.EmptyProject.AddSyntaxTrees(files.Select(file => ExampleTests.Parse(Pages.Read(file))));
+        Assert.DoesNotContain(service.GetDiagnostics(), found => found.Severity == DiagnosticSeverity.Error);
+    }
+
     [Theory]
     [InlineData("/fail/TimedOut/true", 504, "\"mayHaveTakenEffect\":true")]
     [InlineData("/fail/Unavailable/false", 503, "\"mayHaveTakenEffect\":false")]

@@ -10,9 +10,12 @@
 # Prints medians with their spread and the ratio to etcd; writes comparison.json and comparison.svg. Installs what is missing from Debian's packages
 # (so it runs as root), listens on loopback only, and deletes its data. Twenty minutes with the defaults; on a machine that is not quiet for so long,
 # runs with the same --work add their rounds to those before (--built: nothing is built again).
+# "compare.sh service" measures a bank behind HTTP beside Orleans and Restate instead; see "compare.sh service --help".
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
+[ "${1:-}" != service ] || exec "$here/service.sh" "${@:2}"
 . "$here/cluster.sh"
+. "$here/postgres.sh"
 rounds=3 seconds=4 clients="1 64 1000" systems="etcd dotnext kommander actorphysics akka-wal akka-sql" operations="write read"
 out=$repository/docs/performance work= built= value_bytes=256 keys=10000
 while [ $# -gt 0 ]; do
@@ -21,7 +24,7 @@ while [ $# -gt 0 ]; do
     --rounds) rounds=$2 ;; --seconds) seconds=$2 ;; --clients) clients=$2 ;; --systems) systems=$2 ;;
     --operations) operations=$2 ;; --out) out=$2 ;; --work) work=$2 ;;
     --value-bytes) value_bytes=$2 ;; --keys) keys=$2 ;;
-    *) sed -n '2,12p' "$0" | cut -c3-; exit 2 ;;
+    *) sed -n '2,13p' "$0" | cut -c3-; exit 2 ;;
   esac
   shift 2
 done
@@ -44,7 +47,7 @@ install_missing() {
   local packages=()
   command -v etcd >/dev/null || packages+=(etcd-server)
   [ -d /usr/share/gocode/src/go.etcd.io/etcd/clientv3 ] || packages+=(golang-go golang-etcd-server-dev)
-  [ -x /usr/lib/postgresql/15/bin/postgres ] || packages+=(postgresql-15)
+  [ -x $postgres_bin/postgres ] || packages+=(postgresql-15)
   command -v jq >/dev/null || packages+=(jq)
   command -v gnuplot >/dev/null || packages+=(gnuplot-nox)
   command -v clang >/dev/null || command -v gcc >/dev/null || packages+=(gcc libc6-dev zlib1g-dev)
@@ -102,20 +105,8 @@ start_light() {
   for i in 1 2 3; do "$light" light $i 25791 "$data/n$i" > "$data/n$i.log" 2>&1 & pids+=($!); done
   nodes=127.0.0.1:25791
 }
-as_postgres() { runuser -u postgres -- "$@"; }
 start_postgres() {
-  local bin=/usr/lib/postgresql/15/bin i
-  chmod 711 "$work"; rm -rf "$work/pg"; mkdir -p "$work/pg"; chown postgres "$work/pg" "$data"
-  as_postgres $bin/initdb -D "$work/pg/n1" -A trust -U postgres > /dev/null
-  printf '%s\n' "listen_addresses='127.0.0.1'" port=26791 "unix_socket_directories='$work/pg'" max_connections=300 shared_buffers=1GB max_wal_size=8GB >> "$work/pg/n1/postgresql.conf"
-  as_postgres $bin/pg_ctl -D "$work/pg/n1" -l "$work/pg/n1.log" -w start > /dev/null
-  for i in 2 3; do
-    as_postgres $bin/pg_basebackup -h 127.0.0.1 -p 26791 -U postgres -D "$work/pg/n$i" -R -X stream -C -S slot$i --checkpoint=fast
-    printf '%s\n' port=2679$i "primary_conninfo='host=127.0.0.1 port=26791 user=postgres application_name=s$i'" >> "$work/pg/n$i/postgresql.auto.conf"
-    as_postgres $bin/pg_ctl -D "$work/pg/n$i" -l "$work/pg/n$i.log" -w start > /dev/null
-  done
-  export PGHOST=127.0.0.1 PGPORT=26791 PGUSER=postgres
-  psql -q -c "alter system set synchronous_standby_names = 'ANY 1 (s2, s3)'" -c "select pg_reload_conf()" > /dev/null
+  start_postgres_servers
   psql -q -c "create table kv (k int primary key, v bytea not null)" -c "insert into kv select g, decode(repeat('5a', $value_bytes), 'hex') from generate_series(1, $keys) g"
   printf '%s\n' "\\set k random(1, $keys)" "update kv set v = decode(repeat('5b', $value_bytes), 'hex') where k = :k;" > "$work/pg/write.sql"
   printf '%s\n' "\\set k random(1, $keys)" "select v from kv where k = :k;" > "$work/pg/read.sql"
@@ -125,7 +116,6 @@ start_postgres() {
         update account set balance = balance + 1 where id = greatest(a, b); end'" -c "vacuum analyze"
   printf '%s\n' "\\set a random(1, $accounts)" "\\set b random(1, $accounts)" "select transfer(:a, :b);" > "$work/pg/transfer.sql"
 }
-stop_postgres() { local i; for i in 3 2 1; do as_postgres /usr/lib/postgresql/15/bin/pg_ctl -D "$work/pg/n$i" -m immediate -w stop > /dev/null 2>&1 || true; done; rm -rf "$work/pg"; }
 
 # Runs a load and prints its JSON line.
 load() { # operation clients connections

@@ -1,0 +1,78 @@
+# Sourced by service.sh: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
+sources=$repository/tests/ActorPhysics.Peers
+
+replace() { # file old new
+  local text
+  text=$(<"$1")
+  [[ $text == *"$2"* ]] || { tell "the template's ${1##*/} no longer contains: $2"; exit 1; }
+  printf '%s\n' "${text/"$2"/"$3"}" > "$1"
+}
+create_template() { # name, options of the template
+  local hive=(--debug:custom-hive "$builds/hive")
+  # Keeps the repository's build settings away from the service.
+  echo '<Project />' | tee "$builds/Directory.Build.targets" > "$builds/Directory.Packages.props"
+  rm -rf "$builds/hive" "$builds/$1"/*.cs "$builds/$1/deploy"
+  dotnet new install "$repository/src/ActorPhysics.Templates/content" "${hive[@]}" > /dev/null
+  dotnet new actorphysics --name Service --output "$builds/$1" --checkout "$repository" --force --no-update-check "${@:2}" "${hive[@]}" > /dev/null
+  replace "$builds/$1/Program.cs" '.WithActorPhysics(' '.AddHocon(builder.Configuration["Hocon"] ?? "", HoconAddMode.Prepend).WithActorPhysics('
+}
+# As the template's Dockerfile says.
+publish_template() { dotnet publish "$builds/$1" --os linux --self-contained -o "$builds/$1/deploy/app" -p:RunAnalyzers=false -v quiet >&2; }
+
+build_entity() { create_template entity; publish_template entity; }
+build_machine() {
+  create_template machine --machine
+  cp "$sources"/TemplateBank/*.cs "$builds/machine"
+  replace "$builds/machine/Program.cs" 'AddGroup<Bank>("bank")' 'AddSpace<Bank>("bank", shards: 4)'
+  replace "$builds/machine/Program.cs" 'app.MapPost("/deposits"' 'Transfers.Map(app); app.MapPost("/deposits"'
+  publish_template machine
+}
+build_orleans() { build_release tests/ActorPhysics.Peers; }
+build_restate() {
+  mkdir -p "$builds/restate"
+  cp "$sources"/RestateBank/* "$builds/restate"
+  npm install --prefix "$builds/restate" --ignore-scripts --no-audit --no-fund --no-update-notifier >&2
+}
+
+# Starts a process in a folder of its own, where it keeps its data.
+launch() { # name, variables, command
+  mkdir -p "$data/$1"
+  env --chdir "$data/$1" "${@:2}" > "$data/$1.log" 2>&1 &
+  pids+=($!)
+}
+
+start_template() {
+  local i profile project=$builds/$1 settings=/dev/null
+  [[ $system != *-fastest ]] || settings=$sources/TemplateBank/fastest.env
+  for i in 1 2 3; do
+    install -D -t "$data/n$i" "$project"/deploy/app/appsettings*.json
+    mapfile -t profile < <(jq -r ".profiles.node$i.environmentVariables | to_entries[] | .key + \"=\" + .value" "$project/Properties/launchSettings.json")
+    launch n$i "${profile[@]}" bash -aec '. "$0"; exec "$@"' "$settings" "$project/deploy/app/Service" --urls http://127.0.0.1:510$i
+  done
+  for i in 1 2 3; do await_http http://127.0.0.1:510$i/readyz; done
+}
+start_machine() { start_template machine; }
+start_entity() { start_template entity; }
+
+start_orleans() {
+  local i
+  start_postgres_servers
+  for i in 1 2 3; do
+    launch n$i DOTNET_gcServer="${ORLEANS_SERVER_GC:-1}" "$(release tests/ActorPhysics.Peers ActorPhysics.Peers)" \
+      silo $i http://127.0.0.1:510$i "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER"
+    await_http http://127.0.0.1:510$i/accounts/probe
+  done
+}
+
+start_restate() {
+  local i provisions=true
+  for i in 1 2 3; do
+    launch n$i RESTATE_NODE_NAME=n$i RESTATE_AUTO_PROVISION=$provisions RESTATE_BIND_PORT=512$i \
+      RESTATE_INGRESS__BIND_ADDRESS=127.0.0.1:510$i RESTATE_ADMIN__BIND_ADDRESS=127.0.0.1:907$i \
+      "$builds"/restate/node_modules/@restatedev/restate-server-linux-*/bin/restate-server --config-file "$builds/restate/restate.toml"
+    provisions=false
+  done
+  launch handlers NODE_ENV=production RESTATE_LOGGING=WARN node "$builds/restate/bank.mjs"
+  await_http http://127.0.0.1:9071/deployments --json '{"uri":"http://127.0.0.1:9080"}'
+  for i in 1 2 3; do await_http http://127.0.0.1:510$i/accounts/probe/read; done
+}

@@ -1,0 +1,39 @@
+-- The load of service.sh: wrk --threads 1 --script service.lua URL -- SYSTEM OPERATION ACCOUNTS SEED. Each write moves one cent.
+local json = { ["Content-Type"] = "application/json" }
+local operations = {}
+local is_restate, accounts, chosen, worker
+sent = 0
+
+function operations.deposits(id)
+  local path = is_restate and "/accounts/a" .. id .. "/change" or "/deposits"
+  return wrk.format("POST", path, json, '{"account":"a' .. id .. '","cents":1}')
+end
+
+function operations.balances(id)
+  return wrk.format("GET", "/accounts/a" .. id .. (is_restate and "/read" or ""))
+end
+
+function operations.transfers(id)
+  local other
+  repeat other = math.random(accounts) until other ~= id
+  return wrk.format("POST", is_restate and "/transfers/run" or "/transfers", json, '{"from":"t' .. id .. '","to":"t' .. other .. '","cents":1}')
+end
+
+function setup(thread) worker = thread end
+
+function init(arguments)
+  is_restate, chosen, accounts = arguments[1] == "restate", operations[arguments[2]], tonumber(arguments[3])
+  math.randomseed(tonumber(arguments[4]))
+end
+
+function request()
+  sent = sent + 1
+  return chosen(math.random(accounts))
+end
+
+function done(run, latency_us)
+  local errors = run.errors
+  io.write(string.format('{"sent":%d,"acknowledged":%d,"failed":%d,"seconds":%f,"p50Ms":%f,"p99Ms":%f}\n',
+    worker:get("sent"), run.requests - errors.status, errors.status + errors.connect + errors.read + errors.write,
+    run.duration / 1e6, latency_us:percentile(50) / 1e3, latency_us:percentile(99) / 1e3))
+end

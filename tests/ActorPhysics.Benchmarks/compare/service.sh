@@ -1,0 +1,134 @@
+#!/usr/bin/env bash
+# compare.sh service: a bank behind HTTP on three nodes of each system, in turn. Prints a Markdown table. Variables, with their defaults:
+#   SYSTEMS="machine machine-fastest entity orleans restate"    There is also entity-fastest.
+#   LOADS="deposits:64 deposits:1 balances:64 transfers:64"     Operations and their numbers of clients
+#   ROUNDS=3 SECS=6 ACCOUNTS=10000
+#   WARMUP=30              Seconds with 64 clients before each operation
+#   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
+#   ORLEANS_SERVER_GC=1    As Orleans advises; 0 is the workstation collector.
+# Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, and Node.js 22 for Restate. The data lies in TMPDIR, and is kept after a failure.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+. "$here/cluster.sh"
+. "$here/postgres.sh"
+. "$here/service-systems.sh"
+: "${SYSTEMS:=machine machine-fastest entity orleans restate}" "${LOADS:=deposits:64 deposits:1 balances:64 transfers:64}"
+: "${ROUNDS:=3}" "${SECS:=6}" "${ACCOUNTS:=10000}" "${WARMUP:=30}" "${BUILD:=yes}"
+builds=$repository/artifacts/service url=http://127.0.0.1:5101 opening_cents=1000000
+results=$builds/results.jsonl
+
+refuse() { tell "$*"; sed -n '2,9s/^# //p' "$0" >&2; exit 2; }
+check_input() {
+  local word tools=(wrk jq curl ip unshare)
+  for word in $SYSTEMS; do [[ $word =~ ^((machine|entity)(-fastest)?|orleans|restate)$ ]] || refuse "unknown system: $word"; done
+  for word in $LOADS; do [[ $word =~ ^(deposits|balances|transfers):[1-9][0-9]*$ ]] || refuse "unknown load: $word"; done
+  for word in ROUNDS SECS ACCOUNTS WARMUP; do [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"; done
+  [ "$ACCOUNTS" -gt 1 ] || refuse "a transfer needs two accounts"
+  [[ $BUILD =~ ^(yes|no|only)$ ]] || refuse "BUILD must be yes, no or only"
+  [ "$(id -u)" = 0 ] || refuse "a network namespace needs root"
+  [[ $SYSTEMS != *orleans* ]] || tools+=("$postgres_bin/postgres")
+  [[ $SYSTEMS != *restate* ]] || tools+=(node npm)
+  for word in "${tools[@]}"; do command -v "$word" > /dev/null || refuse "$word is missing"; done
+  [[ $SYSTEMS != *restate* ]] || node -e 'process.exitCode = +(parseInt(process.versions.node) < 22)' || refuse "Node.js $(node --version) is too old"
+}
+
+http() { curl --no-progress-meter --fail --max-time 60 "$@"; }
+await_http() {
+  local deadline=$((SECONDS + 180)) pid
+  until http "$@" > /dev/null 2>&1; do
+    for pid in "${pids[@]}"; do [ -d "/proc/$pid" ] || deadline=0; done
+    [ $SECONDS -lt $deadline ] || { tell "$system does not answer at $1: $(tail -n 5 "$data"/*.log)"; exit 1; }
+    sleep 0.5
+  done
+}
+
+# Appends a line to the cluster's list of loads, which the audit reads.
+load() { # operation clients seconds
+  wrk --threads 1 --connections "$2" --duration "$3" --timeout 60 --script "$here/service.lua" $url -- "$system" "$1" "$ACCOUNTS" $RANDOM | tail -n 1 |
+    jq -c "{system: \"$system\", round: $round, operation: \"$1\", clients: $2, perSecond: (.acknowledged / .seconds)} + ." >> "$data/loads.jsonl"
+}
+
+# Deposits go to the accounts a1, a2 and so on. Transfers have t1, t2 and so on, whose total never changes.
+fund_transfers() {
+  local i path=deposits
+  for i in $(seq "$ACCOUNTS"); do
+    [ "$system" != restate ] || path=accounts/t$i/change
+    [ "$i" = 1 ] || echo next
+    printf 'fail\nmax-time 60\nurl %s\njson {"account":"t%d","cents":%d}\n' "$url/$path" "$i" $opening_cents
+  done | http --parallel --fail-early --config - > /dev/null
+}
+balances() { # prefix
+  local path="accounts/$1[1-$ACCOUNTS]"
+  [ "$system" != restate ] || path+=/read
+  http --parallel --fail-early "$url/$path" | jq -s 'map(.cents)'
+}
+count() { jq -s "map(select(.operation == \"$1\").$2) | add // 0" "$data/loads.jsonl"; } # operation field
+
+# A deposit that failed, or was in flight when its load ended, may have taken effect.
+audit_deposits() {
+  local total least most
+  total=$(balances a | jq add)
+  least=$(count deposits acknowledged) most=$(count deposits sent)
+  tell "$system: the accounts hold $total cents; $least deposits were acknowledged and $most sent"
+  ((least <= total && total <= most)) || { tell "the deposits do not add up"; exit 1; }
+}
+# The accounts are not read at one moment, so a transfer that is still in flight can spoil a pass.
+audit_transfers() {
+  local excess changed
+  for _ in 1 2 3 4 5; do
+    sleep 2
+    balances t > "$data/balances.json" || continue
+    excess=$(jq "add - $ACCOUNTS * $opening_cents" "$data/balances.json") changed=$(jq ". - [$opening_cents] | length" "$data/balances.json")
+    tell "$system: transfers changed $changed accounts, and their total by $excess cents"
+    if ((excess == 0 && (changed > 0 || $(count transfers acknowledged) == 0))); then return; fi
+  done
+  tell "the transfers do not add up"
+  exit 1
+}
+
+stop_all() { stop; [ ! -d "$work/pg" ] || stop_postgres; }
+run() {
+  local one operation warm=
+  mkdir "$data"
+  "start_${system%-fastest}"
+  tell "$system, round $round: processes ${pids[*]}"
+  for one in $LOADS; do
+    operation=${one%:*}
+    if [[ $warm != *$operation* ]]; then
+      [ "$operation" != transfers ] || fund_transfers
+      load "$operation" 64 "$WARMUP"
+      warm+=" $operation"
+    fi
+    sleep 1 # for the requests that the last load left in flight
+    load "$operation" "${one#*:}" "$SECS"
+    tail -n 1 "$data/loads.jsonl" | tee -a "$data/measured.jsonl" >&2
+  done
+  [[ $LOADS != *deposits* ]] || audit_deposits
+  [[ $LOADS != *transfers* ]] || audit_transfers
+  cat "$data/measured.jsonl" >> "$results"
+  stop_all
+  rm -rf "$data"
+}
+
+# Restate looks for updates. So after the builds the script starts again, in a network namespace with only loopback.
+if [ "$*" != --isolated ]; then
+  [ $# = 0 ] || refuse "this takes variables, not arguments"
+  check_input
+  mkdir -p "$builds"
+  [ "$BUILD" = no ] || for name in $(printf '%s\n' ${SYSTEMS//-fastest/} | sort -u); do tell "building $name"; "build_$name"; done
+  [ "$BUILD" != only ] || exit 0
+  exec unshare --net "$here/service.sh" --isolated
+fi
+
+ip link set lo up
+export no_proxy=127.0.0.1 NO_PROXY=127.0.0.1
+work=$(mktemp -d)
+data=$work/data
+cd "$work"
+trap 'stop_all; rmdir "$work" 2> /dev/null || tell "logs and data: $data"' EXIT
+: > "$results"
+for round in $(seq "$ROUNDS"); do
+  for system in $SYSTEMS; do run; done
+done
+jq -rsf "$here/service-table.jq" "$results"
+tell "every single run: $results"
