@@ -75,7 +75,7 @@ internal sealed class Gateway(ReplicaState state)
         {
             state.SendNow(farewell);
         }
-        else if (envelope.Stamp.IsPresent && ReplicaMap.Get(_marks, envelope.From) is var seen && seen.IsAheadOf(envelope.FromRun, envelope.Stamp))
+        else if (envelope.Stamp.IsPresent && MarkOf(envelope.From) is var seen && seen.IsAheadOf(envelope.FromRun, envelope.Stamp))
         {
             // It is still a member, and its leader may never have heard what it lost.
             state.SendNow(new RollbackSuspected(state.EnvelopeTo(envelope.From), seen, acknowledged: default));
@@ -115,7 +115,7 @@ internal sealed class Gateway(ReplicaState state)
     private bool IsFromNewestRun(in Envelope envelope)
     {
         SenderStamp stamp = envelope.Stamp;
-        JournalMark known = ReplicaMap.Get(_marks, envelope.From);
+        JournalMark known = MarkOf(envelope.From);
         if (known.IsAheadOf(envelope.FromRun, stamp))
         {
             if (stamp.IsPresent)
@@ -131,7 +131,40 @@ internal sealed class Gateway(ReplicaState state)
             ReplicaMap.Set(ref _marks, envelope.From, new JournalMark(envelope.FromRun, stamp.Nonce, stamp.Durable));
         }
 
+        // A fenced message changes nothing on disk. Its sender is stored when the next other one comes.
+        if (envelope.Epoch >= state.Epoch && state.Metadata is not null)
+        {
+            StoreNewPeers();
+        }
+
         return true;
+    }
+
+    private void StoreNewPeers()
+    {
+        foreach ((ReplicaId peer, JournalMark seen) in _marks)
+        {
+            if (seen.Nonce != 0 && StoredMarkOf(peer) == default && !state.Configuration.HasRemoved(peer))
+            {
+                state.Remember(new FirstRun(peer, seen.Run == FirstRun.Number ? seen.Nonce : FirstRun.UnknownNonce));
+            }
+        }
+    }
+
+    /// <summary>The most that this run has seen of the peer's journal, or else what an earlier run stored.</summary>
+    private JournalMark MarkOf(ReplicaId peer) => ReplicaMap.Get(_marks, peer) is var seen && seen != default ? seen : StoredMarkOf(peer);
+
+    private JournalMark StoredMarkOf(ReplicaId peer)
+    {
+        foreach (FirstRun first in state.Metadata?.FirstRuns ?? [])
+        {
+            if (first.Peer == peer)
+            {
+                return new JournalMark(FirstRun.Number, first.Nonce, Durable: default);
+            }
+        }
+
+        return default;
     }
 
     /// <summary>
