@@ -15,7 +15,9 @@ internal sealed class RocksDbEngine : IStoreEngine
     // Larger blocks make compactions cheaper, and single reads from the disk dearer.
     private const int BlockBytes = 16 * 1024;
 
-    // docs/design/disk-storage.md has the reasons for the first two lines. A failed write is never resumed.
+    // Level 0 is not compressed, since its files are soon rewritten. It collects 8 files or 384 MiB, because each merge rewrites the level below:
+    // new events fall between old keys. Without the delay, RocksDB rewrites every new file of the last level once a fork releases its snapshot,
+    // which happens at each checkpoint. A failed write is never resumed.
     private const string Tuning =
         "compression_per_level=kNoCompression:kLZ4Compression;level0_file_num_compaction_trigger=8;max_bytes_for_level_base=384M;"
         + "bottommost_file_compaction_delay=3600;"

@@ -47,6 +47,12 @@ public sealed class Diagnosis
         _ => 1,
     };
 
+    // The less obvious cases, as the monitors report them:
+    // - States that diverge on equal logs are a data loss, since an incomplete snapshot is the usual cause.
+    // - A replica below the cliff is stranded only if the leader sent it something after the healing. Otherwise there is no progress.
+    // - A commit that lacks only the leader's durable copy is a data loss. Any other without a quorum is a phantom, whatever copies exist by then.
+    // - A leader elected by one half of a joint configuration is a reconfiguration split brain, or a plain one if refusals complete its quorum.
+    // - A message of an old epoch that halts a replica is resurrected history, since it should have had no effect.
     private static FailureClass ClassOf(Evidence evidence) => evidence.Symptom switch
     {
         Symptom.TwoLeadersInOneEpoch or Symptom.TwoVotesInOneEpoch or Symptom.PromiseNotDurable or Symptom.PromiseForgotten

@@ -18,7 +18,7 @@ public interface IFlushable
 /// <summary>
 /// One thread that does all the work of the actors and connections pinned to it. An iteration polls the sockets, handles what they
 /// received, runs what other threads posted, fires due timers, gives actors their turns, and flushes what they wrote: one send for each
-/// connection with output. A request thus crosses no thread and meets no lock on its way from one socket to another (DESIGN §2: a hop
+/// connection with output. A request thus crosses no thread and meets no lock on its way from one socket to another (docs/design/loops-and-transport.md: a hop
 /// costs more than an fsync saves).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace ActorPhysics.Hosting.Transport;
 
-/// <summary>Without TLS nobody proves who he is, so only the machine itself may take part (DESIGN §8).</summary>
+/// <summary>Without TLS nobody proves who he is, so only the machine itself may take part (docs/design/loops-and-transport.md).</summary>
 internal static class LoopbackRule
 {
     /// <exception cref="TransportConfigurationException">The address leaves the machine and TLS is off.</exception>

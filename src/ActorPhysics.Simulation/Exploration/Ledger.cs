@@ -14,6 +14,11 @@ internal readonly record struct TrunkEntry(EntryPrint Entry, LeaderEpoch ProvenI
 /// What was ever true of the group and may not change, though every replica may have forgotten it: who led each epoch, and the trunk. It is
 /// part of a state, so that the past cannot be lost between two states that look the same.
 /// </summary>
+/// <remarks>
+/// An epoch is closed, and leaves the page, when the replicas that durably promised later ones intersect every election quorum, of the old and the
+/// new voters. Only votes already sent can then elect a leader, as they could in an earlier state that had the entry. A later vote is a violation.
+/// An entry's proof epoch is dropped once it is below every epoch with a possible leader or candidate: by then all leaders must have the entry.
+/// </remarks>
 /// <param name="Leaders">By epoch, from 1; none where nobody led yet.</param>
 internal sealed record LedgerPage(ImmutableArray<ReplicaId> Leaders, ImmutableArray<TrunkEntry> Trunk)
 {

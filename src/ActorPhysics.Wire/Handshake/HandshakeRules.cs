@@ -18,7 +18,7 @@ public abstract record HandshakeVerdict
     public sealed record Refused(Goodbye Goodbye) : HandshakeVerdict;
 }
 
-/// <summary>The one gateway for hellos; both sides of a connection apply it (DESIGN §8, mixed versions: pitfall 68).</summary>
+/// <summary>The one gateway for hellos; both sides of a connection apply it (docs/design/loops-and-transport.md, mixed versions: pitfall 68).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class HandshakeRules
 {

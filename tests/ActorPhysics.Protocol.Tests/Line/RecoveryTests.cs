@@ -8,7 +8,7 @@ using static ActorPhysics.Protocol.Tests.Harness.ReplicaUnderTest;
 
 namespace ActorPhysics.Protocol.Tests.Line;
 
-/// <summary>What the fold of a journal gives back (DESIGN §7: the journal is the history log).</summary>
+/// <summary>What the fold of a journal gives back (docs/design/journal.md: the journal is the history log).</summary>
 [Trait("Seed", "4.4")]
 public sealed class RecoveryTests
 {

@@ -15,7 +15,7 @@ using ActorPhysics.Protocol.Repair;
 namespace ActorPhysics.Protocol.Line.Roles;
 
 /// <summary>
-/// The leader's side of a group's silence (DESIGN §5; docs/design/quiescence.md). It is offered when nothing is asked and nothing is owed to anybody
+/// The leader's side of a group's silence (docs/design/quiescence.md). It is offered when nothing is asked and nothing is owed to anybody
 /// whom the leader can reach, in place of heartbeats; it begins when all of those have agreed, so nobody waits for a sign of life that will not come.
 /// Nobody's promise ends early for it, and the lease is let go before the offer.
 /// </summary>
