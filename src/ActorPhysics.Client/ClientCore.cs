@@ -170,6 +170,7 @@ internal sealed partial class ClientCore : IAsyncDisposable
                 _pendingBytes += request.Payload.Length;
                 _clock.WakeBy(request.Deadline);
                 request.StartSpan(traceParent);
+                request.TriesLease = Options.PrefersLeases && request.IsStrongRead && (request.Space is not null || Options.MayUseLeaseOf(request.Group));
                 request.IsBeingSubmitted = true;
                 if (request.Space is null)
                 {

@@ -50,6 +50,11 @@ public sealed record ClientOptions
     /// </summary>
     public bool StrongReadWithoutLease { get; init; } = true;
 
+    /// <summary>Whether strong reads are sent as lease reads, except to the config group and to Byzantine groups.</summary>
+    internal bool PrefersLeases { get; init; }
+
+    internal bool MayUseLeaseOf(GroupId group) => group != ConfigGroup && !Credentials.Any(each => each.PublicKeys.Group == group);
+
     /// <summary>How many requests may be unanswered; one more is refused with <see cref="OverloadedException"/>.</summary>
     public int MaxPendingRequests { get; init; } = 16 * 1024;
 

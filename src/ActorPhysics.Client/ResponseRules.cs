@@ -204,9 +204,9 @@ internal sealed class ResponseRules(ClientCore core)
     /// </summary>
     private RequestRefusedException? AskWithoutLease(PendingRequest request)
     {
-        if (core.Options.StrongReadWithoutLease && !request.IsPatient)
+        if (request.TriesLease || (core.Options.StrongReadWithoutLease && !request.IsPatient))
         {
-            request.ReadLevel = ReadLevel.Strong;
+            (request.ReadLevel, request.TriesLease) = (ReadLevel.Strong, false);
             core.Send(request);
         }
         else

@@ -38,6 +38,9 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public RequestKind Kind;
     public CommandKind CommandKind;
     public ReadLevel ReadLevel;
+
+    /// <summary>A strong read that goes out as a lease read until a leader has no lease.</summary>
+    public bool TriesLease;
     public NodeId TransferTarget;
     public StatusOperation StatusOperation;
     public GroupId Group;
@@ -155,6 +158,8 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     /// <summary>Whether giving up now leaves it open what becomes of it.</summary>
     public bool MayTakeEffect => (Kind is RequestKind.Command or RequestKind.Entity or RequestKind.ChangeMembership) && OpenAttempts > 0;
 
+    public bool IsStrongRead => Kind == RequestKind.Read && ReadLevel.Level == ConsistencyLevel.StrongRead;
+
     public CommandView AsCommand() => new()
     {
         Session = CommandKind == CommandKind.OpenSession ? new(Nonce.Value) : Session?.Id ?? default,
@@ -167,7 +172,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public ReadOperation AsRead() => new()
     {
         Query = Payload.Span,
-        Level = ReadLevel.Level,
+        Level = TriesLease ? ConsistencyLevel.LeaseRead : ReadLevel.Level,
         MaxLagEntries = ReadLevel.MaxLagEntries,
         MaxLagMs = ReadLevel.MaxLagMs,
         Scope = Scope.Span,
@@ -262,6 +267,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
         Kind = default;
         CommandKind = default;
         ReadLevel = default;
+        TriesLease = false;
         TransferTarget = default;
         StatusOperation = default;
         Group = default;

@@ -28,6 +28,7 @@ internal sealed class NodeLinkConnection : MessageConnection
         AttemptTimeout = TimeSpan.FromSeconds(2),
         MaxPendingRequests = 256 * 1024,
         MaxPendingBytes = 512L * 1024 * 1024,
+        PrefersLeases = options.Protocol.Lease is { Enabled: true, ForStrongReads: true },
         Dialer = (core, link) => node() is { } running
             ? Task.FromResult(link.Attach(new NodeLinkConnection(core, link, running)))
             : Task.FromException<NodeConnection>(new DialException("The node has not started.")),

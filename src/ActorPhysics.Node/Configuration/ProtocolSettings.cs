@@ -70,6 +70,9 @@ public sealed record LeaseSettings
 {
     public required bool Enabled { get; init; }
 
+    /// <summary>Whether the node's own client sends strong reads as lease reads, which rest on <see cref="MaxClockDrift"/>.</summary>
+    public bool ForStrongReads { get; init; }
+
     /// <summary>How long a voter promises not to elect another; the leader relies on it for a little less, by the drift.</summary>
     [Within("1 ms", "1 h")]
     public required TimeSpan Duration { get; init; }

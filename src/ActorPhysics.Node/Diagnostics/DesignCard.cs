@@ -56,7 +56,8 @@ internal sealed class DesignCard(HostedGroup group)
             + "After a timeout the outcome is unknown. A weak write takes effect at most once.",
         $"Partial synchrony. The leader sends heartbeats every {Text(Protocol.HeartbeatInterval)}; a follower suspects it after {Text(Protocol.ElectionTimeout.Min)} to {Text(Protocol.ElectionTimeout.Max)}. "
             + (Protocol.Quiescence.Enabled ? $"After {Text(Protocol.Quiescence.After)} idle the heartbeats stop, and a lost link wakes the group. " : "")
-            + (Protocol.Lease.Enabled ? $"Lease reads assume a clock drift within {Protocol.Lease.MaxClockDrift}." : "Linearizable reads assume nothing about clocks."),
+            + (Protocol.Lease.Enabled ? $"Lease reads assume a clock drift within {Protocol.Lease.MaxClockDrift}." : "Linearizable reads assume nothing about clocks.")
+            + (Protocol.Lease is { Enabled: true, ForStrongReads: true } ? " So do the strong reads that begin in this node." : ""),
         (IsAssigned ? "Commits advance while the whole in-sync set answers. After a failure they need the config group, one in-sync member and min-in-sync replicas. "
             : $"Elections settle and commits advance while a quorum runs, has disk space, and answers within {Text(Protocol.ElectionTimeout.Min)}. ")
             + $"Beyond {Protocol.MaxUncommittedCommands} commands or {Size(Protocol.MaxUncommittedBytes)} uncommitted, the leader refuses more as overloaded."
