@@ -45,6 +45,9 @@ public sealed class ActorPhysicsOptions
     /// <summary>The <c>host:port</c> at which the node serves the command line and <c>ActorPhysicsClient</c>.</summary>
     public string? ClientAddress { get; set; }
 
+    /// <summary>Whether nodes reach each other at their <see cref="ClientAddress"/>, which is faster than Akka.Remote. Off by default.</summary>
+    public bool? DirectLink { get; set; }
+
     /// <summary>The <c>host:port</c> at which <c>AddActorPhysicsMonitoring</c> serves metrics and the dashboard.</summary>
     public string? HttpAddress { get; set; }
 

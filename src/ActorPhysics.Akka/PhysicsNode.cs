@@ -100,6 +100,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     /// <summary>Completes, with the reason, when the node's storage has stopped until a restart.</summary>
     internal Task<string> StorageFailed { get; }
 
+    internal SystemClient SystemClient => _client;
+
     internal string? StorageFailure => StorageFailed.IsCompleted ? StorageFailed.Result : null;
 
     /// <summary>
@@ -320,7 +322,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         await Client.GetCore().DisposeAsync().ConfigureAwait(false);
     }
 
-    private GroupSetting SettingOf(string name) => Settings.Groups.FirstOrDefault(group => group.Name == name)
+    internal GroupSetting SettingOf(string name) => Settings.Groups.FirstOrDefault(group => group.Name == name)
         ?? throw new PhysicsConfigurationException($"actorphysics.groups has no group '{name}'; it has: {string.Join(", ", Settings.Groups.Select(group => group.Name))}");
 
     private async Task<Done> HandOverAsync()

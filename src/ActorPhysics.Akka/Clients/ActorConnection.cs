@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
@@ -73,7 +74,7 @@ internal sealed class ActorConnection(ClientCore core, NodeLink link, IActorRef 
 
         void Send(GroupId group)
         {
-            node.Tell(batch is [var only] ? new NodeRequest(default, group, only, cluster) : new RequestBatch(group, [.. batch], cluster), detour.LinkActor);
+            detour.OwnNode.Tell(new OutgoingRequests(node, detour.LinkId, new RequestBatch(group, [.. batch], cluster), bytes), detour.LinkActor);
             batch.Clear();
             bytes = 0;
         }

@@ -12,7 +12,7 @@ namespace ActorPhysics.Akka.Clients;
 
 /// <summary>Takes the client's requests to one node around a broken link, over its own node's detour. See docs/design/broken-links.md. Thread-safe.</summary>
 /// <param name="linkActor">Gets the responses.</param>
-internal sealed class ClientDetour(NodeAddress target, IActorRef ownNode, IActorRef linkActor)
+internal sealed class ClientDetour(NodeAddress target, IActorRef ownNode, IActorRef linkActor, ulong linkId)
 {
     private volatile bool _isActive;
 
@@ -20,6 +20,10 @@ internal sealed class ClientDetour(NodeAddress target, IActorRef ownNode, IActor
     private int _open;
 
     public IActorRef LinkActor => linkActor;
+
+    public ulong LinkId => linkId;
+
+    public IActorRef OwnNode => ownNode;
 
     public bool IsActive => _isActive;
 

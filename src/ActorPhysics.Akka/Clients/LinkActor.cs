@@ -12,6 +12,8 @@ internal sealed class LinkActor(IActorRef ownNode) : UntypedActor
 {
     private ActorConnection? _connection;
 
+    public static string NameOf(ulong link) => $"actorphysics-link-{link:x}";
+
     protected override void PreStart() => ownNode.Tell(HearOfLinks.Instance, Self);
 
     protected override void OnReceive(object message)
@@ -27,7 +29,7 @@ internal sealed class LinkActor(IActorRef ownNode) : UntypedActor
                 Deliver(response);
                 break;
             case ResponseBatch batch:
-                _connection?.HasManyCallers = true;
+                _connection?.HasManyCallers = batch.Responses.Length > 1;
                 foreach (NodeResponse response in batch.Responses)
                 {
                     Deliver(response);

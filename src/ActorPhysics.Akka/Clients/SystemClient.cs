@@ -50,6 +50,7 @@ internal sealed class SystemClient
             MaxPendingRequests = MaxPendingRequests,
             MaxPendingBytes = MaxPendingBytes,
             MaxPayloadBytes = (int)MaxPendingBytes,
+            PrefersLeases = settings.Options.Protocol.Lease is { Enabled: true, ForStrongReads: true },
             Dialer = Dial,
             SearchSpacing = TimeSpan.FromMilliseconds(10),
         };
@@ -60,22 +61,21 @@ internal sealed class SystemClient
 
     public FrameLimit Frame { get; }
 
-    public static void RefuseAsOverloaded(IActorRef asker, string detail, IActorRef self)
-    {
-        ClientMetrics.Refused(ResponseOutcome.Overloaded);
-        asker.Tell(new OperationReply(ResponseOutcome.Overloaded, MayHaveTakenEffect: false) { Detail = detail }, self);
-    }
+    public static void RefuseAsOverloaded(IActorRef asker, string detail, IActorRef self) => asker.Tell(Overloaded(detail), self);
 
     /// <summary>Runs an operation and tells <paramref name="asker"/> exactly one <see cref="OperationReply"/>.</summary>
     /// <param name="target">A key of a space, or a group.</param>
-    public async Task ServeAsync(PartAnchor target, GroupOperation operation, IActorRef asker, IActorRef self)
+    public async Task ServeAsync(PartAnchor target, GroupOperation operation, IActorRef asker, IActorRef self) =>
+        Reply(asker, await RunAsync(target, operation).ConfigureAwait(false), self);
+
+    /// <summary>Never throws. The caller may continue on the node's thread, and must not block it.</summary>
+    public async ValueTask<OperationReply> RunAsync(PartAnchor target, GroupOperation operation)
     {
         // Operations that wait for a shard map count as one group.
         GroupId group = target.Group == default && target.Space.Length > 0 ? OwnerOf(target.Space, target.Key).GetValueOrDefault() : target.Group;
         if (!_limits.TryAdd(group, operation.Payload.Length))
         {
-            RefuseAsOverloaded(asker, GroupIsFull, self);
-            return;
+            return Overloaded(GroupIsFull);
         }
 
         OperationReply reply;
@@ -90,7 +90,7 @@ internal sealed class SystemClient
         }
 
         _limits.Remove(group, operation.Payload.Length);
-        Reply(asker, session is null ? reply : reply with { Token = session.Token }, self);
+        return session is null ? reply : reply with { Token = session.Token };
     }
 
     /// <summary>Tells a reply, without its result if that would not reach the asker.</summary>
@@ -123,6 +123,12 @@ internal sealed class SystemClient
         {
             spaces.RenewLater(spaces.RouteTo(space));
         }
+    }
+
+    private static OperationReply Overloaded(string detail)
+    {
+        ClientMetrics.Refused(ResponseOutcome.Overloaded);
+        return new OperationReply(ResponseOutcome.Overloaded, MayHaveTakenEffect: false) { Detail = detail };
     }
 
     private ValueTask<Reply<ReadOnlyMemory<byte>>> SubmitAsync(PartAnchor target, GroupOperation operation, CausalSession? session) => operation switch
@@ -199,8 +205,9 @@ internal sealed class SystemClient
             try
             {
                 // Request ids start again with every client. The random name keeps responses for an earlier system at this address away.
-                IActorRef linkActor = _system.SystemActorOf(Props.Create<LinkActor>(_ownNode).WithDispatcher(PhysicsDispatcher.Id), $"actorphysics-link-{core.Runtime.NextId():x}");
-                _detours.Add(link.Address, detour = new ClientDetour(link.Address, _ownNode, linkActor));
+                ulong linkId = core.Runtime.NextId();
+                IActorRef linkActor = _system.SystemActorOf(Props.Create<LinkActor>(_ownNode).WithDispatcher(PhysicsDispatcher.Id), LinkActor.NameOf(linkId));
+                _detours.Add(link.Address, detour = new ClientDetour(link.Address, _ownNode, linkActor, linkId));
             }
             catch (InvalidOperationException terminating)
             {

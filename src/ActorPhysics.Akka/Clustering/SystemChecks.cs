@@ -26,6 +26,11 @@ internal static class SystemChecks
             throw new PhysicsConfigurationException("the settings name other nodes, and this actor system has no remoting: set akka.actor.provider = cluster");
         }
 
+        if (settings is { HasDirectLink: true, Options.Node.ClientAddress: null })
+        {
+            throw new PhysicsConfigurationException("actorphysics.node.direct-link (DirectLink) needs node.client-address (ClientAddress), whose port it uses");
+        }
+
         if (config.GetString("actorphysics.dispatcher.dedicated-thread-pool.thread-count") != "1")
         {
             throw new PhysicsConfigurationException("actorphysics.dispatcher must have thread-count = 1: a node's actors share state without locks");

@@ -36,6 +36,7 @@ public sealed record PhysicsSettings
     public required bool TakesReplicas { get; init; }
     public required TimeSpan ShutdownTimeout { get; init; }
     public required TimeSpan RestartPause { get; init; }
+    internal bool HasDirectLink { get; init; }
     public required GroupId ConfigGroup { get; init; }
     public required TimeSpan ReportInterval { get; init; }
     public required ConfigPolicy Policy { get; init; }
@@ -145,6 +146,7 @@ public sealed record PhysicsSettings
             TakesReplicas = options.Node.TakesReplicas,
             ShutdownTimeout = options.Node.ShutdownTimeout,
             RestartPause = Parse("node.restart-pause", key => own.GetTimeSpan(key)),
+            HasDirectLink = Parse("node.direct-link", key => own.GetBoolean(key)),
             ConfigGroup = options.Config.Group,
             ReportInterval = options.Config.ReportInterval,
             Policy = options.Config.ToPolicy(options.Spaces),

@@ -39,6 +39,7 @@ internal static class TypedOptions
             ("node.takes-replicas", Switch(options.TakesReplicas)),
             ("node.independent", Switch(options.IsIndependent)),
             ("node.client-address", Text(options.ClientAddress)),
+            ("node.direct-link", Switch(options.DirectLink)),
             ("http.address", Text(options.HttpAddress)),
             ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? "on" : null),
             ("transport.tls.enabled", options.Tls is null ? null : "on"),

@@ -38,7 +38,7 @@ internal sealed class ActorCall(IActorRef actor, string? space, CausalSession? s
         }
         catch (ReplyUnreadableException unreadable) when (_reply is not null)
         {
-            throw new OperationException(_reply with { Outcome = ResponseOutcome.BadRequest, Detail = $"the result cannot be read: {unreadable.Refusal}" });
+            throw MachineCalls.Unreadable(_reply, unreadable.Refusal);
         }
     }
 

@@ -17,6 +17,9 @@ internal static class MachineCalls
     /// <summary>How long a caller waits who does not say.</summary>
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(10);
 
+    public static OperationException Unreadable(OperationReply reply, string refusal) =>
+        new(reply with { Outcome = ResponseOutcome.BadRequest, Detail = $"the result cannot be read: {refusal}" });
+
     /// <summary>Asks for an operation's reply, and turns silence into one.</summary>
     public static async Task<OperationReply> AskAsync(IActorRef actor, GroupOperation operation, object message, TimeSpan grace, CancellationToken cancellation)
     {

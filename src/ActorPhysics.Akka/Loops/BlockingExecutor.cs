@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using ActorPhysics.Hosting.Loops;
 using Akka.Configuration;
 using Akka.Dispatch;
+using ILoopWork = ActorPhysics.Actors.Ports.ILoopWork;
 
 namespace ActorPhysics.Akka.Loops;
 
@@ -17,6 +19,14 @@ internal sealed class BlockingExecutorConfigurator(Config config, IDispatcherPre
 /// </summary>
 internal sealed class BlockingExecutor : ExecutorService
 {
+    private static readonly TimeSpan MaxDeferral = TimeSpan.FromMilliseconds(1);
+
+    [ThreadStatic]
+    private static Queue<ILoopWork>? s_deferred;
+
+    [ThreadStatic]
+    private static long s_deferredSince;
+
     private readonly Lock _gate = new();
     private readonly Queue<IRunnable> _work = new();
     private readonly Stack<ThreadNap> _idle = new();
@@ -30,6 +40,15 @@ internal sealed class BlockingExecutor : ExecutorService
         {
             new Thread(Run) { Name = id, IsBackground = isBackground }.UnsafeStart();
         }
+    }
+
+    /// <summary>Runs work on this thread once it has nothing else to do, or between two mailboxes after <see cref="MaxDeferral"/>.</summary>
+    /// <returns>False if the thread is of another executor.</returns>
+    public static bool TryRunWhenIdle(ILoopWork work)
+    {
+        s_deferredSince = s_deferred is { Count: 0 } ? Stopwatch.GetTimestamp() : s_deferredSince;
+        s_deferred?.Enqueue(work);
+        return s_deferred is not null;
     }
 
     public override void Execute(IRunnable run)
@@ -59,17 +78,38 @@ internal sealed class BlockingExecutor : ExecutorService
     private void Run()
     {
         using var nap = ThreadNap.Create();
+        Queue<ILoopWork> deferred = s_deferred = new();
         while (Take(nap) is { } work)
         {
-            try
+            RunGuarded(work, static each => each.Run());
+            if (deferred.Count > 0 && (IsIdle() || Stopwatch.GetElapsedTime(s_deferredSince) >= MaxDeferral))
             {
-                work.Run();
+                while (deferred.TryDequeue(out ILoopWork? late))
+                {
+                    RunGuarded(late, static each => each.RunOnLoop());
+                }
             }
-            catch (Exception fault)
-            {
-                // Mailboxes handle the exceptions of actors. Any other must not end the process.
-                System.Diagnostics.Trace.TraceError($"{Id}: {fault}");
-            }
+        }
+    }
+
+    private void RunGuarded<T>(T work, Action<T> run)
+    {
+        try
+        {
+            run(work);
+        }
+        catch (Exception fault)
+        {
+            // Mailboxes handle the exceptions of actors. Any other must not end the process.
+            Trace.TraceError($"{Id}: {fault}");
+        }
+    }
+
+    private bool IsIdle()
+    {
+        lock (_gate)
+        {
+            return _work.Count == 0;
         }
     }
 

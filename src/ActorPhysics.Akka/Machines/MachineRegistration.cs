@@ -1,7 +1,9 @@
 using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Akka.Groups;
+using ActorPhysics.Akka.Clients;
 using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -53,12 +55,11 @@ internal abstract class MachineRegistration
         {
             PhysicsNode physics = system.GetActorPhysics();
             IActorRef target = await (isSpace ? physics.SpaceAsync(name) : physics.GroupAsync(name)).ConfigureAwait(false);
-            var machine = new MachineRef<TCommand, TResult, TQuery, TAnswer>(target, Json)
-            {
-                Keys = isSpace ? MachineKeys<TCommand, TQuery>.Of(ActivatorUtilities.CreateInstance<TMachine>(services), name) : null,
-            };
-            registry.Register<TMachine>(system.ActorOf(
-                Props.Create<MachineActor<TCommand, TResult, TQuery, TAnswer>>(machine).WithDeploy(Deploy.Local), $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
+            (SystemClient client, GroupId group) = (physics.SystemClient, isSpace ? default : physics.SettingOf(name).Id);
+            MachineKeys<TCommand, TQuery>? keys = isSpace ? MachineKeys<TCommand, TQuery>.Of(ActivatorUtilities.CreateInstance<TMachine>(services), name) : null;
+            var codecs = (StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>?)Json ?? StateMachineCodecs<TCommand, TResult, TQuery, TAnswer>.Json;
+            var props = Props.Create(() => new MachineActor<TCommand, TResult, TQuery, TAnswer>(client, target, group, keys, codecs));
+            registry.Register<TMachine>(system.ActorOf(props.WithDeploy(Deploy.Local), $"actorphysics-machine-{Uri.EscapeDataString(name)}"));
         }
     }
 }

@@ -13,10 +13,20 @@ public interface IPhysicsMessage;
 /// <summary>An encoded message between replicas: a claim, until the receiving replica has examined it.</summary>
 /// <param name="LoadDelay">How far the sending node is behind.</param>
 /// <param name="TakesBatches">Whether the sender reads a <see cref="PeerBatch"/>, and a <see cref="RequestBatch"/> for several groups. Earlier releases do not say so.</param>
-internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byte> Body, TimeSpan? LoadDelay = null, bool TakesBatches = true) : IPhysicsMessage;
+/// <param name="TakesCalls">Whether it reads <see cref="PeerBatch.Calls"/>.</param>
+internal sealed record LineParcel(NodeId From, GroupId Group, ReadOnlyMemory<byte> Body, TimeSpan? LoadDelay = null, bool TakesBatches = true, bool TakesCalls = true) : IPhysicsMessage;
 
 /// <summary>The consensus messages and the requests that one node has for another, of any groups.</summary>
-internal sealed record PeerBatch(NodeId From, string Cluster, TimeSpan LoadDelay, ImmutableArray<ReadOnlyMemory<byte>> Lines, ImmutableArray<ReadOnlyMemory<byte>> Requests) : IPhysicsMessage;
+internal sealed record PeerBatch(NodeId From, string Cluster, TimeSpan LoadDelay, ImmutableArray<ReadOnlyMemory<byte>> Lines, ImmutableArray<ReadOnlyMemory<byte>> Requests) : IPhysicsMessage
+{
+    public ImmutableArray<PeerCall> Calls { get; init; } = [];
+
+    public bool TakesCalls { get; init; } = true;
+}
+
+/// <summary>Requests of the sending system's client, or responses to the receiving system's.</summary>
+/// <param name="Link">Names the client's <see cref="Clients.LinkActor"/>.</param>
+internal sealed record PeerCall(ulong Link, ImmutableArray<ReadOnlyMemory<byte>> Requests, ResponseBatch? Responses);
 
 /// <summary>A request of client.proto, to a replica or to a node.</summary>
 /// <param name="From">The node that asks; <c>default</c> when it asks for a client.</param>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.ComponentModel;
 using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Akka.Nodes;
@@ -87,7 +88,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         StreamEvent recorded => StreamEventFormat.Encode(recorded),
         PageWritten page => Encode(page),
         RegistryChanged change => new Protos.RegistryChange { Items = Wrap(change.Items), ReplacesAll = change.ReplacesAll },
-        ClientAddress own => new Protos.ClientAddress { Address = own.Address, WantsReply = own.WantsReply },
+        ClientAddress own => new Protos.ClientAddress { Address = own.Address, WantsReply = own.WantsReply, LinkRun = own.LinkRun.Value },
         StoredManifest stored => new Protos.NodeManifest { Content = Wrap(stored.Bytes) },
         SnapshotPart part => new Protos.SnapshotPart { Content = Wrap(part.Content) },
         SnapshotCatalogue catalogue => catalogue.Encode(),
@@ -96,11 +97,9 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     internal static object Deserialize(byte[] bytes, string manifest) => manifest switch
     {
-        "line.1" => Read(Protos.LineParcel.Parser, bytes, static line =>
-            new LineParcel(new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory, line.HasLoadDelayMs ? TimeSpan.FromMilliseconds(line.LoadDelayMs) : null, line.TakesBatches)),
-        "peer.1" => Read(Protos.PeerBatch.Parser, bytes, static batch => new PeerBatch(
-            new NodeId(batch.FromNode), batch.Cluster, TimeSpan.FromMilliseconds(batch.LoadDelayMs),
-            [.. batch.Lines.Select(line => line.Memory)], [.. batch.Requests.Select(request => request.Memory)])),
+        "line.1" => Read(Protos.LineParcel.Parser, bytes, static line => new LineParcel(
+            new NodeId(line.FromNode), new GroupId(line.Group), line.Body.Memory, line.HasLoadDelayMs ? TimeSpan.FromMilliseconds(line.LoadDelayMs) : null, line.TakesBatches, line.TakesCalls)),
+        "peer.1" => ReadPeerBatch(bytes),
         "request.1" => Read(Protos.NodeRequest.Parser, bytes, static request =>
             new NodeRequest(new NodeId(request.FromNode), new GroupId(request.Group), request.Request.Memory, request.Cluster) { FormerAddresses = [.. request.FormerAddresses] }),
         "response.1" => Read(Protos.NodeResponse.Parser, bytes, static response => new NodeResponse(response.Response.Memory, response.Proof.Memory, response.TakesBatches)),
@@ -122,12 +121,24 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         "begin.1" or "append.1" or "discard.1" => StreamEventFormat.Decode(bytes, manifest),
         "page.1" => Read(Protos.HostingPage.Parser, bytes, PageOf),
         "registry.1" => Read(Protos.RegistryChange.Parser, bytes, static change => new RegistryChanged(change.Items.Memory, change.ReplacesAll)),
-        "client-address.1" => Read(Protos.ClientAddress.Parser, bytes, static own => new ClientAddress(own.Address, own.WantsReply)),
+        "client-address.1" => Read(Protos.ClientAddress.Parser, bytes, static own => new ClientAddress(own.Address, own.WantsReply, new(own.LinkRun))),
         "node.1" => Read(Protos.NodeManifest.Parser, bytes, static stored => new StoredManifest(stored.Content.Memory)),
         "part.1" => Read(Protos.SnapshotPart.Parser, bytes, static part => new SnapshotPart(part.Content.Memory)),
         "catalogue.1" => Read(Protos.SnapshotCatalogue.Parser, bytes, SnapshotCatalogue.Of),
         _ => throw new System.Runtime.Serialization.SerializationException($"'{manifest}' is unknown to this version: it was written by a later one"),
     };
+
+    internal static PeerBatch ReadPeerBatch(ReadOnlySpan<byte> bytes)
+    {
+        Protos.PeerBatch batch = Protos.PeerBatch.Parser.ParseFrom(bytes);
+        return new PeerBatch(new NodeId(batch.FromNode), batch.Cluster, TimeSpan.FromMilliseconds(batch.LoadDelayMs), Unwrap(batch.Lines), Unwrap(batch.Requests))
+        {
+            Calls = [.. batch.Calls.Select(call => new PeerCall(call.Link, Unwrap(call.Requests), call.Responses is null ? null : ResponsesOf(call.Responses)))],
+            TakesCalls = batch.TakesCalls,
+        };
+    }
+
+    private static ImmutableArray<ReadOnlyMemory<byte>> Unwrap(IList<ByteString> items) => items.Count == 0 ? [] : [.. items.Select(item => item.Memory)];
 
     /// <summary>Bytes that nobody changes any more need not be copied.</summary>
     internal static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
@@ -137,7 +148,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
 
     private static Protos.LineParcel Encode(LineParcel line)
     {
-        var encoded = new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body), TakesBatches = line.TakesBatches };
+        var encoded = new Protos.LineParcel { FromNode = line.From.Value, Group = line.Group.Value, Body = Wrap(line.Body), TakesBatches = line.TakesBatches, TakesCalls = line.TakesCalls };
         if (line.LoadDelay is { } delay)
         {
             encoded.LoadDelayMs = (uint)delay.TotalMilliseconds;
@@ -153,6 +164,8 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         LoadDelayMs = (uint)batch.LoadDelay.TotalMilliseconds,
         Lines = { batch.Lines.Select(Wrap) },
         Requests = { batch.Requests.Select(Wrap) },
+        Calls = { batch.Calls.Select(call => new Protos.PeerCall { Link = call.Link, Requests = { call.Requests.Select(Wrap) }, Responses = call.Responses is null ? null : Encode(call.Responses) }) },
+        TakesCalls = batch.TakesCalls,
     };
 
     private static Protos.NodeRequest Encode(NodeRequest request) => new()

@@ -12,7 +12,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// Passes the requests of actors to the router, and sends the responses back. Responses that are ready in the same turn of the loop share a message, because a
 /// message costs more than its content.
 /// </summary>
-internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, NodeRoster roster) : ILoopWork
+internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, NodeRoster roster, PeerCalls calls) : ILoopWork
 {
     // Well below Akka.Remote's default frame of 128,000 bytes.
     private const int MaxBatchBytes = 30 * 1024;
@@ -30,7 +30,7 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
     {
         if (!_waiting.TryGetValue((sender, from), out ActorRequester? requester))
         {
-            _waiting.Add((sender, from), requester = new ActorRequester(this, roster, sender, from));
+            _waiting.Add((sender, from), requester = new ActorRequester(this, roster, calls, sender, from));
             router.Admit(requester);
         }
 
@@ -63,7 +63,7 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
         }
     }
 
-    private sealed class ActorRequester(ActorRequesters owner, NodeRoster roster, IActorRef actor, NodeId from) : Requester
+    private sealed class ActorRequester(ActorRequesters owner, NodeRoster roster, PeerCalls calls, IActorRef actor, NodeId from) : Requester
     {
         private readonly List<NodeResponse> _batch = [];
         private int _bytes;
@@ -112,7 +112,7 @@ internal sealed class ActorRequesters(IEventLoop loop, IRequestSink router, Node
         {
             if (_batch.Count > 0)
             {
-                actor.Tell(_batch is [var only] ? only : new ResponseBatch([.. _batch]), roster.Door);
+                calls.Respond(actor, new ResponseBatch([.. _batch]), _bytes);
                 _batch.Clear();
                 _bytes = 0;
             }

@@ -1,12 +1,14 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>Where a node serves the client protocol; empty if it does not.</summary>
-internal sealed record ClientAddress(string Address, bool WantsReply) : IPhysicsMessage;
+/// <param name="LinkRun">The node's run if it wants a <see cref="DirectLink"/> there.</param>
+internal sealed record ClientAddress(string Address, bool WantsReply, ProcessRun LinkRun = default) : IPhysicsMessage;
 
 /// <summary>
 /// The client addresses of the nodes, for redirects and status. A node that serves clients announces its own to every other node until that one has replied,
@@ -18,11 +20,13 @@ internal sealed class ClientAddresses(IEventLoop loop, NodeRoster roster) : ITim
 
     private readonly Dictionary<NodeId, string> _addresses = [];
     private readonly HashSet<NodeId> _informed = [];
+    private ProcessRun _linkRun;
 
     public string Of(NodeId node) => _addresses.GetValueOrDefault(node, "");
 
-    public void Announce(string own)
+    public void Announce(string own, ProcessRun linkRun)
     {
+        _linkRun = linkRun;
         _addresses[roster.Self] = own;
         _informed.Add(roster.Self);
         TimerFired(default, 0);
@@ -50,5 +54,5 @@ internal sealed class ClientAddresses(IEventLoop loop, NodeRoster roster) : ITim
         }
     }
 
-    private void Send(NodeId node, bool wantsReply) => roster.ActorOf(node)?.Tell(new ClientAddress(Of(roster.Self), wantsReply), roster.Door);
+    private void Send(NodeId node, bool wantsReply) => roster.ActorOf(node)?.Tell(new ClientAddress(Of(roster.Self), wantsReply, _linkRun), roster.Door);
 }

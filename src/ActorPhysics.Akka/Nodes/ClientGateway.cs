@@ -20,21 +20,22 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
     private const int MaxQueuedBytes = 32 * 1024 * 1024;
     private const int OverheadBytes = 512;
 
-    private readonly TcpEndpoint _endpoint = new(core.Options, core.Local, core.Ports.Time, core.Logger);
     private readonly Dictionary<Requester, Proxy> _proxies = [];
     private long _queuedBytes;
 
-    private LoopBridge ToNode => field ??= new LoopBridge(_endpoint.Loop, core.Loop);
-    private LoopBridge ToSockets => field ??= new LoopBridge(core.Loop, _endpoint.Loop);
+    public TcpEndpoint Endpoint { get; } = new(core.Options, core.Local, core.Ports.Time, core.Logger);
+
+    private LoopBridge ToNode => field ??= new LoopBridge(Endpoint.Loop, core.Loop);
+    private LoopBridge ToSockets => field ??= new LoopBridge(core.Loop, Endpoint.Loop);
 
     /// <summary>Call it on the node's loop.</summary>
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
-    public void Listen(HostPort address)
+    public void Listen(HostPort address, bool hasDirectLink)
     {
-        _endpoint.Loop.Start();
-        IPEndPoint bound = _endpoint.Loop.InvokeAsync(() => _endpoint.Listen(address, this, core.Metrics)).GetAwaiter().GetResult();
+        Endpoint.Loop.Start();
+        IPEndPoint bound = Endpoint.Loop.InvokeAsync(() => Endpoint.Listen(address, this, core.Metrics)).GetAwaiter().GetResult();
         bool isWildcard = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any);
-        addresses.Announce(new HostPort(isWildcard ? core.Options.OwnNode.Address.Host : address.Host, bound.Port).ToString());
+        addresses.Announce(new HostPort(isWildcard ? core.Options.OwnNode.Address.Host : address.Host, bound.Port).ToString(), hasDirectLink ? core.Local.Run : default);
     }
 
     public void Admit(Requester requester)
@@ -74,8 +75,8 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
     /// <summary>The port is free when this returns.</summary>
     public void Dispose()
     {
-        _endpoint.Loop.Stop();
-        Task.WaitAny(_endpoint.Loop.Completion);
+        Endpoint.Loop.Stop();
+        Task.WaitAny(Endpoint.Loop.Completion);
     }
 
     /// <summary>Stands for a connection on the node's loop.</summary>

@@ -3,7 +3,6 @@ using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Loops;
-using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Akka.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -11,9 +10,6 @@ using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
-using ActorPhysics.Protocol.ControlPlane;
-using ActorPhysics.Wire.ControlPlane;
-using ActorPhysics.Wire.Requests;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster;
@@ -23,8 +19,7 @@ using Akka.Remote;
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>
-/// Runs the <see cref="NodeCore"/> in an actor system, and is the parent of the replicas' actors. Every message from another system comes through here, and
-/// counts as coming from the node at its sender's address.
+/// Runs the <see cref="NodeCore"/> in an actor system, and is the parent of the replicas' actors. Every message from another system comes through here.
 /// </summary>
 internal sealed class NodeActor : UntypedActor, IWithTimers
 {
@@ -37,6 +32,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     private readonly LinkMonitor _links;
     private readonly PeerOutbox _outbox;
+    private readonly PeerInbox _inbox;
+    private readonly PeerCalls _calls;
     private readonly SqliteHighestQuery? _highest;
     private readonly ActorLoop _loop;
     private readonly NodeRoster _roster;
@@ -52,11 +49,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     // Null until the registry has been read.
     private JournalRegistry? _registry;
     private NodeCore? _core;
-    private ActorRequesters? _requesters;
     private ClientGateway? _gateway;
-
-    /// <summary>Who was ignored last: said once, and not for each message.</summary>
-    private (NodeId Claimed, Address From) _stranger;
 
     /// <summary>The incarnation in which this system last had the registry open; 0 before it was opened.</summary>
     private ulong _registryIncarnation;
@@ -71,7 +64,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
         _roster = new NodeRoster((ExtendedActorSystem)Context.System, settings.Node, Self, settings.Nodes);
         _outbox = new PeerOutbox(_loop, _roster, settings.Cluster);
+        _calls = new PeerCalls((ExtendedActorSystem)Context.System, _roster, _outbox);
         _links = new LinkMonitor(_roster, _outbox, () => _core);
+        _inbox = new PeerInbox(Context, settings, _loop, _roster, _outbox, _calls, _links, () => _core);
         _highest = settings.SqliteJournal is { } file ? new SqliteHighestQuery(file) : null;
         _worker = new BackgroundWorker($"{settings.Node}/snapshots");
         _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
@@ -103,7 +98,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         _started.TrySetException(new InvalidOperationException("the node's actor ended before it had begun"));
-        _requesters?.RunOnLoop();
+        _inbox.Requesters?.RunOnLoop();
         _outbox.RunOnLoop();
         _loop.Stop();
         _stopping.Cancel();
@@ -127,47 +122,15 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     private void Handle(object message)
     {
-        if (_loop.Take(message))
+        if (_loop.Take(message) || _inbox.Take(message))
         {
             return;
         }
 
         switch (message)
         {
-            case LineParcel parcel when IsFrom(parcel.From):
-                Accept(parcel);
-                break;
-            case LineParcel parcel:
-                Ignore(parcel.From);
-                break;
-            case PeerBatch batch:
-                Unpack(batch);
-                break;
-            case NodeRequest request when request.From != default && !request.IsOfCluster(_settings.Cluster):
-                Ignore(request.From, "it belongs to another cluster");
-                break;
-            case NodeRequest request when request.From == default || IsFrom(request.From) || Meet(request):
-                Accept(request);
-                break;
-            case NodeRequest request:
-                Ignore(request.From);
-                break;
-            case RequestBatch batch:
-                foreach (ReadOnlyMemory<byte> request in batch.Requests)
-                {
-                    Accept(new NodeRequest(default, batch.Group, request, batch.Cluster));
-                }
-
-                break;
-            case NodeResponse response:
-                Accept(response);
-                break;
-            case ResponseBatch batch:
-                foreach (NodeResponse response in batch.Responses)
-                {
-                    Accept(response);
-                }
-
+            case OutgoingRequests outgoing:
+                _calls.Send(outgoing, Sender);
                 break;
             case LeaveOffice:
                 _ = (_core is null ? Task.CompletedTask : LeadershipHandover.RunAsync(_core)).PipeTo(Sender, success: static () => Done.Instance);
@@ -184,19 +147,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             default:
                 Serve(message);
                 break;
-        }
-    }
-
-    private void Unpack(PeerBatch batch)
-    {
-        foreach (ReadOnlyMemory<byte> line in batch.Lines)
-        {
-            Handle(new LineParcel(batch.From, default, line, batch.LoadDelay));
-        }
-
-        foreach (ReadOnlyMemory<byte> request in batch.Requests)
-        {
-            Handle(new NodeRequest(batch.From, default, request, batch.Cluster));
         }
     }
 
@@ -230,10 +180,11 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         {
             case ReplicaEnded ended when Find(ended.Group) is { } group && Sender.Equals(group.Child):
                 group.OnChildEnded(ended);
-                _requesters?.ResetCounts();
+                _inbox.Requesters?.ResetCounts();
                 break;
             case ClientAddress announced when _roster.Find(Sender.Path.Address) is var from && from != default:
                 _clientAddresses.OnAnnouncement(from, announced);
+                _outbox.Link?.OnAnnouncement(from, announced);
                 break;
             case ReplicaPicture probed when _roster.Find(Sender.Path.Address) is var expected && expected != probed.Node:
                 // The answer to the probe of RefuseDuplicate: another node has that address now.
@@ -275,98 +226,6 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     }
 
     private PersistentGroup? Find(GroupId group) => (PersistentGroup?)_core?.Replicas.Find(group);
-
-    /// <summary>Whether the sender's system is that of the node that the message names: remoting proves who the system is, as far as it is configured to.</summary>
-    private bool IsFrom(NodeId node) => _roster.Find(Sender.Path.Address) == node || _core?.Directory.TryConfirm(node, address => _roster.IsAt(address, Sender.Path.Address)) == true;
-
-    /// <summary>
-    /// Whether a node reports from where it says to be: it is new, or has moved, and nobody else could tell. It is heard at once, for the config group may need its vote.
-    /// </summary>
-    private bool Meet(NodeRequest message)
-    {
-        bool isIntroduction = ClientRequest.TryRead(message.Request.Span, out ClientRequest request) && request.Kind == RequestKind.NodeReport;
-        if (!isIntroduction || !NodeReportCodec.TryDecode(request.Operation, out NodeReport? report, out _) || report.Node != message.From || !_roster.IsAt(report.Address, Sender.Path.Address))
-        {
-            return false;
-        }
-
-        // A system of release 0.1.0 cannot say whom it succeeds.
-        bool isSuccessor = message.Cluster.Length == 0 || message.FormerAddresses.Contains(_roster.TextOf(report.Node));
-        if (!isSuccessor && _core?.Directory.IsDuplicate(report.Node, report.Address) == true)
-        {
-            RefuseDuplicate(report.Node, request.RequestId);
-            return false;
-        }
-
-        _log.Info("{0}: {1} is at {2} now", _settings.Node, report.Node, report.Address);
-        _roster.Learn(report.Node, report.Name, report.Address);
-        _core?.Directory.Learn(report.Node, report.Name, report.Address);
-        _links.Note(report.Node, isUp: true);
-        return true;
-    }
-
-    private void RefuseDuplicate(NodeId node, RequestId report)
-    {
-        _roster.Refuse(Sender, report, ResponseOutcome.Refused, $"duplicate node id: {node} runs at {_roster.TextOf(node)}");
-
-        // A node counts as up until a message to it fails. If it is gone, this probe lets a later report through.
-        _roster.ActorOf(node)?.Tell(new AskReplica(_settings.Options.Config.Group), Self);
-    }
-
-    private void Ignore(NodeId claimed, string? reason = null)
-    {
-        (NodeId, Address) stranger = (claimed, Sender.Path.Address);
-        if (stranger != _stranger)
-        {
-            _stranger = stranger;
-            reason ??= $"that one is at '{_roster.TextOf(claimed)}': a node that is elsewhere must be in the settings, or report to a config group";
-            _log.Warning("{0}: ignoring {1}, which claims to be {2}: {3}", _settings.Node, Sender.Path.Address, claimed, reason);
-        }
-    }
-
-    private void Accept(NodeRequest message)
-    {
-        if (!ClientRequest.TryRead(message.Request.Span, out ClientRequest request))
-        {
-            return;
-        }
-
-        if (!message.IsOfCluster(_settings.Cluster))
-        {
-            string reason = $"This system belongs to cluster '{message.Cluster}', the node to '{_settings.Cluster}'. "
-                + "If the cluster was restored from a backup, its data went back: restart the system with the new cluster.id.";
-            _roster.Refuse(Sender, request.RequestId, ResponseOutcome.NotAuthorized, reason);
-        }
-        else if (_requesters is null)
-        {
-            _roster.Refuse(Sender, request.RequestId, ResponseOutcome.Unavailable, $"{_settings.Node} has not started");
-        }
-        else
-        {
-            _requesters.Accept(Sender, message.From, request);
-        }
-    }
-
-    private void Accept(NodeResponse message)
-    {
-        if (ClientResponse.TryRead(message.Response.Span, out ClientResponse response))
-        {
-            NodeId from = _roster.Find(Sender.Path.Address);
-            _outbox.NotePeer(from, message.TakesBatches);
-            _core?.Requests.OnResponse(from, response, message.Proof);
-        }
-    }
-
-    private void Accept(LineParcel parcel)
-    {
-        _links.Note(parcel.From, isUp: true);
-        _outbox.NotePeer(parcel.From, parcel.TakesBatches);
-        _roster.Load.RecordPeerDelay(_loop.Now, parcel.LoadDelay);
-        if (_core?.Inbox.FrameArrived(parcel.From, parcel.Body.Span) is { } objection)
-        {
-            _log.Warning("{0}: {1} sent a malformed message: {2}", _settings.Node, parcel.From, objection);
-        }
-    }
 
     private void OnRegistryOpened(RegistryOpened opened)
     {
@@ -427,7 +286,8 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         if (options.Node.ClientAddress is { } address)
         {
             _gateway = new ClientGateway(_core, _clientAddresses);
-            _gateway.Listen(address);
+            _outbox.Link = _settings.HasDirectLink ? new DirectLink(_gateway.Endpoint, _roster, _log) : null;
+            _gateway.Listen(address, _settings.HasDirectLink);
         }
 
         Dictionary<GroupId, Task<bool>> rules = _rules.Start(_core, _roster);
@@ -445,7 +305,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             }
         }
 
-        _requesters = new ActorRequesters(_loop, _core.Router, _roster);
+        _inbox.Requesters = new ActorRequesters(_loop, _core.Router, _roster, _calls);
         _core.Start(since: null);
         _ = CompleteStartAsync([.. Groups.Where(group => group.Origin.Charter is null || _manifest.HasSnapshotStoreChanged)], rules).PipeTo(Self);
     }

@@ -1,11 +1,12 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>
-/// Collects what all groups send to a node into one Akka.Remote message. The flush queues behind the work that is ready on the node's thread, so batches grow
+/// Collects what all groups and the system's client send to a node into one message. The flush waits for the work that is ready on the node's thread, so batches grow
 /// with the load, and a lone message waits for nothing. A peer gets batches only while its own messages say that it reads them.
 /// </summary>
 internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string cluster) : ILoopWork
@@ -16,16 +17,23 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
     private readonly Dictionary<NodeId, Pending> _batches = [];
     private bool _isFlushPosted;
 
+    /// <summary>Carries the batches in place of Akka.Remote, to the peers that it is connected with.</summary>
+    public DirectLink? Link { get; set; }
+
     /// <summary>Call it with false when the link is lost, too: the node may return as an older release.</summary>
-    public void NotePeer(NodeId node, bool takesBatches)
+    /// <param name="takesCalls">Null if the peer's message does not say.</param>
+    public void NotePeer(NodeId node, bool takesBatches, bool? takesCalls = null)
     {
-        if (takesBatches && !_batches.ContainsKey(node))
+        if (takesBatches || Link?.IsConnected(node) == true)
         {
-            _batches.Add(node, new Pending());
+            Pending pending = _batches.GetValueOrDefault(node) ?? (_batches[node] = new Pending());
+            pending.TakesCalls = takesCalls ?? pending.TakesCalls;
         }
-        else if (!takesBatches && _batches.Remove(node, out Pending? pending))
+        else if (_batches.Remove(node, out Pending? pending))
         {
             pending.Messages.ForEach(message => Tell(node, message));
+            pending.Messages.Clear();
+            Flush(node, pending);
         }
     }
 
@@ -34,6 +42,19 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
 
     public void Send(NodeId node, NodeRequest request) => Add(node, request, request.Request.Length);
 
+    /// <returns>False if the peer has not said that it reads calls.</returns>
+    public bool TrySend(NodeId node, PeerCall call, int bytes)
+    {
+        if (_batches.GetValueOrDefault(node) is not { TakesCalls: true } pending)
+        {
+            return false;
+        }
+
+        Reserve(node, pending, bytes + (ItemOverheadBytes * (2 + call.Requests.Length + (call.Responses?.Responses.Length ?? 0))));
+        pending.Calls.Add(call);
+        return true;
+    }
+
     public void RunOnLoop()
     {
         _isFlushPosted = false;
@@ -41,43 +62,63 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
         {
             Flush(node, pending);
         }
+
+        Link?.Flush();
     }
 
     private void Add(NodeId node, IPhysicsMessage message, int bytes)
     {
-        if (!_batches.TryGetValue(node, out Pending? pending))
+        if (_batches.TryGetValue(node, out Pending? pending))
+        {
+            Reserve(node, pending, bytes + ItemOverheadBytes);
+            pending.Messages.Add(message);
+        }
+        else
         {
             Tell(node, message);
-            return;
         }
+    }
 
-        if (pending.Bytes + bytes + ItemOverheadBytes > _maxBytes)
+    private void Reserve(NodeId node, Pending pending, int bytes)
+    {
+        if (pending.Bytes + bytes > _maxBytes)
         {
             Flush(node, pending);
         }
 
-        pending.Messages.Add(message);
-        pending.Bytes += bytes + ItemOverheadBytes;
+        pending.Bytes += bytes;
         if (!_isFlushPosted)
         {
             _isFlushPosted = true;
-            loop.Post(this);
+            if (!BlockingExecutor.TryRunWhenIdle(this))
+            {
+                loop.Post(this);
+            }
         }
     }
 
     private void Flush(NodeId node, Pending pending)
     {
-        if (pending.Messages.Count > 0)
+        if (pending.Messages.Count + pending.Calls.Count == 0)
         {
-            Tell(node, pending.Messages is [var only] ? only : new PeerBatch(
-                roster.Self,
-                cluster,
-                roster.Load.Delay,
-                [.. pending.Messages.OfType<LineParcel>().Select(line => line.Body)],
-                [.. pending.Messages.OfType<NodeRequest>().Select(request => request.Request)]));
-            pending.Messages.Clear();
-            pending.Bytes = 0;
+            return;
         }
+
+        var batch = new PeerBatch(
+            roster.Self,
+            cluster,
+            roster.Load.Delay,
+            [.. pending.Messages.OfType<LineParcel>().Select(line => line.Body)],
+            [.. pending.Messages.OfType<NodeRequest>().Select(request => request.Request)])
+        { Calls = [.. pending.Calls] };
+        if (Link?.TryAdd(node, batch) != true)
+        {
+            Tell(node, pending is { Messages: [var only], Calls: [] } ? only : batch);
+        }
+
+        pending.Messages.Clear();
+        pending.Calls.Clear();
+        pending.Bytes = 0;
     }
 
     private void Tell(NodeId node, IPhysicsMessage message) => roster.ActorOf(node)?.Tell(message, roster.Door);
@@ -85,6 +126,11 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
     private sealed class Pending
     {
         public List<IPhysicsMessage> Messages { get; } = [];
+
+        public List<PeerCall> Calls { get; } = [];
+
         public int Bytes { get; set; }
+
+        public bool TakesCalls { get; set; }
     }
 }

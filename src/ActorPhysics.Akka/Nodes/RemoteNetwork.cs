@@ -15,7 +15,11 @@ internal sealed class RemoteNetwork(NodeRoster roster, PeerOutbox outbox, Func<N
 
     public void AddPeer(ClusterNodeStatus node) => roster.Learn(node.Node, node.Name, node.Address);
 
-    public void RemovePeer(NodeId node) => roster.Forget(node);
+    public void RemovePeer(NodeId node)
+    {
+        roster.Forget(node);
+        outbox.Link?.Remove(node);
+    }
 
     public bool MayTry(string address) => !roster.Nodes.Any(node => node.Address == address);
 

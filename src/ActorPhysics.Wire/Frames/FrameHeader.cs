@@ -28,6 +28,9 @@ public enum FrameKind : byte
 
     /// <summary>An empty frame that keeps a silent connection provably alive; it asks for nothing.</summary>
     KeepAlive = 6,
+
+    /// <summary>A <c>PeerBatch</c> of akka.proto, between Akka.NET nodes that have both asked for a direct link.</summary>
+    AkkaBatch = 7,
 }
 
 /// <summary>

@@ -29,7 +29,7 @@ public sealed class PhysicsSerializerTests : IDisposable
         [
             new LineParcel(new NodeId(1), new GroupId(2), Bytes),
             new NodeRequest(new NodeId(1), new GroupId(2), Bytes, "shop") { FormerAddresses = ["127.0.0.1:7101"] },
-            new PeerBatch(new NodeId(1), "shop", TimeSpan.FromSeconds(1), [Bytes, Proof], [Bytes]),
+            new PeerBatch(new NodeId(1), "shop", TimeSpan.FromSeconds(1), [Bytes, Proof], [Bytes]) { Calls = [new(7, [Bytes], null), new(8, [], new([new NodeResponse(Bytes, Proof)]))] },
             new NodeResponse(Bytes, Bytes),
             new NodeResponse(Bytes, Bytes, TakesBatches: false),
             new RequestBatch(new GroupId(2), [Bytes, Bytes], "shop"),
@@ -61,7 +61,7 @@ public sealed class PhysicsSerializerTests : IDisposable
             new StoredManifest(new byte[] { 1, 2 }),
             new SnapshotCatalogue([new SnapshotEntry(new LogPosition(new LeaderEpoch(1), new LogIndex(2)), 3, IsComplete: true, Bytes, 4, 5, default)]),
             new RegistryChanged(new byte[] { 1, 2 }, ReplacesAll: true),
-            new ClientAddress("127.0.0.1:7101", WantsReply: true),
+            new ClientAddress("127.0.0.1:7101", WantsReply: true, LinkRun: new(9)),
             new PageWritten(new GroupId(2), new HostingPage(null, new ReplicaId(3), new ReplicaId(4), new GroupIncarnation(5))),
         ];
 

@@ -34,4 +34,28 @@ public sealed class PeerOutboxTests() : TestKit("akka.test.single-expect-default
         await ExpectMsgAsync<NodeRequest>();
         Assert.Equal(new GroupId(7), (await ExpectMsgAsync<LineParcel>()).Group);
     }
+
+    [Fact]
+    public async Task Calls_share_a_message_only_with_a_peer_that_says_that_it_reads_them()
+    {
+        var loop = new ActorLoop(ActorRefs.Nobody, Sys.Scheduler, Sys.Log);
+        var roster = new NodeRoster((ExtendedActorSystem)Sys, Peer, TestActor, [new(Peer, "peer", "127.0.0.1:1")]);
+        var outbox = new PeerOutbox(loop, roster, "shop");
+        var calls = new PeerCalls((ExtendedActorSystem)Sys, roster, outbox);
+        void Turn(bool takesCalls)
+        {
+            outbox.NotePeer(Peer, takesBatches: true, takesCalls);
+            outbox.Send(Peer, new GroupId(1), new byte[3]);
+            calls.Send(new OutgoingRequests(TestActor, Link: 7, new RequestBatch(new GroupId(1), [new byte[4], new byte[5]]), Bytes: 9), TestActor);
+        }
+
+        loop.Iterate(Turn, true);
+        PeerBatch batch = PhysicsSerializer.ReadPeerBatch(PhysicsSerializer.Serialize(await ExpectMsgAsync<PeerBatch>()));
+        Assert.Equal([3, 4, 5], batch.Lines.Concat(Assert.Single(batch.Calls, call => call.Link == 7).Requests).Select(item => item.Length));
+
+        PeerBatch released = PhysicsSerializer.ReadPeerBatch([0x08, 0x01]);
+        loop.Iterate(Turn, released.TakesCalls);
+        Assert.Equal(2, (await ExpectMsgAsync<RequestBatch>()).Requests.Length);
+        await ExpectMsgAsync<LineParcel>();
+    }
 }

@@ -1,0 +1,139 @@
+using System.Collections.Concurrent;
+using System.Runtime.Serialization;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Messages;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Wire.Frames;
+using ActorPhysics.Wire.Handshake;
+using Akka.Actor;
+using Akka.Event;
+using Google.Protobuf;
+
+namespace ActorPhysics.Akka.Nodes;
+
+/// <summary>
+/// Carries <see cref="PeerBatch"/>es between the client ports of two nodes (docs/design/akka-io.md). The public methods are for the node's thread, and the
+/// interfaces for that of the sockets.
+/// </summary>
+internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncoder<byte[]>, ILoopWork
+{
+    private readonly TcpEndpoint _endpoint;
+    private readonly NodeRoster _roster;
+    private readonly ILoggingAdapter _log;
+    private readonly ConcurrentDictionary<NodeId, Announced> _announced = [];
+    private readonly ConcurrentDictionary<NodeId, ProcessRun> _connected = [];
+    private readonly ConcurrentQueue<(NodeId Node, Announced Peer, PeerBatch Batch)> _outgoing = new();
+
+    /// <summary>Create it before the endpoint listens.</summary>
+    public DirectLink(TcpEndpoint endpoint, NodeRoster roster, ILoggingAdapter log)
+    {
+        (_endpoint, _roster, _log) = (endpoint, roster, log);
+        endpoint.Peers.Handle(FrameKind.AkkaBatch, this);
+        endpoint.Peers.Subscribe(this);
+    }
+
+    public void OnAnnouncement(NodeId node, ClientAddress announcement)
+    {
+        if (announcement.LinkRun == default || !HostPort.TryParse(announcement.Address, out HostPort address) || _roster.ActorOf(node) is not { } actor)
+        {
+            Remove(node);
+        }
+        else if (_announced.GetValueOrDefault(node)?.Run != announcement.LinkRun)
+        {
+            _announced[node] = new Announced(actor, announcement.LinkRun);
+            _ = _endpoint.Loop.InvokeAsync(() => Dial(node, address));
+        }
+    }
+
+    public void Remove(NodeId node)
+    {
+        if (_announced.TryRemove(node, out _))
+        {
+            _ = _endpoint.Loop.InvokeAsync(() => _endpoint.Peers.RemovePeer(node));
+        }
+    }
+
+    public bool IsConnected(NodeId node) => FindConnected(node) is not null;
+
+    /// <summary>Takes a batch for the next <see cref="Flush"/>, if the node is connected.</summary>
+    public bool TryAdd(NodeId node, PeerBatch batch)
+    {
+        // A node that has moved is where the roster says, even before it has announced itself.
+        if (FindConnected(node) is not { } peer || !peer.Actor.Equals(_roster.ActorOf(node)))
+        {
+            return false;
+        }
+
+        _outgoing.Enqueue((node, peer, batch));
+        return true;
+    }
+
+    public void Flush()
+    {
+        if (!_outgoing.IsEmpty)
+        {
+            _endpoint.Loop.Post(this);
+        }
+    }
+
+    void ILoopWork.RunOnLoop()
+    {
+        while (_outgoing.TryDequeue(out (NodeId Node, Announced Peer, PeerBatch Batch) next))
+        {
+            if (_endpoint.Peers.TrySend(next.Node, PhysicsSerializer.Serialize(next.Batch), this) != SendResult.Accepted)
+            {
+                next.Peer.Actor.Tell(next.Batch, _roster.Door);
+            }
+        }
+    }
+
+    void IFrameEncoder<byte[]>.Encode(in byte[] message, FrameWriter frames)
+    {
+        frames.Reserve(FrameKind.AkkaBatch, message.Length);
+        frames.Output.Write(message);
+        frames.End();
+    }
+
+    string? IPeerFrameHandler.FrameArrived(NodeId from, ReadOnlySpan<byte> body)
+    {
+        if (FindConnected(from) is not { } peer)
+        {
+            return $"this is not the process that Akka.Remote knows as {from}";
+        }
+
+        try
+        {
+            _roster.Door.Tell(PhysicsSerializer.ReadPeerBatch(body), peer.Actor);
+            return null;
+        }
+        catch (Exception malformed) when (malformed is InvalidProtocolBufferException or SerializationException)
+        {
+            return malformed.Message;
+        }
+    }
+
+    void IPeerListener.PeerConnected(NodeId node, ProcessRun run) => _connected[node] = run;
+
+    void IPeerListener.PeerDisconnected(NodeId node, string reason) => _connected.TryRemove(node, out _);
+
+    /// <summary>A connection counts only if it leads to the process that announced itself through Akka.Remote, and not to a duplicate of the node.</summary>
+    private Announced? FindConnected(NodeId node) =>
+        _announced.TryGetValue(node, out Announced? peer) && _connected.TryGetValue(node, out ProcessRun run) && run == peer.Run ? peer : null;
+
+    private void Dial(NodeId node, HostPort address)
+    {
+        try
+        {
+            _endpoint.Peers.AddPeer(node, TcpEndpoint.EndPointOf(address));
+        }
+        catch (TransportConfigurationException refusal)
+        {
+            _log.Warning("{0}: no direct link with {1}, so Akka.Remote carries its messages: {2}", _roster.Self, node, refusal.Message);
+        }
+    }
+
+    private sealed record Announced(IActorRef Actor, ProcessRun Run);
+}

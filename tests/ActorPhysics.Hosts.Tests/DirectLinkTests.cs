@@ -1,0 +1,79 @@
+using ActorPhysics.Akka;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.TestKit;
+using ActorPhysics.Client;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Tests.Transport;
+using ActorPhysics.Hosting.Transport;
+using ActorPhysics.Testing;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests;
+
+/// <summary>Two nodes, so that every write needs both. The TestKit's partitions cut only Akka.Remote.</summary>
+public sealed class DirectLinkTests : IDisposable
+{
+    private readonly CertificateMaker _certificates = new();
+
+    public void Dispose() => _certificates.Dispose();
+
+    [Fact]
+    public async Task Writes_take_the_link_under_tls_also_after_a_restart_of_either_end()
+    {
+        await using TestCluster cluster = await StartAsync(node => Linked(node, $"node-{node}.test"));
+        foreach (int restarted in (int[])[1, 2])
+        {
+            await cluster.KillAsync(restarted);
+            await cluster.StartNodeAsync(restarted);
+            await HostCluster.UntilAsync(() => WritesWithoutRemotingAsync(cluster));
+        }
+    }
+
+    [Theory]
+    [InlineData("node-2.test", "off")]
+    [InlineData("node-7.test", "on")]
+    public async Task Remoting_serves_a_node_that_has_no_link_or_the_wrong_certificate(string name, string link)
+    {
+        await using TestCluster cluster = await StartAsync(node => node == 1 ? Linked(node, "node-1.test") : $"{Linked(node, name)}\nactorphysics.node.direct-link = {link}");
+
+        Assert.False(await WritesWithoutRemotingAsync(cluster));
+    }
+
+    [Fact]
+    public async Task A_link_without_a_client_address_is_refused()
+    {
+        var refusal = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => StartAsync(_ => "actorphysics.node.direct-link = on"));
+
+        Assert.Contains("needs node.client-address", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static Task<TestCluster> StartAsync(Func<int, string> settings) => TestCluster.StartAsync(new TestClusterOptions
+    {
+        Nodes = 2,
+        NodeConfig = node => $"actorphysics.groups = [ {{ id = 1, name = main, members = [1, 2] }} ]\n{settings(node)}",
+    });
+
+    private static async Task<bool> WritesWithoutRemotingAsync(TestCluster cluster)
+    {
+        await WriteAsync(cluster, CommandLine.Patience);
+        await cluster.PartitionAsync(1);
+        Exception? failure = await Record.ExceptionAsync(() => WriteAsync(cluster, TimeSpan.FromSeconds(2)));
+        await cluster.HealAsync();
+        return failure is null;
+    }
+
+    private static Task WriteAsync(TestCluster cluster, TimeSpan timeout) =>
+        Task.WhenAll(cluster.Running.Select(node => new KvClient(cluster[node].GetActorPhysics().Client, new GroupId(1)).PutAsync($"{node}", new byte[] { 1 }, timeout).AsTask()));
+
+    private string Linked(int node, string name)
+    {
+        TlsOptions files = _certificates.Issue($"node-{node}", [name]);
+        return $$"""
+            actorphysics.node { client-address = "127.0.0.1:0", direct-link = on }
+            actorphysics.transport.tls {
+              enabled = true, node-name-pattern = "node-{node}.test"
+              certificate = {{Quoted.Hocon(files.CertificatePath)}}, key = {{Quoted.Hocon(files.KeyPath!)}}, ca = {{Quoted.Hocon(files.AuthorityPath)}}
+            }
+            """;
+    }
+}
