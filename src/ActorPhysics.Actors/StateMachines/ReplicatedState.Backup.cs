@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Coordinates;
 
 namespace ActorPhysics.Actors.StateMachines;
@@ -22,6 +23,11 @@ public sealed partial class ReplicatedState
     internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former)
     {
         BeginAnew(generation);
+        if (Machine is StreamMachine streams && MachineVersion >= LostClocks.Version)
+        {
+            streams.NoteLoss();
+        }
+
         if (Transactions is { Prepared.Count: > 0 })
         {
             _parts.Outbox.Inherit(Applied.Index, former);

@@ -4,6 +4,7 @@ using ActorPhysics.Client.Streams;
 using Akka;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
@@ -35,12 +36,14 @@ public sealed class ActorPhysicsReadJournal :
     private readonly PluginConnection _connection;
     private readonly PayloadCodec _codec;
     private readonly EventAdapters _adapters;
+    private readonly ILoggingAdapter _log;
     private readonly bool _hasSequenceOffsets;
 
     internal ActorPhysicsReadJournal(ActorSystem system, string journalId, bool hasSequenceOffsets)
     {
         _hasSequenceOffsets = hasSequenceOffsets;
         _connection = ActorPhysicsPersistence.Get(system).Of(journalId);
+        _log = system.Log;
         _codec = new PayloadCodec(system);
         _adapters = global::Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journalId);
     }
@@ -112,7 +115,8 @@ public sealed class ActorPhysicsReadJournal :
     {
         // Retention never trims an actor's stream, so a cliff concerns only other streams of the space, which are skipped anyway.
         Action<StreamCliffException> ignore = _ => { };
-        IAsyncEnumerable<FeedEvent> feed = isLive ? streams.FollowFeedAsync(tag, after, ignore, cancellation) : streams.ReadFeedAsync(tag, after, ignore, cancellation);
+        Action<ulong> warn = _ => _log.Warning("The query from offset {0} may have read events that the journal no longer has, as after a restore. It goes on with new events.", after);
+        IAsyncEnumerable<FeedEvent> feed = streams.EnumerateFeedAsync(tag, after, ignore, warn, isLive, cancellation);
         var previous = new VectorOffset(after);
         await foreach (FeedEvent item in feed.ConfigureAwait(false))
         {

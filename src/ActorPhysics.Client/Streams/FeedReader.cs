@@ -18,12 +18,16 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     // Invariant: in order, and together they cover the key space.
     private Cursor[] _cursors = [.. after.Segments().Select(each => new Cursor(each.Range, each.Position, each.Position, End: null))];
     private KeyRange[]? _ranges;
+    private bool _hasReportedLoss;
 
     /// <summary>Resumes the feed after the entry that was returned last.</summary>
     public FeedOffset Offset => new(_ranges ??= Array.ConvertAll(_cursors, cursor => cursor.Range), Array.ConvertAll(_cursors, cursor => cursor.Position));
 
     /// <summary>Whether the reading fails once it meets a second shard. Until then, positions only rise.</summary>
     public bool NeedsOneShard { get; init; }
+
+    /// <summary>Is called once if the offset has a clock that its shard never showed, with the last clock before it that the shard did show.</summary>
+    public Action<ulong>? OnLostOffset { get; init; }
 
     public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
     {
@@ -86,7 +90,27 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             let shared = part.Range?.Intersect(segment.Range)
             where shared is not null
             select new Cursor(shared.Value, segment.Position, segment.Position, part.End));
+        ReportLostOffset(clocks);
         return clocks;
+    }
+
+    private void ReportLostOffset(ShardReply[] clocks)
+    {
+        if (OnLostOffset is null || _hasReportedLoss)
+        {
+            return;
+        }
+
+        IEnumerable<ulong?> losses =
+            from shard in clocks
+            from cursor in _cursors
+            where shard.Range.Intersect(cursor.Range) is not null
+            select shard.StartOfGapAt((ulong)(cursor.Position >> 64));
+        if (losses.Min() is { } kept)
+        {
+            _hasReportedLoss = true;
+            OnLostOffset(kept);
+        }
     }
 
     private async ValueTask<Cursor?> NextCursorAsync(CancellationToken cancellation)
@@ -141,6 +165,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         public KeyRange Range => Answer.Range;
 
         public KnownAnswer Known => new(Answer.Shard.Group, Answer.Shard.Range, ByteString.CopyFrom(Query), ByteString.CopyFrom(Answer.Reply.Result.Span));
+
+        // The sequence offset just before an event may have the clock before the event's.
+        public ulong? StartOfGapAt(ulong clock) => clock > Reply.Clock ? Reply.Clock : Reply.Lost?.Gaps.FirstOrDefault(gap => gap.After < clock && clock < gap.Before - 1)?.After;
     }
 
     /// <summary>The progress of a pass in one key range.</summary>

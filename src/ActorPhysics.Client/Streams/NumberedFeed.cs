@@ -14,18 +14,22 @@ internal sealed class NumberedFeed(FeedSource source)
     public async Task<long> FindEndAsync(CancellationToken cancellation) =>
         await FindNumberingAsync(cancellation).ConfigureAwait(false) is { } numbering ? numbering.LastOf(await ReadClockAsync(cancellation).ConfigureAwait(false)) : 0;
 
-    /// <exception cref="ArgumentException">The number is outside those that the space has given out.</exception>
+    /// <exception cref="ArgumentException">The number is outside those that the space has given out, or its event was lost.</exception>
     public async IAsyncEnumerable<(StreamEvent Event, long Number)> ReadAsync(string? tag, long after, bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
     {
         FeedNumbering? found = await FindNumberingAsync(cancellation).ConfigureAwait(false);
-        FeedOffset start = after == 0 ? FeedOffset.Start : await LocateAsync(found, after, cancellation).ConfigureAwait(false);
+        FeedOffset start = after == 0 ? FeedOffset.Start : Locate(found, after);
         if (found is null && !isLive)
         {
             yield break;
         }
 
         FeedNumbering numbering = found ?? new((await Names(isLive: true).ReadAsync(cancellation).FirstAsync(cancellation).ConfigureAwait(false)).Clock);
-        var reader = new FeedReader(source, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, start, isLive) { NeedsOneShard = true };
+        var reader = new FeedReader(source, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, start, isLive)
+        {
+            NeedsOneShard = true,
+            OnLostOffset = kept => throw UnknownOffset(after, $"Rebuild the projection, or undo what it made of the events after offset {numbering.LastOf(kept)} and resume there."),
+        };
         List<FeedEntry> sameClock = [];
         await foreach (FeedEntry entry in reader.ReadAsync(cancellation).ConfigureAwait(false))
         {
@@ -37,6 +41,7 @@ internal sealed class NumberedFeed(FeedSource source)
 
             foreach ((long number, FeedEntry each) in numbering.Number(sameClock).Where(each => each.Key > after && each.Value.Event is not null))
             {
+                after = number;
                 yield return (ToEvent(each.Stream.ToStringUtf8(), each.Event), number);
             }
 
@@ -45,11 +50,12 @@ internal sealed class NumberedFeed(FeedSource source)
     }
 
     /// <summary>The offset before all entries with the clock of a number.</summary>
-    private async Task<FeedOffset> LocateAsync(FeedNumbering? found, long number, CancellationToken cancellation) =>
-        found is { } numbering && number >= numbering.Origin && numbering.ClockOf(number) <= await ReadClockAsync(cancellation).ConfigureAwait(false)
-            ? new FeedOffset([KeyRange.All], [new UInt128(numbering.ClockOf(number) - 1, ulong.MaxValue)])
-            : throw new ArgumentException(
-                $"The space '{source.Space.Space}' has no sequence offset {number}. It is another journal's, or that of an event which a restore has lost. Reset the projection's offset.");
+    private FeedOffset Locate(FeedNumbering? found, long number) => found is { } numbering && number >= numbering.Origin
+        ? new FeedOffset([KeyRange.All], [new UInt128(numbering.ClockOf(number), 0)])
+        : throw UnknownOffset(number, "Reset the projection's offset.");
+
+    private ArgumentException UnknownOffset(long offset, string remedy) => new(
+        $"The space '{source.Space.Space}' has no sequence offset {offset}. It is another journal's, or that of an event which a restore or a forced recovery has lost. {remedy}");
 
     // The feed of names keeps the position of a stream's first event, also once that is deleted.
     private async Task<FeedNumbering?> FindNumberingAsync(CancellationToken cancellation) =>

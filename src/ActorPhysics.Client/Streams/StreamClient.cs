@@ -155,13 +155,13 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
     /// <param name="onCliff">Is told where retention took events, and the feed goes on. If null, the exception is thrown instead.</param>
     public IAsyncEnumerable<FeedEvent> ReadFeedAsync(
         string? tag = null, FeedOffset? after = null, Action<StreamCliffException>? onCliff = null, CancellationToken cancellation = default) =>
-        EnumerateFeedAsync(tag, after, onCliff, isLive: false, cancellation);
+        EnumerateFeedAsync(tag, after, onCliff, onLostOffset: null, isLive: false, cancellation);
 
     /// <summary>As <see cref="ReadFeedAsync"/>, then waits for new events. After its first answer it waits out any outage.</summary>
     /// <inheritdoc cref="ReadFeedAsync"/>
     public IAsyncEnumerable<FeedEvent> FollowFeedAsync(
         string? tag = null, FeedOffset? after = null, Action<StreamCliffException>? onCliff = null, CancellationToken cancellation = default) =>
-        EnumerateFeedAsync(tag, after, onCliff, isLive: true, cancellation);
+        EnumerateFeedAsync(tag, after, onCliff, onLostOffset: null, isLive: true, cancellation);
 
     /// <summary>Returns the offset after all events appended so far, for any feed.</summary>
     public Task<FeedOffset> FeedEndAsync(CancellationToken cancellation = default) => new FeedReader(Feeds, new ReadFeed(), FeedOffset.Start, isLive: false).FindEndAsync(cancellation);
@@ -256,10 +256,10 @@ public sealed class StreamClient(ActorPhysicsClient client, string space)
         }
     }
 
-    private async IAsyncEnumerable<FeedEvent> EnumerateFeedAsync(
-        string? tag, FeedOffset? after, Action<StreamCliffException>? onCliff, bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
+    internal async IAsyncEnumerable<FeedEvent> EnumerateFeedAsync(
+        string? tag, FeedOffset? after, Action<StreamCliffException>? onCliff, Action<ulong>? onLostOffset, bool isLive, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var reader = new FeedReader(Feeds, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, after ?? FeedOffset.Start, isLive);
+        var reader = new FeedReader(Feeds, tag is null ? new ReadFeed() : new ReadFeed { Tag = Utf8(tag) }, after ?? FeedOffset.Start, isLive) { OnLostOffset = onLostOffset };
         onCliff ??= cliff => throw cliff;
         await foreach (FeedEntry entry in reader.ReadAsync(cancellation).ConfigureAwait(false))
         {

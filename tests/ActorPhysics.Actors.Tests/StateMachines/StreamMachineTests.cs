@@ -182,6 +182,45 @@ public sealed class StreamMachineTests
         Assert.Throws<ArgumentException>(() => registry.Add(own));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Lost_clocks_follow_a_split_and_after_a_merge_include_none_that_either_shard_used(bool mergesIntoNewShard)
+    {
+        Apply(Append("a", 1));
+        _machine.NoteLoss();
+        _machine.NoteLoss();
+        (StreamMachine old, StreamMachine fresh) = (_machine, new StreamMachine(new StateStore()));
+        Move(old, fresh, KeyRange.TryCreate(KeyPoint.At(new SpaceKey([.. "b"u8])), null)!.Value);
+        _nowMs = 5000;
+        Apply(Append("a", 2, 3));
+        Assert.Equal([(1000ul, 5000ul)], GapsMs());
+        (_machine, _nowMs) = (fresh, 3000);
+        Apply(Append("b", 1));
+        Assert.Equal([(1000ul, 3000ul)], GapsMs());
+
+        // Only this shard is recovered, and the other has used some of the clocks since.
+        fresh.NoteLoss();
+        _machine = mergesIntoNewShard ? fresh : old;
+        Move(mergesIntoNewShard ? old : fresh, _machine, KeyRange.All);
+        _nowMs = 9000;
+        Apply(Fence("a"));
+
+        Assert.Equal([(1000ul, 3000ul), (3000ul, 5000ul), (5000ul, 9000ul)], GapsMs());
+
+        IEnumerable<(ulong, ulong)> GapsMs() =>
+            Ask(new() { ReadClock = true }).Lost.Gaps.Select(gap => (gap.After >> StreamRequests.ClockCounterBits, gap.Before >> StreamRequests.ClockCounterBits));
+    }
+
+    private static void Move(StreamMachine giver, StreamMachine taker, KeyRange range)
+    {
+        using var bytes = new MemoryStream();
+        using IStateCapture part = giver.Partition(range, ShardingKind.Ordered);
+        part.WriteTo(bytes);
+        bytes.Position = 0;
+        taker.Absorb(bytes);
+    }
+
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
 
     private static StreamRequest Fence(string stream) => new() { Stream = Text(stream), Fence = new() };

@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client.Control;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
@@ -63,6 +64,7 @@ public sealed class SequenceOffsetTests
         Sequence end = await system.Queries<ActorPhysicsReadJournal>().CurrentSequenceAsync();
         await entity.PersistAsync("lost");
         Offset lost = Assert.Single(await ReadAsync(system, end)).Offset;
+        VectorOffset lostVector = await system.Queries<ActorPhysicsReadJournal>().CurrentOffsetAsync();
 
         Assert.Equal(0, (await CommandLine.RunAsync("restore", backup, "--data", target)).ExitCode);
         string text = await File.ReadAllTextAsync(Path.Combine(target, "restore.conf"));
@@ -73,7 +75,17 @@ public sealed class SequenceOffsetTests
         Offset[] foreign = [lost, (await ReadAsync(other, Offset.NoOffset()))[0].Offset, Offset.Sequence(7), Offset.Sequence(-1), Offset.Sequence(long.MaxValue)];
         await Assert.AllAsync(foreign, offset => Assert.ThrowsAsync<ArgumentException>(() => ReadAsync(again, offset)));
         await (await Entity.StartAsync(again, "id")).PersistAsync("new");
-        Assert.Equal("new", Assert.Single(await ReadAsync(again, lost)).Event);
+        ArgumentException refusal = await Assert.ThrowsAsync<ArgumentException>(() => ReadAsync(again, lost));
+        Assert.Contains($"after offset {end.Value} ", refusal.Message, StringComparison.Ordinal);
+        EventEnvelope next = Assert.Single(await ReadAsync(again, end));
+        Assert.Equal("new", next.Event);
+        Assert.Empty(await ReadAsync(again, next.Offset));
+
+        using ActorSystem vectors = Create($"{Ours(restored)}akka.loglevel = warning");
+        using var warnings = Inbox.Create(vectors);
+        vectors.EventStream.Subscribe(warnings.Receiver, typeof(Warning));
+        Assert.Equal("new", Assert.Single(await ReadAsync(vectors, lostVector)).Event);
+        await HostCluster.UntilAsync(async () => $"{await warnings.ReceiveAsync(CommandLine.Patience)}".Contains(lostVector.Value, StringComparison.Ordinal));
     }
 
     private static ActorSystem SystemOn(HostCluster cluster, string settings = "") =>

@@ -9,8 +9,11 @@ internal static class StreamKeys
     private const int PositionBytes = 16;
     private const int HeaderBytes = 1 + sizeof(ushort);
 
-    /// <summary>The only key that belongs to no stream. It sorts first.</summary>
+    /// <summary>It belongs to no stream, and sorts first.</summary>
     public static ReadOnlySpan<byte> Clocks => "!"u8;
+
+    /// <summary>It belongs to no stream either.</summary>
+    public static ReadOnlySpan<byte> LostClocks => "#"u8;
 
     public static ReadOnlySpan<byte> AllFeed => "a\0\0"u8;
     public static ReadOnlySpan<byte> NameFeed => "n\0\0"u8;

@@ -70,6 +70,9 @@ internal sealed class StreamMachine(StateStore store)
             _ => false,
         };
 
+    /// <summary>After a restore or a forced recovery: readers may have seen events that followed this state.</summary>
+    public void NoteLoss() => Commands.Tables.Lost.OpenAfter(Commands.Tables.Clock);
+
     public IStateCapture Capture() => store.Capture();
 
     public void Restore(Stream snapshot)
@@ -81,17 +84,26 @@ internal sealed class StreamMachine(StateStore store)
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
     {
         byte[] clocks = Commands.Tables.EncodeClocks();
+        IStateCapture keys = store.Partition(key => key.SequenceEqual(StreamKeys.LostClocks) || range.Contains(kind, StreamKeys.StreamOf(key)), from: StreamKeys.After(StreamKeys.Clocks));
+
+        // Both shards need the lost clocks.
+        Commands.Tables.Lost.Save();
         _commands = null;
-        return new Part(clocks, store.Partition(key => range.Contains(kind, StreamKeys.StreamOf(key)), from: StreamKeys.After(StreamKeys.Clocks)));
+        return new Part(clocks, keys);
     }
 
     public void Absorb(Stream part)
     {
         Span<byte> clocks = stackalloc byte[StreamTables.ClocksBytes];
         part.ReadExactly(clocks);
+        ulong ownClock = Commands.Tables.Clock;
         Commands.Tables.RaiseClocks(clocks);
         Commands.Tables.SaveClocks();
+
+        // The part brings the giver's lost clocks under the same key.
+        store.Delete(StreamKeys.LostClocks);
         store.Absorb(part);
+        Commands.Tables.Lost.Join(ownClock, new LostClocks(store), StreamTables.ClockIn(clocks));
         _commands = null;
     }
 

@@ -23,6 +23,7 @@ internal static class StreamQueries
                 break;
             case Operation.ReadClock:
                 reply.Clock = tables.Clock;
+                reply.Lost = tables.Lost.Stored;
                 break;
             case Operation.ListConsumers:
                 List(tables, StreamKeys.Consumer(stream, []), request.ListConsumers, reply, (_, value) => reply.Consumers.Add(ConsumerRecord.Parser.ParseFrom(value)));

@@ -19,6 +19,7 @@ internal sealed class StreamTables
     public StreamTables(StateStore store)
     {
         Store = store;
+        Lost = new LostClocks(store);
         if (store.TryGet(StreamKeys.Clocks, out ReadOnlyMemory<byte> clocks))
         {
             RaiseClocks(clocks.Span);
@@ -26,6 +27,8 @@ internal sealed class StreamTables
     }
 
     public StateStore Store { get; }
+
+    public LostClocks Lost { get; }
 
     /// <summary>Invariant: at least every clock that any shard has shown while it owned one of this shard's keys.</summary>
     public ulong Clock { get; private set; }
@@ -35,10 +38,17 @@ internal sealed class StreamTables
 
     public static long FirstSequence(StreamHead head) => Math.Max(head.DeletedThrough, head.TrimmedThrough) + 1;
 
+    public static ulong ClockIn(ReadOnlySpan<byte> clocks) => BinaryPrimitives.ReadUInt64BigEndian(clocks);
+
     public static int CostOf(int bytes, int tags = 0) => 1 + tags + (bytes / 4096);
 
     /// <summary>Advances the clock; <see cref="SaveClocks"/> must follow.</summary>
-    public ulong Tick(LogTime now) => Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+    public ulong Tick(LogTime now)
+    {
+        Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+        Lost.CloseBefore(Clock);
+        return Clock;
+    }
 
     public byte[] EncodeClocks()
     {
@@ -49,7 +59,7 @@ internal sealed class StreamTables
 
     public void RaiseClocks(ReadOnlySpan<byte> clocks)
     {
-        Clock = Math.Max(Clock, BinaryPrimitives.ReadUInt64BigEndian(clocks));
+        Clock = Math.Max(Clock, ClockIn(clocks));
         TrimClock = Math.Max(TrimClock, BinaryPrimitives.ReadUInt64BigEndian(clocks[sizeof(ulong)..]));
     }
 
