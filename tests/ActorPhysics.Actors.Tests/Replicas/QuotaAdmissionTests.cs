@@ -40,6 +40,20 @@ public sealed class QuotaAdmissionTests
     }
 
     [Fact]
+    public void A_lease_that_has_a_record_is_renewed_released_and_taken_over()
+    {
+        const string Lease = "akka-lease/job";
+        Apply(new CommandView { Payload = KvCommands.CompareAbsentAndSet(Lease, "held 1"u8) });
+        _capacity.Reading = CapacityReading.Ample with { MemoryShortage = "no room" };
+
+        byte[][] changes = [KvCommands.CompareAndSet(Lease, "held 1"u8, "held 2"u8), KvCommands.CompareAndSet(Lease, "held 2"u8, "free"u8), KvCommands.CompareAndSet(Lease, "free"u8, "held 3"u8)];
+        Assert.All(changes, change => Assert.Equal(KvOutcome.Stored, KvResult.OutcomeOf(Apply(new CommandView { Payload = change }))));
+
+        byte[][] growth = [KvCommands.CompareAbsentAndSet("akka-lease/new", "held"u8), KvCommands.CompareAndSet(Lease, "held 3"u8, new byte[4097]), KvCommands.CompareAndSet("k", "v"u8, "vv"u8)];
+        Assert.All(growth, command => AssertRefused(new CommandView { Payload = command }));
+    }
+
+    [Fact]
     public void A_prepared_transaction_repeats_its_vote_and_commits()
     {
         var prepare = new CommandView { Kind = CommandKind.Prepare, Payload = TestParts.Prepare(1, Put) };

@@ -19,8 +19,9 @@ internal sealed class KvMachine(KvMap map) : IPartitionedStateMachine, ITransact
 
     public long? SizeBytes => map.SizeBytes;
 
+    /// <summary>A quota must not stop the singletons and shards that hold leases, nor keep them from moving.</summary>
     public bool MayGrow(ReadOnlySpan<byte> command) =>
-        KvRequest.TryRead(command, out KvRequest request, out _) && !request.IsReadOnly && request.Operation != KvOperation.Delete;
+        KvRequest.TryRead(command, out KvRequest request, out _) && !request.IsReadOnly && request.Operation != KvOperation.Delete && !LeaseKeys.ReplacesRecord(request);
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
