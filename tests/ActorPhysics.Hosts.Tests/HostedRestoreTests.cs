@@ -41,6 +41,10 @@ public sealed class HostedRestoreTests
         var missing = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => CountInServiceAsync(old, new() { RestoreFrom = folder }));
         Assert.Contains("set ClusterId", missing.Message, StringComparison.Ordinal);
         Assert.Equal("3 3", await CountInServiceAsync(old, new() { ClusterId = id, RestoreFrom = "" }));
+
+        BackupFile.Restore(Path.Combine(old.Folder, "backup"), folder);
+        var used = await Assert.ThrowsAsync<PhysicsConfigurationException>(() => CountInServiceAsync(old, new() { RestoreFrom = folder }));
+        Assert.Contains("A restore needs empty storage", used.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -75,9 +75,12 @@ internal sealed class ManifestStore(ExtendedActorSystem system, PhysicsSettings 
     // A new node may take over an address, as long as it founds nothing.
     private string? IdentityConflict() =>
         _ofAddress is { } former && (former.Cluster != _wanted.Cluster || (former.Node != _wanted.Node && _wanted.Groups.Any(group => group.IsFounder)))
-            ? $"The journal holds the data of node {former.Node.Value} of cluster '{former.Cluster}' for this address. As node {_wanted.Node.Value} of "
-                + $"cluster '{_wanted.Cluster}' it would start empty. Put node.id and cluster.id back, or give a new node a database of its own."
+            ? $"The journal holds the data of node {former.Node.Value} of cluster '{former.Cluster}' for this address. {RemedyFor(former)}"
             : null;
+
+    private string RemedyFor(NodeManifest former) => former.Cluster != _wanted.Cluster && settings.Options.Cluster.RestoreFrom is not null
+        ? "A restore needs empty storage and overwrites nothing. Give this node a new database, or remove RestoreFrom (cluster.restore-from and its cluster.id) to go on with the old data."
+        : $"As node {_wanted.Node.Value} of cluster '{_wanted.Cluster}' it would start empty. Put node.id and cluster.id back, or give a new node a database of its own.";
 
     private async Task<bool> IsEmptyAsync(string id, int attempt = 1)
     {

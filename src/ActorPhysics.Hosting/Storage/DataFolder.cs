@@ -167,9 +167,10 @@ public sealed class DataFolder : IDisposable
         string owningCluster = lines[1]["cluster ".Length..];
         if (owningCluster != cluster || owner != node.Value)
         {
+            string remedy = owningCluster != cluster && Backup.RestoreFolder.GenerationOf(cluster) is not null ? " A restore needs empty storage and overwrites nothing." : "";
             throw new StorageException(
                 StorageFaultKind.Foreign,
-                $"The data folder '{path}' belongs to node {new NodeId(owner)} of cluster '{owningCluster}', not to node {node} of cluster '{cluster}'.");
+                $"The data folder '{path}' belongs to node {new NodeId(owner)} of cluster '{owningCluster}', not to node {node} of cluster '{cluster}'.{remedy}");
         }
     }
 
