@@ -139,8 +139,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     [InlineData("read")]
     public async Task A_bench_measures_and_reports(string kind)
     {
-        CliResult bench = await Cluster.RunAsync(
-            "bench", kind, "--clients", "8", "--seconds", "0.5", "--warm-up-seconds", "0.1", "--value-bytes", "64", "--keys", "100", "--json");
+        (CliResult bench, _) = await BenchAsync(500, kind, "--clients", "8", "--warm-up-seconds", "0.1", "--value-bytes", "64", "--keys", "100", "--json");
 
         Assert.True(bench.ExitCode == 0, bench.ToString());
         JsonElement report = JsonDocument.Parse(bench.Output).RootElement;
@@ -154,13 +153,12 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     [Fact]
     public async Task A_paced_bench_of_a_profile_accounts_for_every_request_that_was_due()
     {
-        CliResult bench = await Cluster.RunAsync(
-            "bench", "--profile", "ycsb-f", "--rate", "100", "--clients", "4", "--seconds", "1", "--warmup", "0.1", "--value-bytes", "64", "--keys", "50", "--json");
+        (CliResult bench, int windowMs) = await BenchAsync(1000, "--profile", "ycsb-f", "--rate", "100", "--clients", "4", "--warmup", "0.1", "--value-bytes", "64", "--keys", "50", "--json");
 
         Assert.True(bench.ExitCode == 0, bench.ToString());
         JsonElement report = JsonDocument.Parse(bench.Output).RootElement;
         long failed = report.GetProperty("errors").GetInt64() + report.GetProperty("refused").GetInt64();
-        Assert.Equal(100, report.GetProperty("latency").GetProperty("requests").GetInt64() + failed);
+        Assert.Equal(windowMs / 10, report.GetProperty("latency").GetProperty("requests").GetInt64() + failed);
         Assert.Equal(
             ["read", "read-modify-write"],
             report.GetProperty("perOperation").EnumerateArray().Select(operation => operation.GetProperty("operation").GetString()));
@@ -184,6 +182,15 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
         Assert.Equal(3, history.ExitCode);
         Assert.StartsWith("error: ", history.Errors, StringComparison.Ordinal);
         Assert.Contains("in use", history.FirstError, StringComparison.Ordinal);
+    }
+
+    /// <summary>A busy machine may answer nothing within the window, so it grows until something was measured.</summary>
+    private async Task<(CliResult Result, int WindowMs)> BenchAsync(int windowMs, params string[] arguments)
+    {
+        CliResult bench = await Cluster.RunAsync(["bench", .. arguments, "--seconds", $"{windowMs}ms"]);
+        bool isEmpty = bench.Output.StartsWith('{') && JsonDocument.Parse(bench.Output).RootElement is var report
+            && report.GetProperty("operations").GetInt64() == 0 && report.GetProperty("errors").GetInt64() == 0;
+        return isEmpty && windowMs < Cli.Patience.TotalMilliseconds / 4 ? await BenchAsync(windowMs * 2, arguments) : (bench, windowMs);
     }
 }
 
