@@ -7,7 +7,7 @@ namespace ActorPhysics.Akka;
 
 /// <summary>
 /// A journal for Akka.Hosting's <c>WithJournal</c> and for Cluster Sharding's options. It comes with the read journal <c>akka.persistence.query.journal.IDENTIFIER</c>
-/// and the journal <c>IDENTIFIER-read-only</c>. Unlike <c>WithActorPhysicsPersistence</c>, it configures no node.
+/// and the journal <c>IDENTIFIER-read-only</c>. Unlike <c>WithActorPhysicsPersistence</c>, it starts no node: it needs contact points or <c>WithActorPhysics</c>.
 /// </summary>
 public sealed class ActorPhysicsJournalOptions(bool isDefaultPlugin = true, string identifier = PluginHocon.DefaultIdentifier) : JournalOptions(isDefaultPlugin)
 {
@@ -30,5 +30,6 @@ public sealed class ActorPhysicsJournalOptions(bool isDefaultPlugin = true, stri
 
     protected override Config InternalDefaultConfig => PluginHocon.ReadByAkka(ActorPhysicsPersistence.JournalId);
 
-    protected override StringBuilder Build(StringBuilder sb) => base.Build(sb).AppendLine(PluginHocon.ReadersOf(this)).AppendJoin('\n', PluginHocon.SettingsOf(this));
+    protected override StringBuilder Build(StringBuilder sb) =>
+        base.Build(sb.AppendLine("starts-node = off")).AppendLine(PluginHocon.ReadersOf(this)).AppendJoin('\n', PluginHocon.SettingsOf(this));
 }

@@ -3,7 +3,6 @@ using ActorPhysics.Akka.Plugins;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence.Hosting;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using static ActorPhysics.Hosting.Configuration.Hocon.HoconTree;
 
 namespace ActorPhysics.Akka;
@@ -78,9 +77,27 @@ public static class PersistenceHostingExtensions
             UseNode(builder, options.Node, config);
         }
 
-        builder.WithHealthCheck(ConnectionHealthCheck.Name, new ConnectionHealthCheck(), HealthStatus.Degraded, tags: ["persistence"]);
-        return builder.WithExtension<ActorPhysicsPersistence>();
+        return ConnectionHealthCheck.AddTo(builder).WithExtension<ActorPhysicsPersistence>();
     }
+
+    /// <summary>As Akka's method of this name. It also adds the health check <c>actorphysics.plugin-connections</c>, and connects when the host starts.</summary>
+    public static AkkaConfigurationBuilder WithJournal(
+        this AkkaConfigurationBuilder builder, ActorPhysicsJournalOptions journalOptions, Action<AkkaPersistenceJournalBuilder>? configureBuilder = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(journalOptions);
+        string id = journalOptions.PluginId;
+        AkkaPersistenceHostingExtensions.WithJournal(builder, journalOptions, configureBuilder);
+        return ConnectionHealthCheck.AddTo(builder).AddStartup((system, _) => ActorPhysicsPersistence.Get(system).Of(id));
+    }
+
+    /// <inheritdoc cref="WithJournal"/>
+    public static AkkaConfigurationBuilder WithJournalAndSnapshot(
+        this AkkaConfigurationBuilder builder,
+        ActorPhysicsJournalOptions journalOptions,
+        SnapshotOptions snapshotOptions,
+        Action<AkkaPersistenceJournalBuilder>? configureJournal = null,
+        Action<AkkaPersistenceSnapshotBuilder>? configureSnapshot = null) => builder.WithJournal(journalOptions, configureJournal).WithSnapshot(snapshotOptions, configureSnapshot);
 
     private static void RunBuilders(AkkaConfigurationBuilder builder, ActorPhysicsPersistenceOptions options, ActorPhysicsJournalOptions journal)
     {
@@ -89,7 +106,7 @@ public static class PersistenceHostingExtensions
         if (options.JournalBuilder is not null)
         {
             journal.Serializer = config.GetString($"{journal.PluginId}.serializer");
-            builder.WithJournal(journal, options.JournalBuilder);
+            AkkaPersistenceHostingExtensions.WithJournal(builder, journal, options.JournalBuilder);
         }
 
         if (options.SnapshotBuilder is not null)

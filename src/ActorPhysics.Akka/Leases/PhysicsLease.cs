@@ -1,11 +1,14 @@
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Event;
 
@@ -35,9 +38,9 @@ public sealed class PhysicsLease : Lease
     /// <summary>Called by <see cref="LeaseProvider"/>.</summary>
     /// <exception cref="PhysicsConfigurationException">The settings name no <c>kv</c> group, or their times cannot work.</exception>
     public PhysicsLease(LeaseSettings settings, ExtendedActorSystem system)
-        : this(settings, ClaimOf(settings, system), Logging.GetLogger(system, typeof(PhysicsLease)), ResolverAcquisition.For(settings, system))
+        : this(settings, ClaimOf(settings, system, out PhysicsNode? node), Logging.GetLogger(system, typeof(PhysicsLease)), ResolverAcquisition.For(settings, system))
     {
-        _guard = RemoteLeaseGroup.Of(system, settings.LeaseConfig) is null ? system.GetActorPhysics().SingleNode?.AddUser() : null;
+        _guard = node?.SingleNode?.AddUser();
 
         // Singletons and shards do not wait for their Release. If it were cut off, their successors would wait for the timeout.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterExitingDone, $"finish-lease-{settings.LeaseName}", async () =>
@@ -92,27 +95,48 @@ public sealed class PhysicsLease : Lease
 
     internal static string MissingGroup(string name) => $"leases need a kv group named '{name}': add it to actorphysics.groups, or name another in {ConfigPath}.group";
 
+    /// <summary>Checks the settings, and connects to their contact points, before any lease is asked for.</summary>
+    /// <exception cref="PhysicsConfigurationException">No lease could work with them.</exception>
+    internal static void Prepare(ActorSystem system)
+    {
+        Config config = system.Settings.Config.GetConfig(ConfigPath);
+        if (RemoteLeaseGroup.Of(system, config) is null && !NodeDefaults.HasNode(system))
+        {
+            throw new PhysicsConfigurationException($"{nameof(ActorPhysicsLeaseOptions)} needs ContactPoints, or a node in this actor system (WithActorPhysics and AddLeases)");
+        }
+
+        _ = ClaimOf(LeaseSettings.Create(config, leaseName: "unused", ownerName: "unused"), system, out _);
+    }
+
     private static PhysicsLease OfMember(ActorSystem system, string name, string configPath) =>
         (PhysicsLease)LeaseProvider.Get(system).GetLease($"{system.Name}-{name}", configPath, Cluster.Get(system).SelfAddress.HostPort());
 
-    private static (KvLeaseStore Store, ClockDriftBound Drift) StoreOf(LeaseSettings settings, ActorSystem system)
+    private static (KvLeaseStore Store, ClockDriftBound Drift, PhysicsNode? Node) StoreOf(LeaseSettings settings, ActorSystem system)
     {
-        (string key, TimeSpan timeout) = ($"akka-lease/{settings.LeaseName}", settings.TimeoutSettings.OperationTimeout);
-        if (RemoteLeaseGroup.Of(system, settings.LeaseConfig) is { } remote)
+        (string key, TimeSpan timeout) = (LeaseKeys.Of(settings.LeaseName), settings.TimeoutSettings.OperationTimeout);
+        try
         {
-            return (new KvLeaseStore(remote.FindAsync, key, timeout), remote.MaxClockDrift);
+            if (RemoteLeaseGroup.Of(system, settings.LeaseConfig) is { } remote)
+            {
+                return (new KvLeaseStore(remote.FindAsync, key, timeout), remote.MaxClockDrift, null);
+            }
+        }
+        catch (PhysicsConfigurationException wrong)
+        {
+            // Akka would hide the constructor's message in a TargetInvocationException, so each call fails with it instead.
+            return (new KvLeaseStore(() => Task.FromException<KvClient>(wrong), key, timeout), default, null);
         }
 
         PhysicsNode node = system.GetActorPhysics();
         string name = settings.LeaseConfig.GetString("group", DefaultGroup);
         GroupSetting group = node.Settings.Groups.FirstOrDefault(each => each.Name == name && each.Machine == "kv")
             ?? throw new PhysicsConfigurationException($"{MissingGroup(name)}. For another cluster's group, set contact-points there");
-        return (new KvLeaseStore(new KvClient(node.Client, group.Id), key, timeout), node.Settings.Options.Protocol.Lease.MaxClockDrift);
+        return (new KvLeaseStore(new KvClient(node.Client, group.Id), key, timeout), node.Settings.Options.Protocol.Lease.MaxClockDrift, node);
     }
 
-    private static LeaseClaim ClaimOf(LeaseSettings settings, ActorSystem system)
+    private static LeaseClaim ClaimOf(LeaseSettings settings, ActorSystem system, out PhysicsNode? node)
     {
-        (KvLeaseStore store, ClockDriftBound drift) = StoreOf(settings, system);
+        (KvLeaseStore store, ClockDriftBound drift, node) = StoreOf(settings, system);
         TimeoutSettings times = settings.TimeoutSettings;
         var claim = new LeaseClaim(store, BootClock.Read, settings.OwnerName, times.HeartbeatTimeout, drift, times.HeartbeatTimeout * GraceShare);
         return times.OperationTimeout > TimeSpan.Zero && times.HeartbeatInterval >= TimeSpan.FromMilliseconds(1) && times.HeartbeatInterval < claim.Validity

@@ -4,6 +4,7 @@ using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration.Binding;
+using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Coordination;
@@ -34,6 +35,11 @@ internal sealed class RemoteLeaseGroup
     }
 
     public ClockDriftBound MaxClockDrift { get; }
+
+    public ClusterProbe Probe => new(_client, $"the lease group '{_name}'", group => group == _name, new KvLeaseStore(FindAsync, LeaseKeys.Of(""), StatusTimeout).ReadAsync);
+
+    /// <exception cref="Configuration.PhysicsConfigurationException">The settings of one of them are wrong.</exception>
+    public static IEnumerable<RemoteLeaseGroup> InUse(ActorSystem system) => BySettings.GetOrCreateValue(system).Values.Select(group => group.Value).OfType<RemoteLeaseGroup>();
 
     /// <returns>Null if the lease has no contact points.</returns>
     public static RemoteLeaseGroup? Of(ActorSystem system, Config lease)

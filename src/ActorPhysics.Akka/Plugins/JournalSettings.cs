@@ -16,6 +16,9 @@ internal sealed record JournalSettings(string Id, ClientOptions? Client, SpaceSe
     /// <summary>Whether the space may be created in memory if the nodes have no store on disk.</summary>
     public bool FallsBackToMemory { get; private init; }
 
+    /// <summary>Whether a system without contact points and without a node may get a single node.</summary>
+    public bool StartsNode { get; private init; }
+
     /// <exception cref="PhysicsConfigurationException">A setting is unknown or has a wrong value.</exception>
     public static JournalSettings Read(Config system, string id)
     {
@@ -49,6 +52,12 @@ internal sealed record JournalSettings(string Id, ClientOptions? Client, SpaceSe
         return new JournalSettings(id, section.ReadClient("akka-persistence"), space, Duration("request-timeout"), Duration("start-timeout"), Duration("stop-timeout"))
         {
             FallsBackToMemory = own.GetString("storage") == "auto",
+            StartsNode = section.Get("starts-node", key => own.GetString(key) switch
+            {
+                "on" or "true" or "yes" => true,
+                "off" or "false" or "no" => false,
+                _ => throw new FormatException("must be on or off"),
+            }),
         };
     }
 

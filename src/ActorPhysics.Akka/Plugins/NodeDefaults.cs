@@ -7,6 +7,7 @@ namespace ActorPhysics.Akka.Plugins;
 /// <summary>What the persistence plugins add to the defaults of an actor system that has a node.</summary>
 internal static class NodeDefaults
 {
+    private const string Journals = "akka.persistence.journal";
     private const string FrameSize = "akka.remote.dot-netty.tcp.maximum-frame-size";
 
     /// <summary>The plugins' own defaults and, for a node that exists only for them, a config group.</summary>
@@ -29,18 +30,32 @@ internal static class NodeDefaults
     /// <summary>Whether the configuration names other nodes, or a way to find them.</summary>
     public static bool NamesNodes(Config config) => Sets(config, "cluster.nodes", "cluster.discovery");
 
+    /// <summary>Whether the application has asked for a node, which may not have started yet.</summary>
+    public static bool HasNode(ActorSystem system) => system.Settings.Setup.Get<PhysicsSetup>().HasValue || Sets(system.Settings.Config, "groups", "config.group");
+
+    /// <summary>Asking for the node would otherwise start one that nobody wants.</summary>
+    public static bool MayUseNode(ActorSystem system, JournalSettings journal) => HasNode(system) || (journal.StartsNode && IsDefaultJournal(system.Settings.Config));
+
     /// <summary>Null if the plugins need no config group, or nothing says who founds it. The founders of a cluster are never guessed.</summary>
     private static int? FoundersOf(Settings system)
     {
         Config config = system.Config;
-        if (system.Setup.Get<HostedNode>() is { HasValue: true, Value: { KeepsJournal: true, Options: var options } node }
-            && (node.IsDefault || config.GetStringList($"{ActorPhysicsPersistence.JournalId}.contact-points").Count == 0))
+        if (system.Setup.Get<HostedNode>() is { HasValue: true, Value: { Options: var options } node }
+            && ((node.KeepsJournal && (node.IsDefault || IsLocal(config, ActorPhysicsPersistence.JournalId))) || TypedJournals(config).Any(id => IsLocal(config, id))))
         {
             return options.Founders is null && options.Nodes.Count == 0 && NamesNodes(config) ? null : TypedOptions.FoundersOf(options);
         }
 
-        return config.GetString("akka.persistence.journal.plugin") == ActorPhysicsPersistence.JournalId && !NamesNodes(config) && !Sets(config, "node.id") ? 1 : null;
+        return IsDefaultJournal(config) && !NamesNodes(config) && !Sets(config, "node.id") ? 1 : null;
     }
+
+    private static bool IsDefaultJournal(Config config) => config.GetString($"{Journals}.plugin") == ActorPhysicsPersistence.JournalId;
+
+    private static bool IsLocal(Config config, string journalId) => config.GetStringList($"{journalId}.contact-points").Count == 0;
+
+    /// <summary>The ids of the journals that <see cref="ActorPhysicsJournalOptions"/> describe.</summary>
+    private static IEnumerable<string> TypedJournals(Config config) => (config.GetConfig(Journals)?.AsEnumerable() ?? [])
+        .Where(entry => entry.Value.IsObject()).Select(entry => $"{Journals}.{entry.Key}").Where(id => config.GetString($"{id}.starts-node") == "off");
 
     private static bool Sets(Config config, params string[] keys) => keys.Any(key => config.HasPath($"actorphysics.{key}"));
 }

@@ -26,11 +26,11 @@ internal sealed class PluginConnection
     public PluginConnection(ExtendedActorSystem system, JournalSettings settings)
     {
         (_settings, _log) = (settings, system.Log);
-        _node = settings.Client is null ? system.GetActorPhysics() : null;
-        if (_node is not null && _node.Settings.ConfigGroup == default)
+        _node = settings.Client is null && NodeDefaults.MayUseNode(system, settings) ? system.GetActorPhysics() : null;
+        if (settings.Client is null && (_node is null || _node.Settings.ConfigGroup == default))
         {
             throw new PhysicsConfigurationException(
-                $"{settings.Id} needs contact-points, or a node with a config group in this actor system (actorphysics.config.group, or Nodes or Founders in ActorPhysicsOptions)");
+                $"{settings.Id} needs contact-points, or a node with a config group in this actor system (actorphysics.config.group, or WithActorPhysics with Nodes or Founders)");
         }
 
         _guard = _node?.SingleNode?.AddUser();
@@ -45,6 +45,12 @@ internal sealed class PluginConnection
         _opened = EnsureSpaceAsync();
         _ = CloseAfterAsync(system.WhenTerminated);
     }
+
+    public ClusterProbe Probe => new(
+        _client,
+        $"the space '{_settings.Space.Name}'",
+        group => group.StartsWith($"{_settings.Space.Name}/", StringComparison.Ordinal),
+        cancellation => CallAsync(streams => streams.FeedEndAsync(cancellation)));
 
     public WriterClaims Claims { get; } = new();
 
@@ -145,39 +151,13 @@ internal sealed class PluginConnection
         }
     }
 
-    /// <summary>Healthy if every shard serves a linearizable read; degraded if one of them refuses writes.</summary>
-    public async Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            // A health probe does not wait as long as a request.
-            await CallAsync(streams => streams.FeedEndAsync(cancellation)).WaitAsync(TimeSpan.FromSeconds(2), cancellation).ConfigureAwait(false);
-            return await FindRefusalAsync(cancellation).ConfigureAwait(false) is { } refusal
-                ? new PersistenceHealthCheckResult(PersistenceHealthStatus.Degraded, refusal)
-                : new PersistenceHealthCheckResult(PersistenceHealthStatus.Healthy, "Every shard has a quorum.");
-        }
-        catch (Exception failure) when (failure is TimeoutException or QuorumUnavailableException)
-        {
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, $"No quorum of the space '{_settings.Space.Name}' answers.", failure);
-        }
-        catch (PhysicsConfigurationException wrong)
-        {
-            return new PersistenceHealthCheckResult(PersistenceHealthStatus.Unhealthy, wrong.Message, wrong);
-        }
-    }
+    // A health probe does not wait as long as a request.
+    public Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellation) => Probe.CheckAsync(TimeSpan.FromSeconds(2), cancellation);
 
     public static bool IsOutage(Exception failure) => failure
         is RequestTimedOutException
         or OutcomeUnknownException { Cause: UnknownCause.Deadline }
         or RequestRefusedException { Outcome: ResponseOutcome.NoSuchGroup or ResponseOutcome.Unavailable };
-
-    private async Task<string?> FindRefusalAsync(CancellationToken cancellation) => (
-        from report in await _client.SurveyAsync(TimeSpan.FromMilliseconds(500), cancellation).ConfigureAwait(false)
-        from shard in report.Status?.Groups ?? []
-        where shard.LeaderNode == report.Status!.Node && shard.Name.StartsWith($"{_settings.Space.Name}/", StringComparison.Ordinal)
-        from reason in new[] { shard.QuotaReached, shard.Obstacle }
-        where reason.Length > 0
-        select $"'{shard.Name}' refuses writes: {reason}").FirstOrDefault();
 
     private Task EnsureSpaceAsync() => Task.Run(() => new SpaceSetup(_client, _settings, _log).RunAsync(_node?.Started ?? Task.CompletedTask));
 
