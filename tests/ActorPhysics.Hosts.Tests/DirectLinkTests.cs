@@ -1,6 +1,6 @@
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Configuration;
-using ActorPhysics.Akka.TestKit;
+using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Transport;
