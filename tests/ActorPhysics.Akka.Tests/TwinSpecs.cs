@@ -60,7 +60,16 @@ public sealed class TwinSpecs
         byte[] operation = kind == RequestKind.ReadOutbox
             ? OutboxCodec.EncodeQuery(1)
             : ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = "{}"u8, Level = level });
-        Assert.Equal(ResponseOutcome.Ok, await AskAsync(cluster[leader], kind, operation));
+
+        // A commit does not imply a lease, which needs a recent heartbeat.
+        using var deadline = new CancellationTokenSource(Patience);
+        ResponseOutcome before;
+        do
+        {
+            before = await AskAsync(cluster[leader], kind, operation);
+        }
+        while (before == ResponseOutcome.NoLease && !deadline.IsCancellationRequested);
+        Assert.Equal(ResponseOutcome.Ok, before);
 
         await cluster.StartTwinAsync(leader);
 
