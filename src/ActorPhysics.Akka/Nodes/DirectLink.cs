@@ -18,22 +18,29 @@ namespace ActorPhysics.Akka.Nodes;
 /// Carries <see cref="PeerBatch"/>es between the client ports of two nodes (docs/design/akka-io.md). The public methods are for the node's thread, and the
 /// interfaces for that of the sockets.
 /// </summary>
-internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncoder<byte[]>, ILoopWork
+internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncoder<byte[]>, ILoopWork, ITimerTarget
 {
+    // Far below transport.idle-timeout: giving up a good link costs little, since Akka.Remote takes over.
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(1);
+
     private readonly TcpEndpoint _endpoint;
     private readonly NodeRoster _roster;
+    private readonly LinkMonitor _monitor;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<NodeId, Announced> _announced = [];
     private readonly ConcurrentDictionary<NodeId, ProcessRun> _connected = [];
     private readonly ConcurrentQueue<(NodeId Node, Announced Peer, PeerBatch Batch)> _outgoing = new();
 
     /// <summary>Create it before the endpoint listens.</summary>
-    public DirectLink(TcpEndpoint endpoint, NodeRoster roster, ILoggingAdapter log)
+    public DirectLink(TcpEndpoint endpoint, NodeRoster roster, LinkMonitor monitor, ILoggingAdapter log)
     {
-        (_endpoint, _roster, _log) = (endpoint, roster, log);
+        (_endpoint, _roster, _monitor, _log) = (endpoint, roster, monitor, log);
+        endpoint.Peers.LongestSilence = LongestSilence;
         endpoint.Peers.Handle(FrameKind.AkkaBatch, this);
         endpoint.Peers.Subscribe(this);
     }
+
+    public IEnumerable<(NodeId Peer, bool IsUp)> Peers => _announced.Keys.Select(node => (node, IsConnected(node)));
 
     public void OnAnnouncement(NodeId node, ClientAddress announcement)
     {
@@ -117,7 +124,18 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
 
     void IPeerListener.PeerConnected(NodeId node, ProcessRun run) => _connected[node] = run;
 
-    void IPeerListener.PeerDisconnected(NodeId node, string reason) => _connected.TryRemove(node, out _);
+    void IPeerListener.PeerDisconnected(NodeId node, string reason)
+    {
+        if (IsConnected(node))
+        {
+            // The peer notices up to a keep-alive interval later. Until then it would answer retries into the dead link.
+            _endpoint.Loop.SetTimer(_endpoint.Loop.Now + (LongestSilence / 2), this, node.Value);
+        }
+
+        _connected.TryRemove(node, out _);
+    }
+
+    void ITimerTarget.TimerFired(TimerHandle timer, ulong tag) => _roster.Door.Tell(new AskCore(_ => _monitor.OnMessagesLost(new NodeId(tag))), ActorRefs.NoSender);
 
     /// <summary>A connection counts only if it leads to the process that announced itself through Akka.Remote, and not to a duplicate of the node.</summary>
     private Announced? FindConnected(NodeId node) =>

@@ -58,6 +58,22 @@ internal sealed class LinkMonitor(NodeRoster roster, PeerOutbox outbox, Func<Nod
             }
         }
 
+        TellListeners(node, isUp);
+    }
+
+    /// <summary>The direct link broke. Replicas and clients retry as after a reconnect, and nobody takes the node for dead.</summary>
+    public void OnMessagesLost(NodeId node)
+    {
+        if (roster.ActorOf(node) is not null && roster.IsUp(node))
+        {
+            core()?.Requests.OnLinkLost(node, "the direct link broke");
+            core()?.OnPeerConnected(node);
+            TellListeners(node, isUp: false);
+        }
+    }
+
+    private void TellListeners(NodeId node, bool isUp)
+    {
         foreach (IActorRef listener in Listeners)
         {
             listener.Tell(new LinkNews(node, isUp));

@@ -11,6 +11,8 @@ namespace ActorPhysics.Akka.Nodes;
 /// <summary>Sends the node's requests over Akka.Remote.</summary>
 internal sealed class RemoteNetwork(NodeRoster roster, PeerOutbox outbox, Func<NodeCore> core) : INodeNetwork
 {
+    public IEnumerable<(NodeId Peer, bool IsUp)> DirectLinks => outbox.Link?.Peers ?? [];
+
     public bool IsConnected(NodeId node) => roster.ActorOf(node) is not null && roster.IsUp(node);
 
     public void AddPeer(ClusterNodeStatus node) => roster.Learn(node.Node, node.Name, node.Address);

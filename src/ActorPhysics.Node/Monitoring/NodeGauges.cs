@@ -37,6 +37,7 @@ internal sealed class NodeGauges(NodeCore node)
         meter.CreateObservableGauge("actorphysics.quota.room", QuotaRoom, "By", "What is left until each quota.");
         meter.CreateObservableGauge("actorphysics.quota.limit", () => Quotas(node.Capacity.MaxMemoryBytes, MaxStateBytes, disk: null), "By", "The quotas of memory, and of each group's state.");
         meter.CreateObservableGauge("actorphysics.consumer.lag", ConsumerLag, "{event}", "On a leader, how far a named consumer is behind in its slowest stream.");
+        meter.CreateObservableGauge("actorphysics.direct_link.up", DirectLinks, "{link}", "1 while the direct link with a peer is connected, 0 while Akka.Remote replaces it.");
         AddOfNode("health", "{level}", "0 is healthy, 1 degraded, and 2 not ready.", sample => (int)sample.Health);
         AddOfNode("certificate.expiry", "s", "The time until a certificate of the node's chain expires.", sample => sample.CertificateLeft?.TotalSeconds);
         AddOfNode("backup.timestamp", "s", "The Unix time of the last backup since the node started.", sample => sample.LastBackup?.UnixMilliseconds / 1000);
@@ -68,6 +69,9 @@ internal sealed class NodeGauges(NodeCore node)
         node.Capacity.Reading.MemoryRoomBytes,
         MaxStateBytes - sample.Replicas.Where(replica => replica.Status.Group != node.Options.Config.Group).Max(replica => (long?)replica.Status.StateBytes),
         node.Capacity.Reading.DiskRoomBytes);
+
+    private IEnumerable<Measurement<double>> DirectLinks() =>
+        (ReadNode()?.DirectLinks ?? []).Select(link => new Measurement<double>(link.IsUp ? 1 : 0, new KeyValuePair<string, object?>("peer", (long)link.Peer.Value)));
 
     // Streams are too many for a label.
     private IEnumerable<Measurement<long>> ConsumerLag() => (ReadNode()?.Consumers ?? []).GroupBy(lag => (lag.Space, lag.Consumer), lag => lag.Events).Select(lags =>
@@ -106,7 +110,8 @@ internal sealed class NodeGauges(NodeCore node)
         }
     }
 
-    private NodeSample Take() => new(SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted);
+    private NodeSample Take() => new(
+        SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted, [.. node.Ports.Network.DirectLinks]);
 
     private Sample[] SampleReplicas() =>
     [
@@ -119,7 +124,8 @@ internal sealed class NodeGauges(NodeCore node)
 
     private double? SecondsSince(LogTime? time) => time is { } since ? Math.Max(0, (double)node.Clock.WallTime.UnixMilliseconds - since.UnixMilliseconds) / 1000 : null;
 
-    private sealed record NodeSample(Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup);
+    private sealed record NodeSample(
+        Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup, (NodeId Peer, bool IsUp)[] DirectLinks);
 
     private sealed record Sample(GroupStatus Status, bool NeedsLeader, double? OutboxAgeSeconds, double? DivergedSeconds)
     {

@@ -98,6 +98,9 @@ internal interface IEntityRuntime
 /// <summary>The links to other nodes. Used on the loop.</summary>
 internal interface INodeNetwork
 {
+    /// <summary>The peers that should have a link beside Akka.Remote.</summary>
+    IEnumerable<(NodeId Peer, bool IsUp)> DirectLinks => [];
+
     bool IsConnected(NodeId node);
 
     /// <summary>Adds a peer, or changes its address.</summary>

@@ -89,6 +89,8 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
     /// <summary>What <see cref="Frames"/> writes into.</summary>
     private protected PooledBuffer Output { get; }
 
+    private TimeSpan KeepAliveInterval => (_longestSilence < _options.IdleTimeout ? _longestSilence : _options.IdleTimeout) / 3;
+
     /// <summary>Encodes a message into the output, which leaves at the end of this iteration.</summary>
     public SendResult TrySend<TMessage>(in TMessage message, IFrameEncoder<TMessage> encoder)
         where TMessage : allows ref struct
@@ -166,6 +168,11 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
         int longest = peerMaxBodyBytes > 0 ? Math.Min(peerMaxBodyBytes, _options.MaxFrameBytes) : _options.MaxFrameBytes;
         Frames.EndIfOpen();
         Frames.Limit(new FrameLimits(longest));
+        if (IsOpen && longestSilence < _options.IdleTimeout)
+        {
+            Loop.CancelTimer(_watchdog);
+            SetWatchdog();
+        }
     }
 
     /// <summary>
@@ -259,7 +266,7 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
             return;
         }
 
-        if (IsEstablished && Loop.Now - _lastSent >= _options.IdleTimeout / 3 && OutgoingBytes == 0 && TryBeginSend() == SendResult.Accepted)
+        if (IsEstablished && Loop.Now - _lastSent >= KeepAliveInterval && OutgoingBytes == 0 && TryBeginSend() == SendResult.Accepted)
         {
             Frames.Write(FrameKind.KeepAlive, []);
         }
@@ -454,7 +461,7 @@ public abstract class Connection : IFlushable, IRunnable, ITimerTarget, IDisposa
     /// <summary>Every bound is looked at about four times within its length, which is exact enough for all of them.</summary>
     private void SetWatchdog()
     {
-        TimeSpan shortest = _options.IdleTimeout / 3;
+        TimeSpan shortest = KeepAliveInterval;
         shortest = _options.FrameTimeout < shortest ? _options.FrameTimeout : shortest;
         if (!IsEstablished && _options.HandshakeTimeout < shortest)
         {

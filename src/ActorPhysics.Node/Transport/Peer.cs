@@ -158,7 +158,7 @@ internal sealed class Peer(PeerConnections owner, NodeId node, EndPoint address)
                 break;
             default:
                 _greeting = null;
-                connection.Establish(theirs.MaxBodyBytes, owner.Options.IdleTimeout);
+                connection.Establish(theirs.MaxBodyBytes, owner.LongestSilence);
                 Establish(connection, theirs);
                 break;
         }

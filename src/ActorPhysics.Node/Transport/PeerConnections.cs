@@ -33,6 +33,7 @@ public sealed class PeerConnections
     {
         options.Validate();
         (Loop, Local, Options, Credentials, Random, Logger) = (loop, local, options, credentials, random, logger);
+        LongestSilence = options.IdleTimeout;
     }
 
     internal EventLoop Loop { get; }
@@ -41,6 +42,9 @@ public sealed class PeerConnections
     internal TlsCredentials? Credentials { get; }
     internal IRandomSource Random { get; }
     internal ILogger Logger { get; }
+
+    /// <summary>A peer's connection is closed after this long without a byte. Set it before the first peer is added, and alike at both ends.</summary>
+    internal TimeSpan LongestSilence { get; set; }
 
     /// <summary>Says who handles frames of <paramref name="kind"/>. Before the first peer is added.</summary>
     public void Handle(FrameKind kind, IPeerFrameHandler handler) => _handlers[(byte)kind] = handler;
