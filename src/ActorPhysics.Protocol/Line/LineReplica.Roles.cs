@@ -46,7 +46,8 @@ public sealed partial class LineReplica
     }
 
     /// <inheritdoc/>
-    public void StandForPreVote(string reason) => Become(IsAssigned ? new PreClaimantRole(_state, this) : new PreCandidateRole(_state, this), reason);
+    public void StandForPreVote(string reason) => Become(
+        IsAssigned ? new PreClaimantRole(_state, this) : new PreCandidateRole(_state, this, justLostLeader: _role is FollowerRole && _state.Lost.Contains(_state.Leader)), reason);
 
     /// <inheritdoc/>
     public void StandForElection(bool leadershipTransfer, string reason) =>

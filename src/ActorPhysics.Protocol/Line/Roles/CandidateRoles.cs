@@ -13,7 +13,8 @@ using ActorPhysics.Protocol.Line.State;
 namespace ActorPhysics.Protocol.Line.Roles;
 
 /// <summary>Asks whether an election could be won, without opening an epoch (Raft thesis §9.6).</summary>
-internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : Role(state, roles)
+/// <param name="justLostLeader">This is the first attempt since the leader's connection broke. A voter that refuses may only be late to notice, and is soon asked again.</param>
+internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bool justLostLeader) : Role(state, roles)
 {
     private MemberSet _granted = MemberSet.Empty;
     private MemberSet _refused = MemberSet.Empty;
@@ -21,6 +22,8 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
     private MonotonicTime _due;
 
     public override LineRole Kind => LineRole.PreCandidate;
+
+    private bool RetriesRefusals => justLostLeader && _refused != MemberSet.Empty && State.Now < _due;
 
     public override void Enter()
     {
@@ -48,7 +51,17 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
 
     public override void OnTimer(LineTimer timer)
     {
-        if (timer == LineTimer.Election && !PostponeElection(_due, roundTrips: 1))
+        if (timer == LineTimer.Election && RetriesRefusals)
+        {
+            foreach (ReplicaId voter in State.Configuration.Quorums.ReplicasOf(_refused))
+            {
+                AskAgain(voter);
+            }
+
+            _refused = MemberSet.Empty;
+            State.Emit(new SetTimer(LineTimer.Election, _due));
+        }
+        else if (timer == LineTimer.Election && !PostponeElection(_due, roundTrips: 1))
         {
             Roles.StandForPreVote("the pre-vote brought no quorum in time");
         }
@@ -86,21 +99,26 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles) : 
             _refused = _refused.With(position);
         }
 
-        // A lost pre-vote waits for the timer: promises expire and logs catch up.
-        if (State.Configuration.Quorums.Tally(_granted, _refused) == VoteTally.Won)
+        // A refusal is never final: promises expire and logs catch up.
+        if (State.Configuration.Quorums.IsElectionQuorum(_granted))
         {
             Roles.StandForElection(leadershipTransfer: false, "the pre-vote was won");
+        }
+        else if (RetriesRefusals && State.Allowance == default)
+        {
+            State.Emit(new SetTimer(LineTimer.Election, MonotonicTime.Min(_due, State.Now + (State.Options.ElectionTimeoutMinimum / 6))));
         }
     }
 
     public override Role Fork(in RoleParts parts) =>
-        new PreCandidateRole(parts.State, parts.Roles) { _granted = _granted, _refused = _refused, _prospective = _prospective, _due = _due };
+        new PreCandidateRole(parts.State, parts.Roles, justLostLeader) { _granted = _granted, _refused = _refused, _prospective = _prospective, _due = _due };
 
     public override void DigestTo(StateDigest digest)
     {
         digest.Add(_granted, State.Configuration.Quorums);
         digest.Add(_refused, State.Configuration.Quorums);
         digest.Add(_prospective);
+        digest.Add(justLostLeader);
     }
 }
 

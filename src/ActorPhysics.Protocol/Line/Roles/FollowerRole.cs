@@ -38,6 +38,9 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
 
     public override bool IsHandingOver => State.HandedOver is { } transfer && State.Now < transfer.Deadline;
 
+    /// <summary>As leader it would answer nobody until it has applied its backlog. The wait is bounded, since no other replica may be able to win.</summary>
+    private bool LetsOthersStandFirst => !State.Leader.IsNone && Roles.Applier.HasBacklog && State.Now < _electionDue + State.Options.ElectionTimeoutMaximum;
+
     public override void Enter()
     {
         AwaitLeader(State.Now);
@@ -82,6 +85,10 @@ internal sealed class FollowerRole(ReplicaState state, IRoleSwitch roles, LogRec
         else if (PostponeElection(_electionDue, roundTrips: _expectsNoLeader ? 0 : 2, TurnAfterLeader()?.Place))
         {
             return;
+        }
+        else if (State.MayStand && LetsOthersStandFirst)
+        {
+            State.Emit(new SetTimer(LineTimer.Election, State.Now + (State.Options.ElectionTimeoutMinimum / 6)));
         }
         else if (State.MayStand && State.Now >= State.BoundUntil)
         {

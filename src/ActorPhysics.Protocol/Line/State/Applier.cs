@@ -20,6 +20,9 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
     /// <summary>Of entries in a run, or one entry. The replica hears nobody meanwhile, and after a restart each command may have to fetch its part of the state.</summary>
     private const int MostBytes = 128 * 1024;
 
+    /// <summary>Of a run from a backlog. The replicas of a restarted node take turns at those, and each vote or acknowledgement waits for several rounds.</summary>
+    private const int BacklogBytes = 16 * 1024;
+
     // Requests by the entry that holds their commands, oldest first.
     private readonly Queue<(LogIndex Index, IReadOnlyList<RequestToken> Requests)> _writes = new();
 
@@ -27,6 +30,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
     private readonly List<WaitingRead> _reads = [];
 
     private LogIndex _handedOut = state.Boundaries.Applied;
+    private LogIndex _committedAtLastRun;
     private ApplyHistory _history = history;
 
     // The record that withdrew the journal's claim that the next entry was never applied.
@@ -88,8 +92,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
             committed = LogIndex.Min(committed, held.Frontier.Index);
         }
 
-        int count = (int)Math.Min(committed.DistanceFrom(applied), (ulong)state.Options.MaximumApplyEntries);
-        IReadOnlyList<LogEntry> next = state.Log.Slice(applied.Next, count, MostBytes);
+        IReadOnlyList<LogEntry> next = NextRun(applied, committed);
         var entries = new EntryToApply[next.Count];
         for (int i = 0; i < entries.Length; i++)
         {
@@ -99,6 +102,21 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
 
         _handedOut = next[^1].Position.Index;
         state.Emit(new ApplyEntries(entries, certificate, state.Log.Runs));
+    }
+
+    private IReadOnlyList<LogEntry> NextRun(LogIndex applied, LogIndex through)
+    {
+        int count = (int)Math.Min(through.DistanceFrom(applied), (ulong)state.Options.MaximumApplyEntries);
+        LogIndex committed = state.Boundaries.Committed;
+        if (HasBacklog)
+        {
+            // Twice what was committed meanwhile, so that short runs do not make the backlog grow.
+            int toGain = (int)Math.Min(2 * committed.DistanceFrom(LogIndex.Min(_committedAtLastRun, committed)), (ulong)count);
+            count = Math.Max(toGain, state.Log.Slice(applied.Next, count, BacklogBytes).Count);
+        }
+
+        _committedAtLastRun = committed;
+        return state.Log.Slice(applied.Next, count, MostBytes);
     }
 
     /// <summary>How much of the committed log may be applied now. See docs/design/bad-commands.md.</summary>
@@ -180,6 +198,9 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
 
     /// <summary>Whether a read or a write still waits for something to be applied.</summary>
     public bool IsAwaited => _writes.Count > 0 || _reads.Count > 0;
+
+    /// <summary>Whether more committed entries wait than one run may have.</summary>
+    public bool HasBacklog => state.Boundaries.Committed.Value > state.Boundaries.Applied.Value + (ulong)state.Options.MaximumApplyEntries;
 
     /// <summary>True while entries are being applied: the state machine is then ahead of A.</summary>
     public bool IsBusy => _handedOut > state.Boundaries.Applied;
@@ -264,7 +285,7 @@ internal sealed class Applier(ReplicaState state, ApplyHistory history)
 
     public Applier Fork(ReplicaState forked)
     {
-        var fork = new Applier(forked, _history) { _handedOut = _handedOut, _withdrawal = _withdrawal, IsHalted = IsHalted, WantedState = WantedState };
+        var fork = new Applier(forked, _history) { _handedOut = _handedOut, _committedAtLastRun = _committedAtLastRun, _withdrawal = _withdrawal, IsHalted = IsHalted, WantedState = WantedState };
         foreach ((LogIndex Index, IReadOnlyList<RequestToken> Requests) waiting in _writes)
         {
             fork._writes.Enqueue(waiting);
