@@ -86,6 +86,8 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
         }
     }
 
+    public void PostAfterOutput(ILoopWork work) => YieldingWork.Post(this, work);
+
     public void Schedule(IRunnable runnable)
     {
         _runs.Schedule(runnable);

@@ -1,0 +1,46 @@
+using ActorPhysics.Actors.Platform;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Akka.Loops;
+using Akka.Actor;
+using Akka.Event;
+using Akka.TestKit.TestActors;
+using Akka.TestKit.Xunit2;
+
+namespace ActorPhysics.Akka.Tests.Nodes;
+
+public sealed class YieldingWorkTests() : TestKit($$"""
+    akka.test.single-expect-default = 60 s
+    shared { type = Dispatcher, executor = "{{typeof(BlockingExecutorConfigurator).AssemblyQualifiedName}}", throughput = 64, dedicated-thread-pool.thread-count = 1 }
+    """)
+{
+    [Fact]
+    public async Task Other_actors_of_the_thread_run_before_long_work_continues()
+    {
+        IActorRef other = Sys.ActorOf(SimpleEchoActor.Props().WithDispatcher("shared"));
+        await other.Ask("started", RemainingOrDefault);
+
+        Sys.ActorOf(Props.Create(() => new Worker(other, TestActor)).WithDispatcher("shared")).Tell("begin");
+
+        await ExpectMsgAsync("other");
+        await ExpectMsgAsync("continued");
+    }
+
+    private sealed class Worker(IActorRef other, IActorRef observer) : UntypedActor, ILoopWork
+    {
+        private readonly ActorLoop _loop = new(Context.Self, Context.System.Scheduler, Context.GetLogger());
+
+        public void RunOnLoop() => observer.Tell("continued");
+
+        protected override void OnReceive(object message) => _loop.Iterate(Handle, message);
+
+        private void Handle(object message)
+        {
+            if (!_loop.Take(message))
+            {
+                other.Tell("other", observer);
+                SpinWait.SpinUntil(() => BootClock.Read().Since(_loop.Now) >= YieldingWork.LongIteration);
+                ((IEventLoop)_loop).PostAfterOutput(this);
+            }
+        }
+    }
+}
