@@ -111,7 +111,7 @@ internal sealed class BankCluster : IBankHost
            from @group in groups
            from replica in @group.Replicas
            where replica.IsLocal
-           select new VaultView(replica.Node, @group.LeaderEpoch, replica.Role, replica.Applied, replica.StoppedBecause),
+           select new VaultView(replica.Node, @group.Group, @group.LeaderEpoch, replica.Role, replica.Applied, replica.StoppedBecause),
     ];
 
     public async Task<Func<GroupId, GroupConfiguration?>> ConfigurationsAsync()

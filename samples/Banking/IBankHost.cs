@@ -59,7 +59,7 @@ internal sealed record Ending(Fate Fate, BankResult Result = BankResult.None)
 
 /// <summary>A replica as its vault sees it.</summary>
 /// <param name="StoppedBecause">Empty while it runs.</param>
-internal sealed record VaultView(NodeId Node, LeaderEpoch Epoch, ReplicaRole Role, LogIndex Applied, string StoppedBecause)
+internal sealed record VaultView(NodeId Node, GroupId Group, LeaderEpoch Epoch, ReplicaRole Role, LogIndex Applied, string StoppedBecause)
 {
     public bool IsInService => Role is ReplicaRole.Leader or ReplicaRole.Follower;
 }
@@ -111,7 +111,7 @@ internal static class BankHostExtensions
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    /// <summary>Waits until all replicas of all vaults are in service.</summary>
+    /// <summary>Waits until all replicas of all vaults are in service, and have applied what their peers had by then.</summary>
     /// <returns>The vault that leads most.</returns>
     public static async Task<NodeId> WaitUntilWellAsync(this IBankHost host)
     {
@@ -123,7 +123,13 @@ internal static class BankHostExtensions
                 return vaults.Length == IBankHost.VaultCount && vaults.All(vault => vault.Count() == vaults[0].Count() && vault.All(replica => replica.IsInService));
             },
             "not every replica is in service");
-        return vaults.MaxBy(vault => vault.Count(replica => replica.Role == ReplicaRole.Leader))!.Key;
+
+        ILookup<GroupId, LogIndex> applied = vaults.SelectMany(vault => vault).ToLookup(replica => replica.Group, replica => replica.Applied);
+        ImmutableArray<VaultView> replicas = [];
+        await WaitAsync(
+            async () => (replicas = await host.VaultsAsync()).Length > 0 && replicas.All(replica => applied[replica.Group].All(index => replica.Applied >= index)),
+            "not every replica has caught up");
+        return replicas.GroupBy(replica => replica.Node).MaxBy(vault => vault.Count(replica => replica.Role == ReplicaRole.Leader))!.Key;
     }
 
     public static async Task WaitAsync(Func<Task<bool>> condition, string complaint, TimeSpan? patience = null)

@@ -91,7 +91,7 @@ internal sealed class AkkaBank : IBankHost
     }
 
     public async Task<ImmutableArray<VaultView>> VaultsAsync() =>
-        [.. (await ReplicasAsync()).Select(replica => new VaultView(replica.Node, replica.Epoch, RoleOf(replica), replica.Applied.Index, replica.EndedBecause ?? ""))];
+        [.. (await ReplicasAsync()).Select(replica => new VaultView(replica.Node, replica.Group, replica.Epoch, RoleOf(replica), replica.Applied.Index, replica.EndedBecause ?? ""))];
 
     public async Task<Func<GroupId, GroupConfiguration?>> ConfigurationsAsync()
     {
