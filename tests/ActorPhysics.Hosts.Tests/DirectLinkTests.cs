@@ -2,6 +2,8 @@ using ActorPhysics.Akka;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Backup;
+using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Transport;
 using ActorPhysics.Hosting.Transport;
@@ -10,7 +12,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
-/// <summary>Two nodes, so that every write needs both. The TestKit's partitions cut only Akka.Remote.</summary>
+/// <summary>With two nodes, every write needs both. The TestKit's partitions cut only Akka.Remote.</summary>
 public sealed class DirectLinkTests : IDisposable
 {
     private readonly CertificateMaker _certificates = new();
@@ -37,6 +39,39 @@ public sealed class DirectLinkTests : IDisposable
         await using TestCluster cluster = await StartAsync(node => node == 1 ? Linked(node, "node-1.test") : $"{Linked(node, name)}\nactorphysics.node.direct-link = {link}");
 
         Assert.False(await WritesWithoutRemotingAsync(cluster));
+    }
+
+    [Fact]
+    public async Task Linked_nodes_split_a_shard_replace_a_lost_disk_and_take_a_backup()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Akka, settings: "node.direct-link = on").StartAsync();
+        await cluster.UntilRegisteredAsync();
+        await UntilLinksToThirdAsync(1);
+        await cluster.SucceedsAsync("spaces", "create", "names", "--ordered");
+        await NamesAt(1).PutAsync("a", new byte[] { 1 }, CommandLine.Patience);
+        await NamesAt(2).PutAsync("z", new byte[] { 2 }, CommandLine.Patience);
+        await cluster.SucceedsAsync("split", "names", "1", "--at", "m");
+        await ReplacedDiskTests.UntilHealedAsync(cluster, former: [], shards: 2);
+
+        (GroupId, ReplicaId)[] former = [.. (await cluster.StatusAsync(3)).Groups
+            .SelectMany(group => group.Replicas.Where(replica => replica.IsLocal).Select(replica => (group.Group, replica.Replica)))];
+        await cluster.WipeAsync(3);
+        await UntilLinksToThirdAsync(0);
+        await cluster.StartAsync(3);
+        await UntilLinksToThirdAsync(1);
+        await ReplacedDiskTests.UntilHealedAsync(cluster, former, shards: 2);
+
+        Assert.Empty((await new BackupClient(await cluster.ConnectAsync()) { RequiresComplete = true }.WriteAsync(Stream.Null)).Gaps);
+        Assert.Equal(1, (await NamesAt(3).GetAsync("a", timeout: CommandLine.Patience)).Result.Value!.Value.Span[0]);
+        Assert.Equal(2, (await NamesAt(3).GetAsync("z", timeout: CommandLine.Patience)).Result.Value!.Value.Span[0]);
+
+        KvSpaceClient NamesAt(int node) => new(cluster.SystemOf(node).GetActorPhysics().Client, "names");
+
+        static Task UntilLinksToThirdAsync(int up) => HostCluster.UntilAsync(() =>
+        {
+            using var measurements = new Measurements();
+            return Task.FromResult(measurements.Observe("direct_link.up", "3").Count(link => link.Value == up) >= 2);
+        });
     }
 
     [Fact]

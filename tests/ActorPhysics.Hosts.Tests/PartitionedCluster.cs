@@ -9,8 +9,8 @@ namespace ActorPhysics.Hosts.Tests;
 internal sealed class PartitionedCluster(Host host, string settings = "") : IAsyncDisposable
 {
     public const int Client = 9;
+    public const int ClientPort = 7000;
 
-    private const int ClientPort = 7000;
     private const int RemotingPort = 7001;
     private static readonly int[] All = [1, 2, 3];
 

@@ -75,11 +75,11 @@ public sealed class ReplacedDiskTests
         Assert.Equal("value\n", await cluster.SucceedsAsync("get", "key"));
     }
 
-    /// <summary>Waits until each node runs a voter of the configured group, the config group and the shard, and none of the former replicas is a member.</summary>
-    private static Task UntilHealedAsync(HostCluster cluster, (GroupId, ReplicaId)[] former) => HostCluster.UntilAsync(async () =>
+    /// <summary>Waits until each node runs a voter of the configured group, the config group and each shard, and none of the former replicas is a member.</summary>
+    internal static Task UntilHealedAsync(HostCluster cluster, (GroupId, ReplicaId)[] former, int shards = 1) => HostCluster.UntilAsync(async () =>
         (await Task.WhenAll(Enumerable.Range(1, 3).Select(cluster.StatusAsync))).All(node => node.Groups.Count(group =>
             group.Configuration is { Stage: MembershipStage.Settled, Members.Length: 3 } configuration
             && configuration.Members.All(member => member.Votes && !former.Contains((group.Group, member.Replica)))
             && group.Replicas.Any(replica => replica is { IsLocal: true, Role: ReplicaRole.Leader or ReplicaRole.Follower, Applied.Value: > 0 }
-                && configuration.Find(replica.Replica) is not null && replica.Committed == replica.Appended)) == 3));
+                && configuration.Find(replica.Replica) is not null && replica.Committed == replica.Appended)) == 2 + shards));
 }

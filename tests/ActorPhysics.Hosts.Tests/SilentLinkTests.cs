@@ -47,6 +47,21 @@ public sealed class SilentLinkTests
         await WriteAsync(cluster);
     }
 
+    [NetworkTheory]
+    [InlineData(Host.Akka)]
+    public async Task Remoting_replaces_silent_direct_links_before_their_idle_timeout(Host host)
+    {
+        await using var cluster = new PartitionedCluster(host, "actorphysics { node.direct-link = on, transport.idle-timeout = 10 m }");
+        await cluster.StartAllAsync();
+        await Eventually.HoldsAsync(() => Task.FromResult(cluster.Logs.AsSpan().Count("Connected with node") >= 6), () => cluster.Logs);
+
+        cluster.Network.CutPort(PartitionedCluster.ClientPort, (1, 2), (1, 3), (2, 3));
+
+        await WriteAsync(cluster);
+        await cluster.UntilHealthyAsync();
+        Assert.Contains("nothing arrived", cluster.Logs, StringComparison.Ordinal);
+    }
+
     private static async Task WriteAsync(PartitionedCluster cluster)
     {
         CliResult written = await cluster.RunAsync("put", "key", "value", "--timeout", "60");

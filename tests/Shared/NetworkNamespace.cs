@@ -19,6 +19,7 @@ internal sealed class NetworkNamespace : IDisposable
     // The upper digits of a connection's mark. Connections of earlier generations are stranded.
     private int _generation = 1;
     private (int A, int B)[] _cut = [];
+    private int? _onlyPort;
 
     public NetworkNamespace()
     {
@@ -46,9 +47,12 @@ internal sealed class NetworkNamespace : IDisposable
     public string[] LauncherOf(int party) => [.. Entry, "setpriv", $"--regid={FirstGroupId + party}", "--clear-groups"];
 
     /// <summary>Drops all packets on these links, in both directions, and heals all other links.</summary>
-    public void Cut(params (int A, int B)[] links)
+    public void Cut(params (int A, int B)[] links) => CutPort(port: null, links);
+
+    /// <summary>As <see cref="Cut"/>, for the connections to one port; null for all.</summary>
+    public void CutPort(int? port, params (int A, int B)[] links)
     {
-        _cut = links;
+        (_cut, _onlyPort) = (links, port);
         Apply();
     }
 
@@ -100,7 +104,8 @@ internal sealed class NetworkNamespace : IDisposable
     private void Apply()
     {
         IEnumerable<string> marks = Enumerable.Range(1, MaxParties).Select(party => $"ct state new meta skgid {FirstGroupId + party} ct mark set {MarkOf(party)};");
-        IEnumerable<string> drops = _cut.Concat(_cut.Select(link => (A: link.B, B: link.A))).Select(link => $"ct mark {MarkOf(link.A)} ct original ip daddr {AddressOf(link.B)} drop;");
+        string port = _onlyPort is null ? "" : $"meta l4proto tcp ct original proto-dst {_onlyPort}";
+        IEnumerable<string> drops = _cut.Concat(_cut.Select(link => (A: link.B, B: link.A))).Select(link => $"ct mark {MarkOf(link.A)} ct original ip daddr {AddressOf(link.B)} {port} drop;");
         Run("nft", $$"""
             add table ip links; flush table ip links
             table ip links {

@@ -71,7 +71,7 @@ internal sealed class NodeGauges(NodeCore node)
         node.Capacity.Reading.DiskRoomBytes);
 
     private IEnumerable<Measurement<double>> DirectLinks() =>
-        (ReadNode()?.DirectLinks ?? []).Select(link => new Measurement<double>(link.IsUp ? 1 : 0, new KeyValuePair<string, object?>("peer", (long)link.Peer.Value)));
+        (ReadNode()?.DirectLinks ?? []).Select(link => new Measurement<double>(link.IsUp ? 1 : 0, new KeyValuePair<string, object?>("peer", $"{link.Peer.Value}")));
 
     // Streams are too many for a label.
     private IEnumerable<Measurement<long>> ConsumerLag() => (ReadNode()?.Consumers ?? []).GroupBy(lag => (lag.Space, lag.Consumer), lag => lag.Events).Select(lags =>
