@@ -20,8 +20,8 @@ namespace ActorPhysics.Akka.Nodes;
 /// </summary>
 internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncoder<byte[]>, ILoopWork, ITimerTarget
 {
-    // Far below transport.idle-timeout: giving up a good link costs little, since Akka.Remote takes over.
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(1);
+    // The retries must come before leaders step down, by default after 1.2 s. Giving up a good link costs little, since Akka.Remote takes over.
+    private static readonly TimeSpan LongestSilence = TimeSpan.FromMilliseconds(600);
 
     private readonly TcpEndpoint _endpoint;
     private readonly NodeRoster _roster;
