@@ -55,7 +55,7 @@ internal static class NodeDefaults
 
     /// <summary>The ids of the journals that <see cref="ActorPhysicsJournalOptions"/> describe.</summary>
     private static IEnumerable<string> TypedJournals(Config config) => (config.GetConfig(Journals)?.AsEnumerable() ?? [])
-        .Where(entry => entry.Value.IsObject()).Select(entry => $"{Journals}.{entry.Key}").Where(id => config.GetString($"{id}.starts-node") == "off");
+        .Where(entry => entry.Value.IsObject()).Select(entry => $"{Journals}.{entry.Key}").Where(id => config.GetString($"{id}.starts-node") is "off" or "false" or "no");
 
     private static bool Sets(Config config, params string[] keys) => keys.Any(key => config.HasPath($"actorphysics.{key}"));
 }
