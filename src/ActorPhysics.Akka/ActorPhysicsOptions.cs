@@ -48,6 +48,9 @@ public sealed class ActorPhysicsOptions
     /// <summary>Whether nodes reach each other at their <see cref="ClientAddress"/>, which is faster than Akka.Remote. Off by default.</summary>
     public bool? DirectLink { get; set; }
 
+    /// <summary>How many threads run this node's replicas; 1 by default. With more, whatever the machines of different groups share must be thread-safe.</summary>
+    public int? Loops { get; set; }
+
     /// <summary>The <c>host:port</c> at which <c>AddActorPhysicsMonitoring</c> serves metrics and the dashboard.</summary>
     public string? HttpAddress { get; set; }
 

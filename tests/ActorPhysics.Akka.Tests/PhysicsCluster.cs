@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
 using CounterRef = ActorPhysics.Akka.Groups.MachineRef<ActorPhysics.Akka.Tests.Add, ActorPhysics.Akka.Tests.Total, ActorPhysics.Akka.Tests.AskTotal, ActorPhysics.Akka.Tests.Total>;
@@ -29,6 +30,7 @@ internal sealed class PhysicsCluster(TestClusterOptions options) : TestCluster(o
             Nodes = nodes,
             Config = ConfigurationFactory.ParseString(settings).WithFallback($$"""
                 actorphysics.groups = [ { id = 1, name = counter, machine = counter, members = [ {{string.Join(", ", Enumerable.Range(1, nodes))}} ] } ]
+                actorphysics.node.loops = {{TestLoops.Count}}
                 akka.remote.dot-netty.tcp.applied-adapters = []
                 """),
             NodeConfig = node => (node > nodes - clients && node <= nodes ? "actorphysics.node.takes-replicas = off\n" : "") + cluster.Edit,

@@ -91,7 +91,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
                 Nodes = nodes,
                 Machines = Machines,
                 Effects = Effects,
-                NodeConfig = node => SettingsWith($"node.client-address = \"{AddressOf(node)}\"") + $"\n{Overrides(node)}",
+                NodeConfig = node => SettingsWith($"node.client-address = \"{AddressOf(node)}\", node.loops = {TestLoops.Count}") + $"\n{Overrides(node)}",
             });
         }
         else

@@ -50,7 +50,7 @@ internal sealed class ReplicaLoad(NodeLoad load, LineOptions options, ReplicaPor
 
     public void SetActive(bool isActive)
     {
-        load.ActiveReplicas += (isActive ? 1 : 0) - (_isActive ? 1 : 0);
+        load.AddActiveReplicas((isActive ? 1 : 0) - (_isActive ? 1 : 0));
         _isActive = isActive;
     }
 

@@ -33,7 +33,7 @@ internal static class SystemChecks
 
         if (config.GetString("actorphysics.dispatcher.dedicated-thread-pool.thread-count") != "1")
         {
-            throw new PhysicsConfigurationException("actorphysics.dispatcher must have thread-count = 1: a node's actors share state without locks");
+            throw new PhysicsConfigurationException("actorphysics.dispatcher must have thread-count = 1: a node's actors share state without locks. For more threads, set node.loops");
         }
 
         // The role tells the other members how this one counts. If that is false, both sides of a partition can survive.

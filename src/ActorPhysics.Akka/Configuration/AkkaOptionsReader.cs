@@ -69,11 +69,6 @@ internal sealed class AkkaOptionsReader
             }
         }
 
-        if (UnitText.TryParseNumber(section.TextAt("node.loops") ?? "", out decimal loops) && loops > 1)
-        {
-            _findings.Add($"{Root}.node.loops", default, "must be 1 in Akka.NET, where a node's replicas share one dispatcher thread; add nodes, or use the standalone host");
-        }
-
         foreach (string key in StandaloneKeys.Where(key => section.Find(key) is HoconScalar))
         {
             _findings.Warn($"{Root}.{key}", "has no effect in Akka.NET: data goes to journal.connection-string, and clients to node.client-address");

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Loops;
 using Akka.Actor;
 using Akka.Event;
 
@@ -9,10 +10,10 @@ namespace ActorPhysics.Akka.Loops;
 
 /// <summary>
 /// The event loop of the runtime's own actors that live inside one Akka actor: its mailbox is their thread of control. Whatever they ask for comes back as a
-/// message to that actor, behind those that wait already, so that what arrives together is handled as one batch. All of a system's loops run on one thread
-/// (<see cref="PhysicsDispatcher"/>): actors of one loop may read those of another, as they may in a node.
+/// message to that actor, behind those that wait already, so that what arrives together is handled as one batch. Which loops may use each other's actors
+/// follows from their <see cref="NodeThreads"/>.
 /// </summary>
-internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAdapter log) : IEventLoop, ILoopFaultListener
+internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAdapter log) : INetworkLoop
 {
     private const int MostTurns = 64;
 
@@ -22,6 +23,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     private readonly RunQueue _runs = new();
     private readonly TimerQueue _timers = new();
     private readonly Queue<ILoopWork> _posted = new();
+    private readonly Queue<IFlushable> _toFlush = new();
     private ICancelable? _alarm;
     private MonotonicTime _alarmDue = MonotonicTime.Never;
     private MonotonicTime _now;
@@ -30,7 +32,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     /// <summary>When the iteration under way began; whoever asks from another loop is told the time.</summary>
     public MonotonicTime Now => s_current == this ? _now : BootClock.Read();
 
-    public bool IsCurrent => s_current is not null;
+    public bool IsCurrent => s_current is not null && GroupLoop.Current is null;
 
     /// <summary>Runs something of the Akka actor's as one iteration of the loop: the handling of a message, or of its having persisted something.</summary>
     public void Iterate<T>(Action<T> handle, T argument)
@@ -67,7 +69,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
                 _timers.FireDue(Now, this);
                 return true;
             case Work work:
-                Run(work.Item);
+                RunGuarded(work.Item);
                 return true;
             default:
                 return false;
@@ -101,12 +103,15 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
 
     public bool CancelTimer(TimerHandle timer) => _timers.Cancel(timer);
 
+    /// <summary>Call it within an iteration of this loop.</summary>
+    public void FlushLater(IFlushable flushable) => _toFlush.Enqueue(flushable);
+
     public void LoopFault(object source, Exception fault) => log.Error(fault, "{0} threw on its loop", source.GetType().Name);
 
     /// <summary>The Akka actor ends: nothing is called any more.</summary>
     public void Stop() => _alarm?.Cancel();
 
-    private void Run(ILoopWork work)
+    public void RunGuarded(ILoopWork work)
     {
         try
         {
@@ -122,10 +127,15 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     {
         while (_posted.TryDequeue(out ILoopWork? work))
         {
-            Run(work);
+            RunGuarded(work);
         }
 
-        if (_runs.Count > 0)
+        while (_toFlush.TryDequeue(out IFlushable? flushable))
+        {
+            flushable.Flush();
+        }
+
+        if (_runs.Count > 0 || _posted.Count > 0)
         {
             TellTurn();
         }

@@ -1,6 +1,6 @@
 namespace ActorPhysics.Akka.Loops;
 
-/// <summary>The one thread on which a system's node, replicas and config actor run.</summary>
+/// <summary>The node's own thread; see <see cref="NodeThreads"/>.</summary>
 internal static class PhysicsDispatcher
 {
     /// <summary>Its path in the configuration, as akka-reference.conf defines it.</summary>

@@ -14,7 +14,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// Serves the client protocol on <c>node.client-address</c>. The sockets have a thread of their own, which calls this sink; it carries the requests to the
 /// node's loop and the responses back.
 /// </summary>
-internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : IRequestSink, IDisposable
+internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddresses addresses) : IRequestSink, IDisposable
 {
     // Bounds what waits in the node's mailbox, counting an overhead for each request. Past it, connections are not read.
     private const int MaxQueuedBytes = 32 * 1024 * 1024;
@@ -25,8 +25,8 @@ internal sealed class ClientGateway(NodeCore core, ClientAddresses addresses) : 
 
     public TcpEndpoint Endpoint { get; } = new(core.Options, core.Local, core.Ports.Time, core.Logger);
 
-    private LoopBridge ToNode => field ??= new LoopBridge(Endpoint.Loop, core.Loop);
-    private LoopBridge ToSockets => field ??= new LoopBridge(core.Loop, Endpoint.Loop);
+    private LoopBridge ToNode => field ??= new LoopBridge(Endpoint.Loop, loop);
+    private LoopBridge ToSockets => field ??= new LoopBridge(loop, Endpoint.Loop);
 
     /// <summary>Call it on the node's loop.</summary>
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>

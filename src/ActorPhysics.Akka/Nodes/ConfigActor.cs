@@ -12,10 +12,10 @@ namespace ActorPhysics.Akka.Nodes;
 internal sealed class ConfigActor(StrongBox<ActorLoop> loop) : UntypedActor
 {
     /// <returns>The new actor's loop.</returns>
-    public static ActorLoop Start(IActorContext parent)
+    public static ActorLoop Start(IActorContext parent, NodeThreads threads)
     {
         var loop = new StrongBox<ActorLoop>();
-        IActorRef actor = parent.ActorOf(Props.Create(() => new ConfigActor(loop)).WithDispatcher(PhysicsDispatcher.Id), "config");
+        IActorRef actor = parent.ActorOf(Props.Create(() => new ConfigActor(loop)).WithDispatcher(threads.DispatcherOf(loop: null)), "config");
         return loop.Value = new ActorLoop(actor, parent.System.Scheduler, parent.GetLogger());
     }
 

@@ -33,6 +33,12 @@ internal sealed class LinkMonitor(NodeRoster roster, PeerOutbox outbox, Func<Nod
 
     public void Note(NodeId node, bool isUp)
     {
+        if (isUp && roster.IsUp(node))
+        {
+            return;
+        }
+
+        core()?.Loops?.Pause();
         bool wasWorthAsking = roster.IsWorthAsking(node);
         bool isNews = roster.Note(node, isUp);
         if (!isNews && (isUp || !wasWorthAsking || node == default))

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Configuration;
@@ -36,6 +37,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly PeerCalls _calls;
     private readonly SqliteHighestQuery? _highest;
     private readonly ActorLoop _loop;
+    private readonly NodeThreads _threads;
     private readonly NodeRoster _roster;
     private readonly PhysicsSetup _setup;
     private readonly EntityHost _entities;
@@ -71,6 +73,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _worker = new BackgroundWorker($"{settings.Node}/snapshots");
         _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
         _clientAddresses = new ClientAddresses(_loop, _roster);
+        _threads = new NodeThreads(Context.System, _loop, settings.Options.Node.Loops);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -98,6 +101,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         _started.TrySetException(new InvalidOperationException("the node's actor ended before it had begun"));
+
+        // The pause delivers the last replies of the replicas.
+        _threads.Loops?.Pause();
+        _threads.Stop();
         _inbox.Requesters?.RunOnLoop();
         _outbox.RunOnLoop();
         _loop.Stop();
@@ -127,11 +134,9 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             return;
         }
 
+        _threads.Loops?.Pause();
         switch (message)
         {
-            case OutgoingRequests outgoing:
-                _calls.Send(outgoing, Sender);
-                break;
             case LeaveOffice:
                 _ = (_core is null ? Task.CompletedTask : LeadershipHandover.RunAsync(_core)).PipeTo(Sender, success: static () => Done.Instance);
                 break;
@@ -269,9 +274,10 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private void StartCore(JournalRegistry registry)
     {
         NodeOptions options = _settings.Options;
-        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners, Outbox = _outbox, Highest = _highest };
+        var replicas = new PersistentReplicas(Context, _settings, _roster, _manifest, _stopping.Token) { Owners = registry.Owners, Outbox = _outbox, Threads = _threads, Highest = _highest };
         string? file = _settings.Journal == PluginDatabase.Journal ? PluginDatabase.Of(Context.System.Settings.Config, PluginDatabase.Journal).FilePath : null;
-        var ports = new NodePorts(_loop, ConfigActor.Start(Context), _worker, new RemoteNetwork(_roster, _outbox, () => _core!), replicas, registry, TimeProvider.System, new AkkaLogger(_log))
+        var network = new RemoteNetwork(_roster, _outbox, () => _core!);
+        var ports = new NodePorts(_threads.Loops ?? (IEventLoop)_loop, ConfigActor.Start(Context, _threads), _worker, network, replicas, registry, TimeProvider.System, new AkkaLogger(_log))
         {
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
@@ -285,7 +291,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         // Before the replicas: they fence an earlier system of this node, which must go on if the port is its own.
         if (options.Node.ClientAddress is { } address)
         {
-            _gateway = new ClientGateway(_core, _clientAddresses);
+            _gateway = new ClientGateway(_core, _loop, _clientAddresses);
             _outbox.Link = _settings.HasDirectLink ? new DirectLink(_gateway.Endpoint, _roster, _log) : null;
             _gateway.Listen(address, _settings.HasDirectLink);
         }

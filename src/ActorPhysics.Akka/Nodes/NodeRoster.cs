@@ -12,7 +12,7 @@ namespace ActorPhysics.Akka.Nodes;
 
 /// <summary>
 /// The nodes that this one knows, where their actor systems are, and which of them seem to be reachable: a hint for liveness, never a reason to believe
-/// anything. Used on the system's physics thread.
+/// anything. Changed on the node's thread, while group loops are paused.
 /// </summary>
 internal sealed class NodeRoster : INodeDirectory
 {

@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
@@ -25,6 +26,8 @@ internal sealed class PeerInbox(
 
     private IActorRef Sender => context.Sender;
 
+    private IPeerFrameHandler? Lines => field ??= core() is { Loops: { } loops } node ? new GroupLoopInbox(node, loops, OnMalformed) : core()?.Inbox;
+
     /// <returns>False if the message is of another kind.</returns>
     public bool Take(object message)
     {
@@ -35,6 +38,9 @@ internal sealed class PeerInbox(
                 break;
             case LineParcel parcel:
                 Ignore(parcel.From);
+                break;
+            case OutgoingRequests outgoing:
+                calls.Send(outgoing, Sender);
                 break;
             case PeerBatch batch:
                 Unpack(batch);
@@ -68,6 +74,12 @@ internal sealed class PeerInbox(
         return true;
     }
 
+    private NodeCore? Paused()
+    {
+        core()?.Loops?.Pause();
+        return core();
+    }
+
     private void Unpack(PeerBatch batch)
     {
         foreach (ReadOnlyMemory<byte> line in batch.Lines)
@@ -94,7 +106,7 @@ internal sealed class PeerInbox(
     }
 
     /// <summary>Whether the sender's system is that of the node that the message names: remoting proves who the system is, as far as it is configured to.</summary>
-    private bool IsFrom(NodeId node) => roster.Find(Sender.Path.Address) == node || core()?.Directory.TryConfirm(node, address => roster.IsAt(address, Sender.Path.Address)) == true;
+    private bool IsFrom(NodeId node) => roster.Find(Sender.Path.Address) == node || Paused()?.Directory.TryConfirm(node, address => roster.IsAt(address, Sender.Path.Address)) == true;
 
     /// <summary>
     /// Whether a node reports from where it says to be: it is new, or has moved, and nobody else could tell. It is heard at once, for the config group may need its vote.
@@ -107,9 +119,11 @@ internal sealed class PeerInbox(
             return false;
         }
 
+        NodeCore? node = Paused();
+
         // A system of release 0.1.0 cannot say whom it succeeds.
         bool isSuccessor = message.Cluster.Length == 0 || message.FormerAddresses.Contains(roster.TextOf(report.Node));
-        if (!isSuccessor && core()?.Directory.IsDuplicate(report.Node, report.Address) == true)
+        if (!isSuccessor && node?.Directory.IsDuplicate(report.Node, report.Address) == true)
         {
             RefuseDuplicate(report.Node, request.RequestId);
             return false;
@@ -117,7 +131,7 @@ internal sealed class PeerInbox(
 
         _log.Info("{0}: {1} is at {2} now", settings.Node, report.Node, report.Address);
         roster.Learn(report.Node, report.Name, report.Address);
-        core()?.Directory.Learn(report.Node, report.Name, report.Address);
+        node?.Directory.Learn(report.Node, report.Name, report.Address);
         links.Note(report.Node, isUp: true);
         return true;
     }
@@ -178,7 +192,7 @@ internal sealed class PeerInbox(
         {
             NodeId from = roster.Find(Sender.Path.Address);
             outbox.NotePeer(from, message.TakesBatches);
-            core()?.Requests.OnResponse(from, response, message.Proof);
+            Paused()?.Requests.OnResponse(from, response, message.Proof);
         }
     }
 
@@ -187,9 +201,11 @@ internal sealed class PeerInbox(
         links.Note(parcel.From, isUp: true);
         outbox.NotePeer(parcel.From, parcel.TakesBatches, parcel.TakesCalls);
         roster.Load.RecordPeerDelay(loop.Now, parcel.LoadDelay);
-        if (core()?.Inbox.FrameArrived(parcel.From, parcel.Body.Span) is { } objection)
+        if (Lines?.FrameArrived(parcel.From, parcel.Body.Span) is { } objection)
         {
-            _log.Warning("{0}: {1} sent a malformed message: {2}", settings.Node, parcel.From, objection);
+            OnMalformed(parcel.From, objection);
         }
     }
+
+    private void OnMalformed(NodeId from, string objection) => _log.Warning("{0}: {1} sent a malformed message: {2}", settings.Node, from, objection);
 }

@@ -104,22 +104,23 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
             return;
         }
 
-        var batch = new PeerBatch(
-            roster.Self,
-            cluster,
-            roster.Load.Delay,
-            [.. pending.Messages.OfType<LineParcel>().Select(line => line.Body)],
-            [.. pending.Messages.OfType<NodeRequest>().Select(request => request.Request)])
-        { Calls = [.. pending.Calls] };
-        if (Link?.TryAdd(node, batch) != true)
+        if (Link?.TryAdd(node, BatchOf(pending)) != true)
         {
-            Tell(node, pending is { Messages: [var only], Calls: [] } ? only : batch);
+            Tell(node, pending is { Messages: [var only], Calls: [] } ? only : BatchOf(pending));
         }
 
         pending.Messages.Clear();
         pending.Calls.Clear();
         pending.Bytes = 0;
     }
+
+    private PeerBatch BatchOf(Pending pending) => new(
+        roster.Self,
+        cluster,
+        roster.Load.Delay,
+        [.. pending.Messages.OfType<LineParcel>().Select(line => line.Body)],
+        [.. pending.Messages.OfType<NodeRequest>().Select(request => request.Request)])
+    { Calls = [.. pending.Calls] };
 
     private void Tell(NodeId node, IPhysicsMessage message) => roster.ActorOf(node)?.Tell(message, roster.Door);
 

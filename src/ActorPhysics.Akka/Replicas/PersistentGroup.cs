@@ -26,6 +26,8 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 
     public required PeerOutbox Outbox { get; init; }
 
+    public required NodeThreads Threads { get; init; }
+
     /// <summary>Null unless the journal is an SQLite file.</summary>
     public required SqliteHighestQuery? Highest { get; init; }
 
@@ -48,12 +50,12 @@ internal sealed record PersistentReplicas(IActorContext Context, PhysicsSettings
 
         AttachedStream stream = _attached[replica.Stream] = _attached.GetValueOrDefault(replica.Stream) ?? new AttachedStream(replica.Name, replica.Stream);
         int run = stream.Run = ++_children;
-        IActorRef child = Context.ActorOf(Props.Create(() => new AttachedReplicaActor(replica, stream, run, this)).WithDispatcher(PhysicsDispatcher.Id), $"{replica.Id}-{run}");
+        IActorRef child = Context.ActorOf(Props.Create(() => new AttachedReplicaActor(replica, stream, run, this)).WithDispatcher(Threads.DispatcherOf(loop: null)), $"{replica.Id}-{run}");
         replica.OnEnded = _ => Context.Stop(child);
     }
 
     public IActorRef Spawn(PersistentGroup group) =>
-        Context.ActorOf(Props.Create(() => new ReplicaActor(group, this)).WithDispatcher(PhysicsDispatcher.Id), $"{group.Id}-{++_children}");
+        Context.ActorOf(Props.Create(() => new ReplicaActor(group, this)).WithDispatcher(Threads.DispatcherOf(group.GroupLoop)), $"{group.Id}-{++_children}");
 }
 
 /// <summary>A replica across the lives of its persistent actor: after a journal failure a new actor recovers it.</summary>
@@ -85,6 +87,7 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
             return;
         }
 
+        AssignLoop();
         Child = host.Spawn(this);
     }
 

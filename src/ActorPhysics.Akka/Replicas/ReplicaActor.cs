@@ -30,7 +30,7 @@ internal sealed class ReplicaActor : FencedStreamActor
 
     protected override void OnOpened(IJournal journal, ISnapshotStore snapshots) => _hosted.Node.Ports.Worker.Start(new RecoveryJob(this, journal, snapshots), Loop);
 
-    protected override void OnEnded(string reason, bool mayReturn) => _parent.Tell(new ReplicaEnded(_node.Settings.Node, _hosted.Id, reason, mayReturn));
+    protected override void OnEnded(string reason, bool mayReturn) => _parent.Tell(new ReplicaEnded(_node.Settings.Node, _hosted.Id, reason, mayReturn), _self);
 
     protected override void OnStopping() => _replica?.Stop();
 
@@ -41,6 +41,41 @@ internal sealed class ReplicaActor : FencedStreamActor
             End(failure.ToString(), mayReturn: false);
             throw new ReplicaFailedException(failure);
         }
+    }
+
+    private void OnRecovered(RecoveredState recovered, IJournal journal, ISnapshotStore snapshots)
+    {
+        if (_hosted.GroupLoop is { } loop)
+        {
+            loop.RunOnNode(() => Attach(recovered, journal, snapshots, new QueuedReplies(_hosted.Node.Router, loop)));
+        }
+        else
+        {
+            Attach(recovered, journal, snapshots, _hosted.Node.Router);
+        }
+    }
+
+    /// <summary>On the node's thread, and so perhaps outside this actor's context.</summary>
+    private void Attach(RecoveredState recovered, IJournal journal, ISnapshotStore snapshots, IRequestReplies replies)
+    {
+        if (IsOver)
+        {
+            recovered.State.Close();
+            return;
+        }
+
+        try
+        {
+            _replica = _hosted.Attach(recovered, Loop, journal, snapshots, new ReplicaTransport(_hosted, _node.Roster, _node.Outbox, Fence), new FencedReplies(replies, Fence));
+        }
+        catch (Exception fault)
+        {
+            // The loop would only log the fault, and the replica would be taken for one that is still being recovered.
+            End($"it could not begin: {fault.Message}", mayReturn: false);
+            _node.Context.Stop(_self);
+        }
+
+        _hosted.SettingsConflict.TrySetResult(null);
     }
 
     /// <summary>Folds the log and restores the newest snapshot, which blocks.</summary>
@@ -73,8 +108,7 @@ internal sealed class ReplicaActor : FencedStreamActor
             }
             else if (_recovered is { } recovered)
             {
-                Live(recovered);
-                actor._hosted.SettingsConflict.TrySetResult(null);
+                actor.OnRecovered(recovered, journal, snapshots);
             }
             else
             {
@@ -93,21 +127,6 @@ internal sealed class ReplicaActor : FencedStreamActor
             }
 
             return _fault is UnrecoverableReplicaException { IsCausedBySettings: true } or NotSupportedException ? _fault.Message : null;
-        }
-
-        /// <summary>The loop would only tell of a fault, and the replica would be taken for one that is still being recovered.</summary>
-        private void Live(RecoveredState recovered)
-        {
-            try
-            {
-                var replies = new FencedReplies(actor._hosted.Node.Router, actor.Fence);
-                actor._replica = actor._hosted.Attach(recovered, actor.Loop, journal, snapshots, new ReplicaTransport(actor._node.Roster, actor._node.Outbox, actor.Fence), replies);
-            }
-            catch (Exception fault)
-            {
-                actor.End($"it could not begin: {fault.Message}", mayReturn: false);
-                Context.Stop(actor._self);
-            }
         }
     }
 }

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Wire.Line;
 
@@ -13,7 +14,7 @@ namespace ActorPhysics.Akka.Replicas;
 /// journal has shown, after it was made, that no later incarnation of the replica has begun: that one may have promised its vote to somebody else. All
 /// others are as good as messages delayed by the network, whenever they were made: what they say was durable before any later incarnation read it back.
 /// </summary>
-internal sealed class ReplicaTransport(NodeRoster roster, PeerOutbox outbox, JournalFence fence) : ITransport<LineMessage>, ILoadAwareTransport
+internal sealed class ReplicaTransport(PersistentGroup group, NodeRoster roster, PeerOutbox outbox, JournalFence fence) : ITransport<LineMessage>, ILoadAwareTransport
 {
     public NodeLoad Load => roster.Load;
 
@@ -26,14 +27,13 @@ internal sealed class ReplicaTransport(NodeRoster roster, PeerOutbox outbox, Jou
             return false;
         }
 
-        void Send() => outbox.Send(node, message.Envelope.Group, LineMessageCodec.ToBody(message));
-        if (IsAboutNow(message))
+        if (IsAboutNow(message) && !fence.IsCertain)
         {
-            fence.Ask(Send, static () => { /* Lost, as if by the network. */ });
+            SendAfterCheck(node, message);
         }
         else
         {
-            Send();
+            Send(node, message);
         }
 
         return true;
@@ -41,4 +41,25 @@ internal sealed class ReplicaTransport(NodeRoster roster, PeerOutbox outbox, Jou
 
     /// <summary>Whether a quorum counts on the message as a sign of this moment: for a read, a lease, or a repair.</summary>
     public static bool IsAboutNow(LineMessage message) => message is HeartbeatAnswer or ReadIndexAnswer or RepairAnswer;
+
+    private void SendAfterCheck(NodeId node, LineMessage message) => fence.Ask(() => Send(node, message), static () => { /* Lost, as if by the network. */ });
+
+    private void Send(NodeId node, LineMessage message)
+    {
+        if (group.GroupLoop is not { } loop)
+        {
+            outbox.Send(node, group.Id, LineMessageCodec.ToBody(message));
+        }
+        else if (loop.IsOutputFull)
+        {
+            group.Node.Metrics.MessageDropped();
+        }
+        else
+        {
+            LineMessageCodec.Append(loop.Output.Buffer, message);
+            loop.Output.Add(SenderTo(node));
+        }
+    }
+
+    private QueuedCall SenderTo(NodeId node) => body => outbox.Send(node, group.Id, body.ToArray());
 }

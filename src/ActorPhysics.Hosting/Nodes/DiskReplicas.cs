@@ -100,8 +100,7 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
 
         public override void Open()
         {
-            // The config actor follows every step of its replica, so that one stays with it.
-            if (Id != Node.Options.Config.Group && Node.Loops?.Assign(Id) is { } loop)
+            if (AssignLoop() is { } loop)
             {
                 Attach(_recovered!, loop, host._storage.Journal, host._storage.Snapshots, host._transport.TransportOf(loop), new QueuedReplies(Node.Router, loop));
             }

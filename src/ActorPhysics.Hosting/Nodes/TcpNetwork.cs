@@ -16,21 +16,20 @@ internal sealed class TcpNetwork(PeerConnections peers) : INodeNetwork, ITranspo
 {
     private readonly Dictionary<NodeId, PeerRequester> _requesters = [];
     private readonly ClientResponseBatchReader _responses = new();
+    private readonly Dictionary<GroupLoop, GroupLoopTransport> _transports = [];
     private NodeCore _core = null!;
-    private GroupLoopNetwork? _groupLoops;
 
     /// <summary>Passes what arrives to the node. Call it before the first peer is added.</summary>
     public void DeliverTo(NodeCore core)
     {
         _core = core;
-        _groupLoops = core.Loops is { } loops ? new GroupLoopNetwork(core, loops, peers) : null;
-        peers.Handle(FrameKind.LineMessages, _groupLoops ?? (IPeerFrameHandler)core.Inbox);
+        peers.Handle(FrameKind.LineMessages, core.Loops is { } loops ? new GroupLoopInbox(core, loops, (peer, why) => peers.Disconnect(peer, CloseReason.Malformed(why))) : core.Inbox);
         peers.Handle(FrameKind.ClientRequests, new FrameHandler(OnRequests));
         peers.Handle(FrameKind.ClientResponses, new FrameHandler(OnResponses));
         peers.Subscribe(this);
     }
 
-    public ITransport<LineMessage> TransportOf(GroupLoop loop) => _groupLoops!.TransportOf(loop);
+    public ITransport<LineMessage> TransportOf(GroupLoop loop) => _transports.GetValueOrDefault(loop) ?? (_transports[loop] = new GroupLoopTransport(_core, loop, peers));
 
     public bool IsConnected(NodeId node) => peers.IsConnected(node);
 

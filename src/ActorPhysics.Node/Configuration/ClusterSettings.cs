@@ -52,7 +52,7 @@ public sealed record NodeSettings
     /// <summary>The folder of this node's journal and snapshots, relative to the current directory. No other process may use it.</summary>
     public required string DataDir { get; init; }
 
-    /// <summary>How many event loops run this node's groups. With more than one, the sockets have a further thread. Standalone host only.</summary>
+    /// <summary>How many event loops run this node's groups. With more than one, the node itself has a further thread.</summary>
     [Within("1", "256")]
     public int Loops { get; init; } = 1;
 

@@ -22,7 +22,7 @@ public interface IFlushable
 /// costs more than an fsync saves).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable
+public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable, INetworkLoop
 {
     private readonly EventLoopOptions _options;
     private readonly ILogger _logger;
@@ -305,7 +305,9 @@ public sealed class EventLoop : IEventLoop, ILoopFaultListener, IDisposable
         return ran > 0;
     }
 
-    internal void RunGuarded(ILoopWork work)
+    void INetworkLoop.RunGuarded(ILoopWork work) => RunGuarded(work);
+
+    private void RunGuarded(ILoopWork work)
     {
         try
         {

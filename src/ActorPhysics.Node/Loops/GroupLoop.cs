@@ -12,11 +12,14 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     private const int MaxTurns = 64;
     private const long MaxInputBytes = 8 * 1024 * 1024;
 
+    // Twice the limit of reads, which must not crowd out heartbeats.
+    private const long MaxOutputBytes = 128 * 1024 * 1024;
+
     [ThreadStatic]
     private static GroupLoop? s_current;
 
     private readonly NodeLoop _node;
-    private readonly EventLoop _sockets;
+    private readonly INetworkLoop _network;
     private readonly Thread _thread;
     private readonly CallQueue _input;
     private readonly ConcurrentQueue<ILoopWork> _posted = new();
@@ -27,11 +30,11 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     private TimerHandle _alarm;
     private bool _isStarted;
 
-    public GroupLoop(NodeLoop node, EventLoop sockets, string name)
+    public GroupLoop(NodeLoop node, INetworkLoop network, string name)
     {
-        (_node, _sockets) = (node, sockets);
+        (_node, _network) = (node, network);
         _input = new CallQueue(Gate.Wake);
-        Output = new CallQueue(() => sockets.Post(this));
+        Output = new CallQueue(() => network.Post(this));
         _thread = new Thread(RunThread) { Name = name, IsBackground = true };
     }
 
@@ -47,6 +50,9 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
 
     /// <summary>Calls for the node loop. They run without a pause, unless they begin one.</summary>
     public CallQueue Output { get; }
+
+    /// <summary>Whether consensus messages are to be dropped.</summary>
+    public bool IsOutputFull => Output.Bytes > MaxOutputBytes;
 
     /// <summary>The groups that run here. Changed during pauses.</summary>
     public HashSet<GroupId> Groups { get; } = [];
@@ -127,22 +133,22 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
 
     void ILoopWork.RunOnLoop()
     {
-        Output.Run(_sockets);
+        Output.Run(_network);
         if (_node.IsPaused)
         {
             // A pause that one of those calls began could not deliver this loop's later output.
-            Output.Run(_sockets);
+            Output.Run(_network);
         }
     }
 
     // Timers fire by way of the node loop. After a stall, replicas thus get their peers' messages before they time them out.
     void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
     {
-        MonotonicTime receivedUntil = _sockets.Now;
+        MonotonicTime receivedUntil = _network.Now;
         Send(_ =>
         {
             (Now, _alarmAt) = (MonotonicClock.Read(), MonotonicTime.Never);
-            _timers.FireDue(receivedUntil, _sockets);
+            _timers.FireDue(receivedUntil, _network);
         });
     }
 
@@ -151,8 +157,8 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
         _alarmAt = due;
         Output.Add(_ =>
         {
-            _sockets.CancelTimer(_alarm);
-            _alarm = _sockets.SetTimer(due, this, tag: 0);
+            _network.CancelTimer(_alarm);
+            _alarm = _network.SetTimer(due, this, tag: 0);
         });
     }
 
@@ -164,15 +170,15 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
             Now = MonotonicClock.Read();
             for (int left = _posted.Count; left > 0 && _posted.TryDequeue(out ILoopWork? work); left--)
             {
-                _sockets.RunGuarded(work);
+                _network.RunGuarded(work);
             }
 
-            _input.Run(_sockets);
+            _input.Run(_network);
             RunTurns();
             Output.Publish();
             for (int left = _afterOutput.Count; left > 0; left--)
             {
-                _sockets.RunGuarded(_afterOutput.Dequeue());
+                _network.RunGuarded(_afterOutput.Dequeue());
             }
 
             RunTurns();
@@ -184,7 +190,7 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     {
         for (int left = MaxTurns; left > 0 && _runnables.Count > 0 && !Gate.ShouldYield; left--)
         {
-            _runnables.RunTurns(1, _sockets);
+            _runnables.RunTurns(1, _network);
         }
     }
 

@@ -5,7 +5,7 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Hosting.Loops;
 
 /// <summary>
-/// The loop of a node whose replicas run on <see cref="GroupLoop"/>s. Its work runs on the thread of the sockets while all group loops are paused, so it
+/// The loop of a node whose replicas run on <see cref="GroupLoop"/>s. Its work runs on the network loop while all group loops are paused, so it
 /// may use any replica. See docs/design/group-loops.md.
 /// </summary>
 internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
@@ -13,7 +13,7 @@ internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
     private const ulong GoldenRatio = 0x9E37_79B9_7F4A_7C15;
     private static readonly TimeSpan MaxDeferral = TimeSpan.FromMilliseconds(25);
 
-    private readonly EventLoop _sockets;
+    private readonly INetworkLoop _network;
     private readonly GroupLoop[] _loops;
     private readonly Queue<ILoopWork> _deferred = new();
     private TimerHandle _deferral;
@@ -23,27 +23,27 @@ internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
     // The timer that waits for its pause. What the pause delivers may still cancel it.
     private TimerHandle _firing;
 
-    public NodeLoop(EventLoop sockets, string name, int groupLoops)
+    public NodeLoop(INetworkLoop network, string name, int groupLoops)
     {
-        _sockets = sockets;
-        _loops = [.. Enumerable.Range(1, groupLoops).Select(number => new GroupLoop(this, sockets, $"{name}/loop{number}"))];
+        _network = network;
+        _loops = [.. Enumerable.Range(1, groupLoops).Select(number => new GroupLoop(this, network, $"{name}/loop{number}"))];
     }
 
-    public MonotonicTime Now => GroupLoop.Current?.Now ?? (_pausedAt > _sockets.Now ? _pausedAt : _sockets.Now);
+    public MonotonicTime Now => GroupLoop.Current?.Now ?? (_pausedAt > _network.Now ? _pausedAt : _network.Now);
 
-    public bool IsCurrent => _sockets.IsCurrent;
+    public bool IsCurrent => _network.IsCurrent;
 
     /// <summary>Whether the group loops are paused.</summary>
     public bool IsPaused { get; private set; }
 
     public IReadOnlyList<GroupLoop> GroupLoops => _loops;
 
-    private EventLoop Sockets => GroupLoop.Current is null ? _sockets : throw new InvalidOperationException("The node loop was used from a group loop.");
+    private INetworkLoop Network => GroupLoop.Current is null ? _network : throw new InvalidOperationException("The node loop was used from a group loop.");
 
-    /// <summary>Starts the group loops. Call it before the sockets' loop starts.</summary>
+    /// <summary>Starts the group loops. Call it before the network loop starts.</summary>
     public void Start() => Array.ForEach(_loops, loop => loop.Start());
 
-    /// <summary>Ends the group loops. Call it after the sockets' loop has ended.</summary>
+    /// <summary>Ends the group loops. Call it after the network loop has ended.</summary>
     public void Stop() => Array.ForEach(_loops, loop => loop.Stop());
 
     /// <summary>Adds a group to a loop with the fewest groups.</summary>
@@ -56,7 +56,7 @@ internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
         return chosen;
     }
 
-    /// <summary>Pauses the group loops until the sockets are next flushed, and delivers what is queued in either direction.</summary>
+    /// <summary>Pauses the group loops until the network loop next flushes, and delivers what is queued in either direction.</summary>
     public void Pause()
     {
         FlushLater();
@@ -78,30 +78,30 @@ internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
         _deferred.Enqueue(work);
         if (_deferred.Count == 1)
         {
-            _deferral = Sockets.SetTimer(Now + MaxDeferral, this, tag: 0);
+            _deferral = Network.SetTimer(Now + MaxDeferral, this, tag: 0);
         }
     }
 
-    /// <summary>Has the group loops' input published when the sockets are next flushed.</summary>
+    /// <summary>Has the group loops' input published when the network loop next flushes.</summary>
     public void FlushLater()
     {
-        EventLoop sockets = Sockets;
+        INetworkLoop network = Network;
         if (!_willFlush)
         {
             _willFlush = true;
-            sockets.FlushLater(this);
+            network.FlushLater(this);
         }
     }
 
-    public void Post(ILoopWork work) => _sockets.Post(new PausingWork(this, work));
+    public void Post(ILoopWork work) => _network.Post(new PausingWork(this, work));
 
-    public void PostAfterOutput(ILoopWork work) => Sockets.PostAfterOutput(new PausingWork(this, work));
+    public void PostAfterOutput(ILoopWork work) => Network.PostAfterOutput(new PausingWork(this, work));
 
-    public void Schedule(IRunnable runnable) => Sockets.Schedule(new PausingTurn(this, runnable));
+    public void Schedule(IRunnable runnable) => Network.Schedule(new PausingTurn(this, runnable));
 
-    public TimerHandle SetTimer(MonotonicTime due, ITimerTarget target, ulong tag) => Sockets.SetTimer(due, new PausingTimer(this, target), tag);
+    public TimerHandle SetTimer(MonotonicTime due, ITimerTarget target, ulong tag) => Network.SetTimer(due, new PausingTimer(this, target), tag);
 
-    public bool CancelTimer(TimerHandle timer) => Sockets.CancelTimer(timer) || CancelFiring(timer);
+    public bool CancelTimer(TimerHandle timer) => Network.CancelTimer(timer) || CancelFiring(timer);
 
     void ITimerTarget.TimerFired(TimerHandle timer, ulong tag) => Pause();
 
@@ -126,11 +126,11 @@ internal sealed class NodeLoop : IEventLoop, IFlushable, ITimerTarget
         Array.ForEach(_loops, loop => loop.Gate.AwaitPause());
         (IsPaused, _pausedAt) = (true, MonotonicClock.Read());
         Array.ForEach(_loops, loop => loop.OnPaused(_pausedAt));
-        Array.ForEach(_loops, loop => loop.Output.Run(_sockets));
-        _sockets.CancelTimer(_deferral);
+        Array.ForEach(_loops, loop => loop.Output.Run(_network));
+        _network.CancelTimer(_deferral);
         while (_deferred.TryDequeue(out ILoopWork? work))
         {
-            _sockets.RunGuarded(work);
+            _network.RunGuarded(work);
         }
     }
 

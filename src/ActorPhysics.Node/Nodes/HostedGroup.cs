@@ -142,7 +142,6 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
             NodeLog.Recovery(Node.Logger, notice);
         }
 
-        GroupLoop = loop as GroupLoop;
         var observer = new ReplicaObserver(Node, this);
         QueuedObserver? queued = GroupLoop is null ? null : new QueuedObserver(observer, this, GroupLoop);
         var name = new ActorName($"{Node.Options.OwnNode.Name}/{Name}{(Origin.Charter is null ? "" : $"/{Id}")}");
@@ -202,6 +201,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>What an operator runs to accept other results than the log records.</summary>
     public abstract string AcceptCommand(LogIndex entry);
+
+    /// <summary>Chooses the <see cref="GroupLoop"/>, once. The config actor follows every step of its replica, so that one stays with it.</summary>
+    protected GroupLoop? AssignLoop() => GroupLoop ??= Id == Node.Options.Config.Group ? null : Node.Loops?.Assign(Id);
 
     private int MembersHere(ReplicaActor replica) => replica.Configurations.Newest.Members.Count(member => member.Node == Node.Id);
 

@@ -100,7 +100,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
     private void Run(Requester requester, in ClientRequest request, RequestToken token)
     {
-        if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop } group)
+        if (node.Loops is { IsPaused: false } && NeedsOnlyReplica(request) && node.Replicas.Find(request.Group) is { GroupLoop: { } loop, Actor: not null } group)
         {
             Forward(group, loop, request, token, isNode: requester.Node != default);
             return;

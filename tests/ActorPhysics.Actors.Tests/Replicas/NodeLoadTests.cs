@@ -49,7 +49,7 @@ public sealed class NodeLoadTests
     public void A_replica_reports_its_slow_write_and_counts_as_active_until_it_stops()
     {
         var world = new ReplicaWorld(voters: 3);
-        world.Load.ActiveReplicas = 100;
+        world.Load.AddActiveReplicas(100 - world.Load.ActiveReplicas);
         world.Loop.Advance(Ms(1050));
         world.MakeDurable();
         Assert.Equal((101, Ms(1000)), (world.Load.ActiveReplicas, world.Load.Delay));

@@ -23,7 +23,7 @@ public sealed class PhysicsSettingsTests
     [InlineData("protocol.heartbeat-interval = fast", "is not a duration")]
     [InlineData("protocol.heartbeat-interval = 400 ms", "at most half the minimum election timeout")]
     [InlineData("journal.parallelism = many", "must be a number")]
-    [InlineData("node.loops = 2", "must be 1 in Akka.NET")]
+    [InlineData("node.loops = 257", "node.loops")]
     [InlineData("node.weight = 0", "out of range")]
     [InlineData("journal = sqlite", "actorphysics.journal: must be an object")]
     [InlineData(WithConfigGroup + "spaces = [ { name = a, sharding = odered } ]", "did you mean `ordered`?")]
