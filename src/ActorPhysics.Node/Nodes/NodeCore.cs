@@ -291,6 +291,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
+        IsCatchingUp = () => Replicas.All.Any(group => group is { RetiredBecause: null, Fitness: ReplicaFitness.CatchingUp }),
         Shards = ExpectedShards,
     };
 }

@@ -24,6 +24,8 @@ internal sealed class NodeSight
     /// <summary>The nodes to which it had no connection at its last report.</summary>
     public ImmutableArray<NodeId> Unlinked { get; set; } = [];
 
+    public bool IsCatchingUp { get; set; }
+
     /// <summary>The replicas that live there, by the last whole report, and by the reports and finished orders since.</summary>
     public SortedDictionary<GroupId, HostedReplica> Hosted { get; } = [];
 }
@@ -83,6 +85,7 @@ internal sealed class ClusterSight
 
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.Claim = (report.Name, report.Address);
+        sight.IsCatchingUp = report.IsCatchingUp;
         sight.IsWhole |= report.IsWhole;
         if (report.IsWhole)
         {

@@ -97,7 +97,7 @@ internal sealed class PlacementPursuit(ControlDesk desk)
 
             // The handoff itself may be waiting for the lost member to report its version.
             bool isNeededNow = move.Reason is PlacementReason.LostReplica || (move.Reason is PlacementReason.MissingReplica or PlacementReason.Drain && !desk.State.HasPromisedCopies(group));
-            if (!IsResting(move.Group) && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving && !CutsOffMember(move, group))
+            if (!IsResting(move.Group) && (!isInHandoff || isNeededNow) && group.Stage == GroupStage.Serving && !PicksUnfitLeader(move, group))
             {
                 desk.Propose(new BeginMove(move, ByOperator: false) { DuringHandoff = isInHandoff }, move.Group.Value);
             }
@@ -111,9 +111,10 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         ? desk.Policy.Placement.RepairAfter - TimeSpan.FromMilliseconds((double)desk.WallTime.MillisecondsSince(absent.Since))
         : TimeSpan.Zero;
 
-    /// <summary>Balance is no reason to give a group a leader that one of its members cannot reach.</summary>
-    private bool CutsOffMember(PlacementMove move, GroupRecord group) => move is TransferLeader { Reason: PlacementReason.LeaderBalance } transfer
-        && group.Configuration.Members.Any(member => desk.IsPresent(member.Node) && desk.Sight.IsLinkDown(transfer.To, member.Node));
+    /// <summary>Balance is no reason to give a group a leader that must first apply a backlog, or that one of its members cannot reach.</summary>
+    private bool PicksUnfitLeader(PlacementMove move, GroupRecord group) => move is TransferLeader { Reason: PlacementReason.LeaderBalance } transfer
+        && (desk.Sight.Nodes.GetValueOrDefault(transfer.To) is { IsCatchingUp: true }
+            || group.Configuration.Members.Any(member => desk.IsPresent(member.Node) && desk.Sight.IsLinkDown(transfer.To, member.Node)));
 
     private ClusterView? View()
     {

@@ -34,6 +34,7 @@ public static class NodeReportCodec
             KnownNodes = knownNodes,
             Sequence = report.Sequence,
             WantsShards = report.WantsShards,
+            CatchingUp = report.IsCatchingUp,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
         message.Led.Add(report.Led.Select(ToMessage));
@@ -81,6 +82,7 @@ public static class NodeReportCodec
             Unlinked = [.. message.Unlinked.Select(node => new NodeId(node))],
             Sequence = message.Sequence,
             WantsShards = message.WantsShards,
+            IsCatchingUp = message.CatchingUp,
         };
         return true;
     }

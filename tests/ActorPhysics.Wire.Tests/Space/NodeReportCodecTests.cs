@@ -40,6 +40,7 @@ public sealed class NodeReportCodecTests
     {
         Unlinked = [new NodeId(2)],
         Sequence = 9,
+        IsCatchingUp = true,
     };
 
     [Fact]
@@ -52,6 +53,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal(Report.Hosted.AsEnumerable(), read.Hosted);
         Assert.Equal(new NodeId(2), Assert.Single(read.Unlinked));
         Assert.Equal(9UL, read.Sequence);
+        Assert.True(read.IsCatchingUp);
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));
