@@ -52,21 +52,40 @@ public sealed class TransactionSpecs
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, Settings);
         (SpaceKey Key, GroupId Group)[] accounts = await AccountsAsync(cluster[1]);
         int coordinator = cluster.Running.First(node => node != 1);
-        var id = new TransactionId(new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), 4711);
         PartAnchor[] parts = [.. accounts.Select(account => new PartAnchor("orders", account.Group, account.Key))];
-        for (int part = 0; part < prepared; part++)
+        using var deadline = new CancellationTokenSource(Patience * 3);
+        while (!await TryPrepareAsync(cluster[coordinator], parts, prepared))
         {
-            var order = new PartOrder(
-                new TransactionPartId(id, new PartNumber((uint)part)), parts[part].Key, [], [KvCommands.Add(Text(parts[part].Key), part == 0 ? -30 : 30, atLeast: null)], [.. parts]);
-            IActorRef group = await ActorPhysics.Get(cluster[coordinator]).GroupAsync(parts[part].Group);
-            OperationReply vote = await group.Ask<OperationReply>(new GroupOrder(CommandKind.Prepare, TransactionCodec.Encode(order), Patience), Patience * 2);
-            Assert.True(TransactionAnswer.TryDecode(vote.Result.Span, out TransactionAnswer? answer) && answer.State == PartState.Prepared, $"{vote.Outcome} {vote.Detail}");
+            Assert.Equal(("100", "100"), await BalancesAsync());
+            Assert.False(deadline.IsCancellationRequested, "The nodes aborted every transaction before it was prepared.");
         }
 
         await cluster.KillAsync(coordinator);
 
+        Assert.Equal((from, to), await BalancesAsync());
+
         // The reads wait for the locks to go, which nobody but the nodes takes away.
-        Assert.Equal((from, to), (await ReadAsync(cluster[1], parts[0].Key), await ReadAsync(cluster[1], parts[1].Key)));
+        async Task<(string, string)> BalancesAsync() => (await ReadAsync(cluster[1], parts[0].Key), await ReadAsync(cluster[1], parts[1].Key));
+    }
+
+    /// <summary>Prepares the first parts of a new transfer. False if that took longer than <c>in-doubt-after</c>, and the nodes aborted it.</summary>
+    private static async Task<bool> TryPrepareAsync(ActorSystem coordinator, PartAnchor[] parts, int count)
+    {
+        var id = new TransactionId(new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), 4711);
+        TransactionAnswer[] votes = await Task.WhenAll(Enumerable.Range(0, count).Select(async part =>
+        {
+            var order = new PartOrder(
+                new TransactionPartId(id, new PartNumber((uint)part)), parts[part].Key, [], [KvCommands.Add(Text(parts[part].Key), part == 0 ? -30 : 30, atLeast: null)], [.. parts]);
+            IActorRef group = await ActorPhysics.Get(coordinator).GroupAsync(parts[part].Group);
+            OperationReply reply = await group.Ask<OperationReply>(new GroupOrder(CommandKind.Prepare, TransactionCodec.Encode(order), Patience), Patience * 2);
+            Assert.True(reply.IsDone, $"{reply.Outcome} {reply.Detail}");
+            Assert.True(TransactionAnswer.TryDecode(reply.Result.Span, out TransactionAnswer? vote));
+            return vote;
+        }));
+
+        // An order that is sent again after a change of leader may find its part committed.
+        Assert.All(votes, vote => Assert.True(vote is { State: PartState.Prepared or PartState.Committed } or { State: PartState.Aborted, Reason: AbortReason.Wounded }));
+        return votes.All(vote => vote.State != PartState.Aborted);
     }
 
     /// <summary>Two accounts of 100 that lie in different groups.</summary>
