@@ -65,13 +65,17 @@ public sealed class IdentityTests
         ReplicaUnderTest leader = Start(default, isEmpty: isNew);
         leader.Campaign();
         leader.Hear(new VoteAnswer(leader.From(2, 5), granted: true));
-        Lineage proposed = Stored(leader)!.Lineage;
+        Lineage proposed = Stored(leader)!.Lineage, confirmed = proposed with { Stage = LineageStage.Confirmed };
+        Assert.NotEqual(confirmed, proposed);
         leader.Persist();
 
         for (ulong peer = 2; peer <= 3; peer++)
         {
             leader.Hear(new AppendAccepted(leader.From(peer, 5) with { Stamp = Peer with { Lineage = proposed } }, leader.Line.Status.Tail.Index));
-            Assert.Equal(peer >= lastNeeded ? proposed with { Stage = LineageStage.Confirmed } : proposed, Stored(leader)?.Lineage ?? proposed);
+
+            // The first record notes the peer's first run, with the lineage as it was.
+            Lineage[] expected = peer < lastNeeded ? [proposed] : peer == lastNeeded ? [proposed, confirmed] : [confirmed];
+            Assert.Equal(expected, leader.Recorded.OfType<EpochPromised>().Select(promise => promise.Metadata!.Lineage));
         }
     }
 
