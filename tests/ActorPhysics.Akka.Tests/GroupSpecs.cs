@@ -3,6 +3,7 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Nodes;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Requests;
 using Akka;
@@ -137,7 +138,7 @@ public sealed class GroupSpecs
     [Fact]
     public async Task A_system_that_ends_in_coordination_hands_its_leadership_over()
     {
-        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3);
+        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, $"actorphysics.{SteadyLeader.Settings}");
 
         // After a commit the leader knows a follower that is connected and up to date.
         await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1));

@@ -54,26 +54,27 @@ public sealed class TwinSpecs
     public async Task A_leader_whose_node_was_taken_answers_no_read_though_its_followers_still_follow(RequestKind kind, ConsistencyLevel level)
     {
         await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, Settings);
-        int leader = await cluster.LeaderAsync();
-        var counter = await PhysicsCluster.CounterAsync(cluster[cluster.Running.First(node => node != leader)]);
-        await counter.ApplyAsync(new Add(1));
+        await (await PhysicsCluster.CounterAsync(cluster[1])).ApplyAsync(new Add(1), Patience);
         byte[] operation = kind == RequestKind.ReadOutbox
             ? OutboxCodec.EncodeQuery(1)
             : ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = "{}"u8, Level = level });
 
-        // A commit does not imply a lease, which needs a recent heartbeat.
+        // A commit does not imply a lease, which needs a recent heartbeat. A leader that is replaced meanwhile refuses too.
         using var deadline = new CancellationTokenSource(Patience);
+        int leader;
         ResponseOutcome before;
         do
         {
+            leader = await cluster.LeaderAsync();
             before = await AskAsync(cluster[leader], kind, operation);
         }
-        while (before == ResponseOutcome.NoLease && !deadline.IsCancellationRequested);
+        while (before is ResponseOutcome.NoLease or ResponseOutcome.NotLeader or ResponseOutcome.Unavailable && !deadline.IsCancellationRequested);
         Assert.Equal(ResponseOutcome.Ok, before);
 
         await cluster.StartTwinAsync(leader);
 
         Assert.NotEqual(ResponseOutcome.Ok, await AskAsync(cluster[leader], kind, operation));
+        var counter = await PhysicsCluster.CounterAsync(cluster[cluster.Running.First(node => node != leader)]);
         Assert.Equal(new Total(11, 2), (await counter.ApplyAsync(new Add(10), Patience)).Result);
     }
 

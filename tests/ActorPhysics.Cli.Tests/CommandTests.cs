@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -197,7 +198,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
 /// <summary>Three processes for a class of tests.</summary>
 public sealed class RunningNodes : IAsyncLifetime
 {
-    internal NodeProcesses Cluster { get; } = new();
+    internal NodeProcesses Cluster { get; } = new(settings: SteadyLeader.Settings);
 
     /// <summary>Ends once a leader serves: no test shall measure the first election.</summary>
     public async Task InitializeAsync()

@@ -58,14 +58,26 @@ public sealed class IncompleteBackupTests
         Assert.Equal("""[{"space":"carts","node":2,"reason":"it did not answer"}]""", restored["gaps"]!.ToJsonString());
 
         byte[] earlier = await File.ReadAllBytesAsync(file);
-        CliResult strict = await CommandLine.RunAsync("backup", file, "--require-complete", "--timeout", "2", "--nodes", $"{cluster.AddressOf(1)}");
+        CliResult strict = await BackUpBrieflyAsync(cluster, file, "--require-complete");
         Assert.Equal(4, strict.ExitCode);
         Assert.Contains(Gap, strict.Errors, StringComparison.Ordinal);
         Assert.Equal(earlier, await File.ReadAllBytesAsync(file));
 
         await cluster.SucceedsAsync("spaces", "remove-member", "carts", "node-1", "--force");
-        CliResult none = await CommandLine.RunAsync("backup", file, "--timeout", "2", "--nodes", $"{cluster.AddressOf(1)}");
+        CliResult none = await BackUpBrieflyAsync(cluster, file);
         Assert.Equal(4, none.ExitCode);
         Assert.Contains("no member of causal space 'carts' runs; n2: it did not answer", none.Errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>The short timeout also bounds the first handshake, which a new process on a busy machine may miss.</summary>
+    private static async Task<CliResult> BackUpBrieflyAsync(HostCluster cluster, params string[] arguments)
+    {
+        CliResult result = null!;
+        await HostCluster.UntilAsync(async () =>
+        {
+            result = await CommandLine.RunAsync(["backup", .. arguments, "--timeout", "2", "--nodes", $"{cluster.AddressOf(1)}"]);
+            return !result.Errors.Contains($"No node answered. {cluster.AddressOf(1)}: no answer in time.", StringComparison.Ordinal);
+        });
+        return result;
     }
 }

@@ -2,6 +2,7 @@ using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 using Akka.Actor;
@@ -16,7 +17,10 @@ public sealed class ClientDetourSpecs
     [Fact]
     public async Task A_node_whose_link_to_the_leader_is_down_gets_whole_replies_and_has_only_the_rights_of_a_client()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Config = "actorphysics.groups = [{ id = 1, name = main, members = [1, 2, 3] }]" });
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
+        {
+            Config = $"actorphysics.groups = [{{ id = 1, name = main, members = [1, 2, 3] }}]\nactorphysics.{SteadyLeader.Settings}",
+        });
         int leader = await cluster.LeaderAsync(Group), cutOff = (leader % 3) + 1;
         var node = cluster[cutOff].GetActorPhysics();
         var session = new CausalSession();

@@ -19,6 +19,7 @@ using ActorPhysics.Hosting.Tests.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.ControlPlane;
@@ -90,7 +91,7 @@ public sealed class BackupTests : IDisposable
     [Fact]
     public async Task A_cut_is_refused_when_another_leader_wrote_meanwhile()
     {
-        await using TestCluster cluster = await new TestCluster().StartAsync();
+        await using TestCluster cluster = await new TestCluster(settings: SteadyLeader.Settings).StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await client.PutAsync("key", "before");
         await cluster.SettledStatesAsync();

@@ -27,12 +27,14 @@ public sealed class NodeReportTests
         groups = [ { id = 1, name = main, members = [1, 2, 3] }, { id = 9, name = config, machine = config, members = [1, 2, 3] } ]
         """;
 
+    private const string SteadySettings = $"{Settings}\n{SteadyLeader.Settings}";
+
     private static readonly GroupId Config = new(9);
 
     [Fact]
     public async Task Reports_reach_the_leader_and_its_successor_and_begin_anew_there()
     {
-        await using var cluster = new TestCluster(nodes: 3, Settings);
+        await using var cluster = new TestCluster(nodes: 3, SteadySettings);
         await cluster.StartAsync();
         Dictionary<int, Sink> sinks = await SinksAsync(cluster);
         int leader = await cluster.LeaderAsync(Config.Value);
@@ -41,6 +43,9 @@ public sealed class NodeReportTests
         await TestCluster.UntilAsync(() => Task.FromResult(sinks[leader].Led.ContainsKey(new GroupId(1)) && sinks[leader].Led.ContainsKey(Config)));
         Assert.All(sinks[leader].Reports, report => Assert.Equal($"127.0.0.1:{cluster.PortOf((int)report.Node.Value)}", report.Address));
         Assert.All(sinks[leader].Reports.Where(report => report.IsWhole), report => Assert.Contains(report.Hosted, hosted => hosted.Group == Config));
+
+        // A node repeats its whole report until an answer comes in time.
+        await TestCluster.UntilAsync(() => Task.FromResult(sinks[leader].Reports.GroupBy(report => report.Node).All(ofNode => !ofNode.Last().IsWhole)));
 
         // What does not change is not told again.
         sinks[leader].Reports.Clear();
@@ -70,7 +75,7 @@ public sealed class NodeReportTests
     [Fact]
     public async Task Everything_is_told_again_to_who_asks_for_it()
     {
-        await using var cluster = new TestCluster(nodes: 3, Settings);
+        await using var cluster = new TestCluster(nodes: 3, SteadySettings);
         await cluster.StartAsync();
         Dictionary<int, Sink> sinks = await SinksAsync(cluster);
         int leader = await cluster.LeaderAsync(Config.Value);

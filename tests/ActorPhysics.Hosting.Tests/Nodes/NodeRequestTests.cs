@@ -4,6 +4,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Tests.Loops;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
@@ -34,7 +35,7 @@ public sealed class NodeRequestTests
     [Fact]
     public async Task A_follower_answers_with_the_leader_and_its_address()
     {
-        await using TestCluster cluster = await new TestCluster(nodes: 2).StartAsync();
+        await using TestCluster cluster = await new TestCluster(nodes: 2, SteadyLeader.Settings).StartAsync();
         int leader = await cluster.LeaderAsync();
         int follower = 3 - leader;
         await TestCluster.UntilAsync(async () => (await cluster.GroupAsync(follower)).LeaderNode == Node(leader));

@@ -5,6 +5,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Tests.Loops;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
@@ -54,7 +55,10 @@ public sealed class NodeServiceTests
 
         Reply<KvResult> put = await client.PutAsync("k", "v");
         Reply<string?> strong = await client.GetAsync("k", ReadLevel.Strong);
-        Reply<string?> lease = await client.GetAsync("k", ReadLevel.Lease);
+
+        // Without a recent heartbeat there is no lease, and the client falls back to a strong read.
+        Reply<string?> lease = default;
+        await TestCluster.UntilAsync(async () => (lease = await client.GetAsync("k", ReadLevel.Lease)) is not { Result: "v", Level: ConsistencyLevel.StrongRead });
         await cluster.SettledStatesAsync();
         Reply<string?> follower = await client.GetAsync("k", ReadLevel.Follower);
 
@@ -152,7 +156,7 @@ public sealed class NodeServiceTests
     [Fact]
     public async Task Leadership_is_transferred_to_the_node_that_is_asked_for()
     {
-        await using TestCluster cluster = await new TestCluster().StartAsync();
+        await using TestCluster cluster = await new TestCluster(settings: SteadyLeader.Settings).StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         int target = await cluster.LeaderAsync() % 3 + 1;
         await client.PutAsync("k", "v");
@@ -167,7 +171,7 @@ public sealed class NodeServiceTests
     [Fact]
     public async Task A_transfer_to_a_stranger_is_refused_and_the_leader_goes_on()
     {
-        await using TestCluster cluster = await new TestCluster().StartAsync();
+        await using TestCluster cluster = await new TestCluster(settings: SteadyLeader.Settings).StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         int leader = await cluster.LeaderAsync();
 

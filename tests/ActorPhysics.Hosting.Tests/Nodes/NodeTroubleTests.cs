@@ -22,8 +22,9 @@ public sealed class NodeTroubleTests
 
         await Assert.ThrowsAnyAsync<RequestException>(() => CountAsync(client, -1, TimeSpan.FromSeconds(1)));
 
+        // The call may time out before its command is applied.
+        await TestCluster.UntilAsync(async () => (await cluster.ReplicaAsync(1, group: 1)).Role == ReplicaRole.Stopped);
         ReplicaStatus replica = await cluster.ReplicaAsync(1, group: 1);
-        Assert.Equal(ReplicaRole.Stopped, replica.Role);
         Assert.Contains("StateMachineTotal", replica.StoppedBecause, StringComparison.Ordinal);
         Assert.Contains("a negative step", replica.StoppedBecause, StringComparison.Ordinal);
         await client.PutAsync("k", "v", group: 2);

@@ -76,7 +76,8 @@ public sealed class TimeBoundTests
     [Fact]
     public async Task Two_nodes_with_nothing_to_say_keep_their_connection_by_keep_alives()
     {
-        TransportOptions options = TestNode.Quick with { IdleTimeout = TimeSpan.FromSeconds(1), ClientIdleTimeout = TimeSpan.FromSeconds(1) };
+        // A keep-alive is due after a third of the bound. The rest allows for a stall of this process.
+        TransportOptions options = TestNode.Quick with { IdleTimeout = TimeSpan.FromSeconds(4), ClientIdleTimeout = TimeSpan.FromSeconds(4) };
         using TestNode first = await TestNode.StartAsync(1, options);
         using TestNode second = await TestNode.StartAsync(2, options);
         await second.AddPeerAsync(first);
