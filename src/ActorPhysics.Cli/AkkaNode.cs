@@ -30,14 +30,7 @@ internal static class AkkaNode
           stdout-loglevel = OFF
           log-dead-letters = off
           remote.log-remote-lifecycle-events = off
-
-          # A message passes several of Akka.Remote's actors. On one thread, they do not wake each other.
-          remote.use-dispatcher = remoting-dispatcher
-        }
-        remoting-dispatcher {
-          type = Dispatcher
-          executor = "ActorPhysics.Akka.Loops.BlockingExecutorConfigurator, ActorPhysics.Akka"
-          dedicated-thread-pool.thread-count = 1
+          remote.use-dispatcher = actorphysics-remoting
         }
         """;
 

@@ -21,6 +21,14 @@ internal static class SystemDefaults
           transport-failure-detector.acceptable-heartbeat-pause = 6 s
           dot-netty.tcp.connection-timeout = 5 s  # a longer attempt would wait in the backoff of its SYNs
         }
+
+        # For akka.remote.use-dispatcher. A message passes several of Akka.Remote's actors, and on one thread they do not wake each other.
+        # It is no default, because an application's own remote messages may need more than a core.
+        actorphysics-remoting {
+          type = Dispatcher
+          executor = "ActorPhysics.Akka.Loops.BlockingExecutorConfigurator, ActorPhysics.Akka"
+          dedicated-thread-pool.thread-count = 1
+        }
         """;
 
     /// <summary>Whatever the application has set stays; only its lists of roles and of shutdown phases are extended.</summary>
