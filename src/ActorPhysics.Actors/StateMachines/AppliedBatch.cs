@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Buffers;
@@ -39,6 +40,7 @@ public sealed class AppliedBatch : IDisposable
     /// <exception cref="ArgumentOutOfRangeException">The entry had fewer commands.</exception>
     public AppliedCommand this[EntryOrdinal ordinal]
     {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get
         {
             Outcome outcome = _outcomes[checked((int)ordinal.Value)];

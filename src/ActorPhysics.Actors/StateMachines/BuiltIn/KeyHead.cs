@@ -12,9 +12,12 @@ internal static class KeyHead
             return BinaryPrimitives.ReadUInt64BigEndian(rest);
         }
 
-        Span<byte> padded = stackalloc byte[sizeof(ulong)];
-        padded.Clear();
-        rest.CopyTo(padded);
-        return BinaryPrimitives.ReadUInt64BigEndian(padded);
+        ulong head = 0;
+        for (int i = 0; i < rest.Length; i++)
+        {
+            head |= (ulong)rest[i] << (8 * (sizeof(ulong) - 1 - i));
+        }
+
+        return head;
     }
 }
