@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
@@ -27,16 +28,16 @@ internal static class LoopScaling
     /// <param name="hashCounts">How often the machine hashes each command, separated by commas; 0 stands for <c>kv</c>.</param>
     public static async Task RunAsync(string loopCounts, string hashCounts, TimeSpan duration)
     {
-        Console.WriteLine("| machine | cores | loops | writes/s | µs per write: node loop | group loops | journal | clients and rest | GC pauses |\n|---|---|---|---|---|---|---|---|---|");
+        Console.WriteLine("| host | machine | cores | loops | writes/s | µs per write: node loop | group loops | journal | clients and rest | GC pauses |\n|---|---|---|---|---|---|---|---|---|---|");
         foreach (int hashes in hashCounts.Split(',').Select(count => int.Parse(count, CultureInfo.InvariantCulture)))
         {
-            foreach (string loops in loopCounts.Split(','))
+            foreach ((string host, string loops) in ((string[])["standalone", "akka"]).SelectMany(host => loopCounts.Split(',').Select(loops => (host, loops))))
             {
                 DirectoryInfo folder = Directory.CreateTempSubdirectory("actorphysics-loops-");
                 try
                 {
-                    string figures = await RunNodeAsync(folder.FullName, loops, hashes, duration);
-                    Console.WriteLine($"| {(hashes == 0 ? "kv" : $"{hashes} hashes")} | {Environment.ProcessorCount} | {loops} | {figures} |");
+                    string figures = await (host == "akka" ? RunAkkaAsync(loops, hashes, duration) : RunNodeAsync(folder.FullName, loops, hashes, duration));
+                    Console.WriteLine($"| {host} | {(hashes == 0 ? "kv" : $"{hashes} hashes")} | {Environment.ProcessorCount} | {loops} | {figures} |");
                 }
                 finally
                 {
@@ -52,20 +53,37 @@ internal static class LoopScaling
         string settings = $$"""
             actorphysics {
               cluster.nodes = [ { id = 1, name = node, address = "{{address}}" } ]
-              node { loops = {{loops}}, data-dir = {{JsonSerializer.Serialize(folder)}} }
-              group-defaults.machine = {{(hashes == 0 ? "kv" : "hashing")}}
-              groups = [ {{string.Join(", ", Enumerable.Range(1, Groups).Select(id => $"{{ id = {id}, name = g{id} }}"))}} ]
+              node.data-dir = {{JsonSerializer.Serialize(folder)}}
+              {{SharedSettings(loops, hashes)}}
             }
             """;
-        StateMachineRegistry machines = StateMachineRegistry.WithBuiltIns().Add(new StateMachineDefinition("hashing", 1, () => new HashingMachine(hashes)));
-        await using var node = new Node(NodeOptions.FromText(settings, "loops"), machines, NullLoggerFactory.Instance);
+        await using var node = new Node(NodeOptions.FromText(settings, "loops"), StateMachineRegistry.WithBuiltIns().Add(Hashing(hashes)), NullLoggerFactory.Instance);
         await node.StartAsync();
-        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [address] });
-        return await MeasureAsync(client, duration);
+        return await MeasureAsync(address, duration);
     }
 
-    private static async Task<string> MeasureAsync(ActorPhysicsClient client, TimeSpan duration)
+    private static async Task<string> RunAkkaAsync(string loops, int hashes, TimeSpan duration)
     {
+        var address = new NodeAddress("127.0.0.1", LoopbackPorts.Find(1)[0]);
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
+        {
+            Nodes = 1,
+            Machines = (_, machines) => machines.Add(Hashing(hashes)),
+            NodeConfig = _ => $$"""actorphysics { node.client-address = "{{address}}", persistence.journal = "actorphysics.wal", {{SharedSettings(loops, hashes)}} }""",
+        });
+        return await MeasureAsync(address, duration);
+    }
+
+    private static StateMachineDefinition Hashing(int hashes) => new("hashing", 1, () => new HashingMachine(hashes));
+
+    private static string SharedSettings(string loops, int hashes) => $$"""
+        node.loops = {{loops}}
+        groups = [ {{string.Join(", ", Enumerable.Range(1, Groups).Select(id => $"{{ id = {id}, name = g{id}, machine = {(hashes == 0 ? "kv" : "hashing")}, members = [1] }}"))}} ]
+        """;
+
+    private static async Task<string> MeasureAsync(NodeAddress address, TimeSpan duration)
+    {
+        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [address] });
         var commands = Enumerable.Range(0, 400).Select(key => KvCommands.Put($"key-{key}", new byte[256])).ToArray();
         await Task.WhenAll(Enumerable.Range(1, Groups).Select(group => client.WriteAsync(new GroupId((ulong)group), commands[0]).AsTask()));
         using var stopping = new CancellationTokenSource();
@@ -98,7 +116,7 @@ internal static class LoopScaling
         {
             try
             {
-                int column = Array.IndexOf(["node", "node/loop", "journal"], File.ReadAllText($"{thread}/comm").TrimEnd([.. "0123456789\n"]));
+                int column = File.ReadAllText($"{thread}/comm").TrimEnd([.. "0123456789\n"]) switch { "node" or "actorphysics.di" => 0, "node/loop" => 1, "journal" => 2, _ => -1 };
                 if (column >= 0)
                 {
                     threads[column] += double.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[0], CultureInfo.InvariantCulture) / 1000;

@@ -56,7 +56,7 @@ public sealed class AkkaLoopsTests
         var survivors = new KvSpaceClient(await cluster.ConnectAsync(2, 3), "counts");
         foreach ((int key, int count) in acknowledged.Index())
         {
-            Assert.Equal($"{count}", Encoding.UTF8.GetString((await survivors.GetAsync($"{key}")).Result.Value!.Value.Span));
+            Assert.Equal($"{count}", Encoding.UTF8.GetString((await survivors.GetAsync($"{key}", cancellation: CancellationToken.None)).Result.Value!.Value.Span));
         }
 
         async Task<int> CountAsync(int key)

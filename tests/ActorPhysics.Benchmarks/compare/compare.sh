@@ -3,7 +3,7 @@
 #   tests/ActorPhysics.Benchmarks/compare/compare.sh [--rounds 3] [--seconds 4] [--clients "1 64 1000"] [--operations "write read"]
 #                                                    [--systems "etcd dotnext kommander actorphysics akka-wal akka-sql"]
 #                                                    [--value-bytes 256] [--keys 10000] [--out docs/performance] [--work FOLDER [--built]]
-# Systems: actorphysics is the standalone host. akka-wal and akka-sql are the Akka.NET host on its write-ahead log and on SQLite. There are also postgres, and light,
+# Systems: actorphysics is the standalone host. akka-wal and akka-sql are the Akka.NET host on its write-ahead log with the direct link, and with its defaults. There are also postgres, and light,
 # our transport and journal without consensus.
 # Operations: write and read; counter, a typed machine, and bank, the sample, both with 64 clients only; failover; transfer, between two of 100,000 accounts; across, the same
 # between two groups. A system skips those that it lacks. With --clients 1000/100, they share a hundred connections instead of one.
@@ -93,7 +93,7 @@ start_etcd() {
 }
 start_actorphysics() { settle 3 "$groups"$'\n'"$1"; start_nodes 3; }
 start_akka-sql() { start_akka_nodes 3 "$groups"$'\n'"$1"; }
-start_akka-wal() { start_akka-sql "$1"$'\n''actorphysics.persistence.journal = "actorphysics.wal"'; }
+start_akka-wal() { start_akka-sql "$1"$'\n''actorphysics { persistence.journal = "actorphysics.wal", node.direct-link = on }'; }
 start_peer() {
   local i
   for i in 1 2 3; do "$peers" node "$system" $i $peers_port "$data/n$i" > "$data/n$i.log" 2>&1 & pids+=($!); done

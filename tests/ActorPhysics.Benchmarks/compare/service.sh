@@ -3,7 +3,7 @@
 #   SYSTEMS="machine machine-fastest entity orleans restate"    There is also entity-fastest.
 #   LOADS="deposits:64 deposits:1 balances:64 transfers:64"     Operations and their numbers of clients
 #   ROUNDS=3 SECS=6 ACCOUNTS=10000
-#   WARMUP=30              Seconds with 64 clients before each operation
+#   WARMUP=30              Seconds with 64 clients for each operation
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
 #   ORLEANS_SERVER_GC=1    As Orleans advises; 0 is the workstation collector.
 # Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, and Node.js 22 for Restate. The data lies in TMPDIR, and is kept after a failure.
@@ -88,17 +88,15 @@ audit_transfers() {
 
 stop_all() { stop; [ ! -d "$work/pg" ] || stop_postgres; }
 run() {
-  local one operation warm=
+  local one operation
   mkdir "$data"
   "start_${system%-fastest}"
   tell "$system, round $round: processes ${pids[*]}"
+  [[ $LOADS != *transfers* ]] || fund_transfers
+  # All warm-ups come first, or the first load would be measured on colder code than the others.
+  for operation in deposits balances transfers; do [[ $LOADS != *$operation* ]] || load $operation 64 "$WARMUP"; done
   for one in $LOADS; do
     operation=${one%:*}
-    if [[ $warm != *$operation* ]]; then
-      [ "$operation" != transfers ] || fund_transfers
-      load "$operation" 64 "$WARMUP"
-      warm+=" $operation"
-    fi
     sleep 1 # for the requests that the last load left in flight
     load "$operation" "${one#*:}" "$SECS"
     tail -n 1 "$data/loads.jsonl" | tee -a "$data/measured.jsonl" >&2
