@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Hosting.Loops;
 
 namespace ActorPhysics.Akka.Loops;
 
@@ -14,11 +15,17 @@ internal sealed class YieldingWork(IEventLoop loop, ILoopWork work) : ILoopWork
 
     public static void Post(IEventLoop loop, ILoopWork work)
     {
-        if (BootClock.Read().Since(loop.Now) < LongIteration || !BlockingExecutor.TryRunWhenIdle(new YieldingWork(loop, work)))
+        if (BootClock.Read().Since(loop.Now) < LongIteration || !new YieldingWork(loop, work).TryDefer())
         {
             loop.Post(work);
         }
     }
 
     public void RunOnLoop() => loop.Post(work);
+
+    private bool TryDefer()
+    {
+        GroupLoop.Current?.PostAfterOutput(this);
+        return GroupLoop.Current is not null || BlockingExecutor.TryRunWhenIdle(this);
+    }
 }

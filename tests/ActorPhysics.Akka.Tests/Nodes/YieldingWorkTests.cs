@@ -10,19 +10,24 @@ namespace ActorPhysics.Akka.Tests.Nodes;
 
 public sealed class YieldingWorkTests() : TestKit($$"""
     akka.test.single-expect-default = 60 s
-    shared { type = Dispatcher, executor = "{{typeof(BlockingExecutorConfigurator).AssemblyQualifiedName}}", throughput = 64, dedicated-thread-pool.thread-count = 1 }
+    actorphysics.dispatcher { type = Dispatcher, executor = "{{typeof(BlockingExecutorConfigurator).AssemblyQualifiedName}}", throughput = 64, dedicated-thread-pool.thread-count = 1 }
     """)
 {
-    [Fact]
-    public async Task Other_actors_of_the_thread_run_before_long_work_continues()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Other_actors_of_the_thread_run_before_long_work_continues(int loops)
     {
-        IActorRef other = Sys.ActorOf(SimpleEchoActor.Props().WithDispatcher("shared"));
+        var threads = new NodeThreads(Sys, new ActorLoop(ActorRefs.Nobody, Sys.Scheduler, Sys.Log), loops);
+        string shared = threads.DispatcherOf(threads.Loops?.GroupLoops[0]);
+        IActorRef other = Sys.ActorOf(SimpleEchoActor.Props().WithDispatcher(shared));
         await other.Ask("started", RemainingOrDefault);
 
-        Sys.ActorOf(Props.Create(() => new Worker(other, TestActor)).WithDispatcher("shared")).Tell("begin");
+        Sys.ActorOf(Props.Create(() => new Worker(other, TestActor)).WithDispatcher(shared)).Tell("begin");
 
         await ExpectMsgAsync("other");
         await ExpectMsgAsync("continued");
+        threads.Stop();
     }
 
     private sealed class Worker(IActorRef other, IActorRef observer) : UntypedActor, ILoopWork
