@@ -39,6 +39,11 @@ public sealed class DirectLinkTests : IDisposable
         await using TestCluster cluster = await StartAsync(node => node == 1 ? Linked(node, "node-1.test") : $"{Linked(node, name)}\nactorphysics.node.direct-link = {link}");
 
         Assert.False(await WritesWithoutRemotingAsync(cluster));
+        await HostCluster.UntilAsync(() =>
+        {
+            using var measurements = new Measurements();
+            return Task.FromResult(measurements.Observe("direct_link.up", "2").Any(gauge => gauge.Value == 0));
+        });
     }
 
     [Fact]

@@ -36,11 +36,12 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
     {
         (_endpoint, _roster, _monitor, _log) = (endpoint, roster, monitor, log);
         endpoint.Peers.LongestSilence = LongestSilence;
+        endpoint.Peers.UnknownPeerHint = " This is normal for a moment after a start, until they have met through Akka.Remote.";
         endpoint.Peers.Handle(FrameKind.AkkaBatch, this);
         endpoint.Peers.Subscribe(this);
     }
 
-    public IEnumerable<(NodeId Peer, bool IsUp)> Peers => _announced.Keys.Select(node => (node, IsConnected(node)));
+    public IEnumerable<(NodeId Peer, bool IsUp)> Peers => _roster.Nodes.Where(peer => peer.Node != _roster.Self).Select(peer => (peer.Node, IsConnected(peer.Node)));
 
     public void OnAnnouncement(NodeId node, ClientAddress announcement)
     {

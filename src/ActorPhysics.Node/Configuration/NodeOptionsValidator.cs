@@ -319,6 +319,11 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
             Heartbeat,
             ElectionMin);
 
+        if (protocol.Lease is { Enabled: false, ForStrongReads: true })
+        {
+            findings.Warn($"{Protocol}.lease.for-strong-reads", "has no effect while lease.enabled is false");
+        }
+
         // Checked also where reads by lease are off: voters keep the promise all the same.
         ClockDriftBound drift = protocol.Lease.MaxClockDrift;
         Advise(

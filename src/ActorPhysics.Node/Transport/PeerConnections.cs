@@ -46,6 +46,9 @@ public sealed class PeerConnections
     /// <summary>A peer's connection is closed after this long without a byte. Set it before the first peer is added, and alike at both ends.</summary>
     internal TimeSpan LongestSilence { get; set; }
 
+    /// <summary>Ends the refusal of a node that was not added.</summary>
+    internal string UnknownPeerHint { get; set; } = "";
+
     /// <summary>Says who handles frames of <paramref name="kind"/>. Before the first peer is added.</summary>
     public void Handle(FrameKind kind, IPeerFrameHandler handler) => _handlers[(byte)kind] = handler;
 
@@ -82,7 +85,7 @@ public sealed class PeerConnections
         LoopbackRule.Require(address, Credentials is not null, $"Node {node}'s address");
         if (node == Local.Node || node == default)
         {
-            throw new TransportConfigurationException($"{node} cannot be a peer of {Local.Node}.");
+            throw new TransportConfigurationException($"{node} cannot be a peer of {Local.Node}.{UnknownPeerHint}");
         }
     }
 

@@ -28,6 +28,10 @@ public sealed class LostSettingsTests
     public void The_application_may_have_sections_of_its_own(string text, int warnings) => Assert.Equal(warnings, NodeOptions.FromText(text).Warnings.Length);
 
     [Fact]
+    public void Strong_reads_on_leases_that_are_off_get_a_warning() => Assert.Equal(
+        "actorphysics.protocol.lease.for-strong-reads", Assert.Single(NodeOptions.FromText("actorphysics.protocol.lease { enabled = false, for-strong-reads = true }").Warnings).Key);
+
+    [Fact]
     public void The_section_in_place_of_the_root_is_refused()
     {
         IConfiguration root = new ConfigurationBuilder().AddInMemoryCollection([new("actorphysics:cluster:id", "shop")]).Build();
