@@ -21,6 +21,7 @@ public sealed class StateInventoryTests
     /// <summary>Fields that a fork must have and a fingerprint leaves out, each with its reason.</summary>
     private static readonly SortedDictionary<string, string> NotHashed = new(StringComparer.Ordinal)
     {
+        ["Applier._committedAtLastRun"] = "read only with a backlog of more than one run, which no search has",
         ["Applier._history"] = "read only when the state machine fails, which it does in no search",
         ["Applier.state"] = "wiring",
         ["Boundaries.CommittedBy"] = "a proof for auditors; C is hashed",
@@ -80,7 +81,7 @@ public sealed class StateInventoryTests
         ["PeerProgress.Nonce"] = "0 in every search, whose replicas stamp no messages",
         ["PeerProgress.Position"] = "follows from the peer",
         ["PeerProgress.InFlightBytes"] = "the sum over the queue",
-        ["PreCandidateRole._due"] = "matters only with a load allowance",
+        ["PreCandidateRole._due"] = "matters only with a load allowance or a refused pre-vote, which no search has",
         ["PreClaimantRole._due"] = "matters only with a load allowance",
         ["PreClaimantRole._isUnanswered"] = "only shown to operators",
         ["RepairDesk.reads"] = "the leader's own, hashed there",
@@ -135,7 +136,7 @@ public sealed class StateInventoryTests
         "PeerProgress.ChunkUnderWay", "PeerProgress.CommitHeard", "PeerProgress.CommitInRound", "PeerProgress.CommitSent", "PeerProgress.ConfirmedRound", "PeerProgress.Connected",
         "PeerProgress.InFlightSince", "PeerProgress.LastHeard", "PeerProgress.LineageId", "PeerProgress.Match", "PeerProgress.Mode", "PeerProgress.Next", "PeerProgress.OwesSince", "PeerProgress.Peer",
         "PeerProgress.Run", "PeerProgress.Snapshot", "PeerProgress.SnapshotAskedAt", "PeerProgress.Sleeps", "PeerProgress.SnapshotMovedAt", "PeerProgress._inFlight",
-        "PreCandidateRole._granted", "PreCandidateRole._prospective", "PreCandidateRole._refused",
+        "PreCandidateRole._granted", "PreCandidateRole._prospective", "PreCandidateRole._refused", "PreCandidateRole.justLostLeader",
         "RepairDesk._waiting",
         "RepairSeeker._askedIn", "RepairSeeker._target", "RepairSeeker._token",
         "ReplicaState.Boundaries", "ReplicaState.Configurations", "ReplicaState.Damage", "ReplicaState.Epoch", "ReplicaState.HandedOver", "ReplicaState.HeldCommit", "ReplicaState.Journal",
