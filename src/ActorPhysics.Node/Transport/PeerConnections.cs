@@ -85,7 +85,7 @@ public sealed class PeerConnections
         LoopbackRule.Require(address, Credentials is not null, $"Node {node}'s address");
         if (node == Local.Node || node == default)
         {
-            throw new TransportConfigurationException($"{node} cannot be a peer of {Local.Node}.{UnknownPeerHint}");
+            throw new TransportConfigurationException($"{node} cannot be a peer of {Local.Node}.");
         }
     }
 
@@ -129,7 +129,7 @@ public sealed class PeerConnections
     {
         if (!_peers.ContainsKey(theirs.Node))
         {
-            return new Goodbye(GoodbyeReason.UnexpectedNode, $"{theirs.Node} is not a peer of {Local.Node}.");
+            return new Goodbye(GoodbyeReason.UnexpectedNode, $"{theirs.Node} is not a peer of {Local.Node}.{UnknownPeerHint}");
         }
 
         if (theirs.Node.CompareTo(Local.Node) > 0)
