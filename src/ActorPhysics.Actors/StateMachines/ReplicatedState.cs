@@ -183,6 +183,8 @@ public sealed partial class ReplicatedState
             throw Broken("StateMachineSafety", $"a witness has no state to which entry {at} could be applied");
         }
 
+        // First, because its sequential read brings the entry into the cache.
+        StateDigest withCommands = Digest.Take(commands);
         if (!CommandBatchReader.TryCount(commands, out _, out string? refusal))
         {
             throw Broken("EntryDecodable", $"entry {at} of {commands.Length} bytes cannot be read by this build: {refusal}");
@@ -214,7 +216,7 @@ public sealed partial class ReplicatedState
         }
 
         Applied = at;
-        Digest = Digest.Apply(at, effective, commands, results);
+        Digest = withCommands.Apply(at, effective, results);
         if (_keys is not null && !ReferenceEquals(before, _keys.Ownership))
         {
             Digest = Digest.Take(KeyOwnershipCodec.Encode(_keys.Ownership));

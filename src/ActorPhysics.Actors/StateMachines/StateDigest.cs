@@ -21,8 +21,8 @@ public readonly record struct StateDigest(ulong Value)
     /// <summary>The digest after an entry without commands.</summary>
     internal StateDigest Pass(Coordinate at) => Fold(at, default, 0);
 
-    /// <summary>The digest after an entry whose commands ended as <paramref name="batch"/> says.</summary>
-    internal StateDigest Apply(Coordinate at, LogTime time, ReadOnlySpan<byte> commands, AppliedBatch batch)
+    /// <summary>The digest after an entry whose commands ended as <paramref name="batch"/> says. This one has taken in their bytes.</summary>
+    internal StateDigest Apply(Coordinate at, LogTime time, AppliedBatch batch)
     {
         ulong outcomes = 0;
         for (uint ordinal = 0; ordinal < batch.Count; ordinal++)
@@ -32,13 +32,12 @@ public readonly record struct StateDigest(ulong Value)
             outcomes = (ulong.RotateLeft(outcomes, 5) ^ outcome) * 0x9E37_79B1_85EB_CA87;
         }
 
-        var next = new StateDigest(XxHash3.HashToUInt64(commands, (long)Value));
-        next = next.Fold(at, time, outcomes);
+        StateDigest next = Fold(at, time, outcomes);
         return new StateDigest(XxHash3.HashToUInt64(batch.Results.WrittenSpan, (long)next.Value));
     }
 
-    /// <summary>The digest once the group's ownership of keys has become what these bytes say.</summary>
-    internal StateDigest Take(ReadOnlySpan<byte> ownership) => new(XxHash3.HashToUInt64(ownership, (long)Value));
+    /// <summary>The digest after these bytes, such as an entry's commands or the group's ownership of keys.</summary>
+    internal StateDigest Take(ReadOnlySpan<byte> bytes) => new(XxHash3.HashToUInt64(bytes, (long)Value));
 
     private StateDigest Fold(Coordinate at, LogTime time, ulong outcomes)
     {

@@ -1,4 +1,6 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 
 namespace ActorPhysics.Actors.StateMachines.BuiltIn;
 
@@ -17,13 +19,15 @@ internal readonly struct CowKey(byte[] array, int start, int length)
     {
     }
 
+    public int Length => length;
+
     public ReadOnlySpan<byte> Bytes => array.AsSpan(start, length);
 }
 
 /// <summary>
 /// A node of a <see cref="CowTree{TValue}"/>; never changed once its generation is over. Keys live in arrays elsewhere, so comparing
-/// with one costs a cache miss; therefore a node knows how many leading bytes all of its keys share, and keeps the eight bytes behind
-/// them beside each other: most searches touch one key only (the "poor man's normalized key" of Graefe, "Modern B-Tree Techniques", 2011).
+/// with one costs a cache miss; therefore a node keeps the leading bytes that all of its keys share, and the eight bytes behind
+/// them beside each other: a search for a short key touches no other (the "poor man's normalized key" of Graefe, "Modern B-Tree Techniques", 2011).
 /// </summary>
 internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(generation)
 {
@@ -32,8 +36,13 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
     /// <summary>Two nodes at the minimum and a separator fit into one.</summary>
     public const int Minimum = (Capacity / 2) - 1;
 
+    private const int MaxPrefixBytes = 16;
+
     /// <summary>Invariant: all keys begin with the same so many bytes.</summary>
     private int _shared;
+
+    /// <summary>Invariant: those bytes, as far as they fit.</summary>
+    private PrefixArray _prefix;
 
     /// <summary>Invariant: of each key the eight bytes behind the shared ones, as a big-endian number, filled up with zeros.</summary>
     private HeadArray _heads;
@@ -54,24 +63,19 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
         }
 
         int shared = _shared;
-        ulong head = key.Length > shared ? KeyHead.Of(key[shared..]) : 0;
-        int place = LowerBound(((ReadOnlySpan<ulong>)_heads)[..keys.Length], head);
-
-        // A key that is here costs one comparison; only one that is not needs to be told from those with other leading bytes.
-        if (place < keys.Length && _heads[place] == head && key.SequenceEqual(keys[place].Bytes))
-        {
-            return place;
-        }
-
-        int order = key[..Math.Min(shared, key.Length)].SequenceCompareTo(keys[0].Bytes[..shared]);
+        ReadOnlySpan<byte> prefix = shared <= MaxPrefixBytes ? _prefix : keys[0].Bytes;
+        int order = key[..Math.Min(shared, key.Length)].SequenceCompareTo(prefix[..shared]);
         if (order != 0)
         {
             return order < 0 ? ~0 : ~keys.Length;
         }
 
+        ulong head = KeyHead.Of(key[shared..]);
+        int place = LowerBound(head);
         for (; place < keys.Length && _heads[place] == head; place++)
         {
-            order = keys[place].Bytes.SequenceCompareTo(key);
+            // If the key ends within the head, the shorter of the two is a prefix of the other.
+            order = key.Length - shared <= sizeof(ulong) ? keys[place].Length - key.Length : keys[place].Bytes.SequenceCompareTo(key);
             if (order >= 0)
             {
                 return order == 0 ? place : ~place;
@@ -136,6 +140,7 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
     {
         copy.Count = Count;
         copy._shared = _shared;
+        copy._prefix = _prefix;
         copy._heads = _heads;
         copy._keys = _keys;
     }
@@ -171,31 +176,35 @@ internal abstract class CowNode<TValue>(ulong generation) : CowChild<TValue>(gen
     {
         ReadOnlySpan<CowKey> keys = Keys;
         _shared = keys.IsEmpty ? 0 : keys[0].Bytes.CommonPrefixLength(keys[^1].Bytes);
+        if (_shared > 0)
+        {
+            keys[0].Bytes[..Math.Min(_shared, MaxPrefixBytes)].CopyTo(_prefix);
+        }
+
         for (int i = 0; i < keys.Length; i++)
         {
             _heads[i] = KeyHead.Of(keys[i].Bytes[_shared..]);
         }
     }
 
-    /// <summary>The first place whose head is not below <paramref name="head"/>.</summary>
-    private static int LowerBound(ReadOnlySpan<ulong> heads, ulong head)
+    /// <summary>The first place whose head is not below <paramref name="head"/>. Unlike a binary search, comparing all has no branch to mispredict, and its loads overlap.</summary>
+    private int LowerBound(ulong head)
     {
-        int low = 0;
-        int high = heads.Length;
-        while (low < high)
+        ReadOnlySpan<ulong> heads = _heads;
+        var sought = Vector256.Create(head);
+        uint below = 0;
+        for (int i = 0; i < Capacity; i += Vector256<ulong>.Count)
         {
-            int middle = (low + high) >>> 1;
-            if (heads[middle] < head)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
+            below |= Vector256.LessThan(Vector256.Create(heads[i..]), sought).ExtractMostSignificantBits() << i;
         }
 
-        return low;
+        return Math.Min(BitOperations.TrailingZeroCount(~below), Count);
+    }
+
+    [InlineArray(MaxPrefixBytes)]
+    private struct PrefixArray
+    {
+        private byte _first;
     }
 
     [InlineArray(Capacity)]

@@ -69,6 +69,14 @@ internal sealed class CowTree<TValue>
     /// <summary>As <see cref="Set"/>; true when it replaced a value.</summary>
     public bool Exchange(ReadOnlySpan<byte> key, TValue value, out TValue former)
     {
+        ref TValue slot = ref FindOrAdd(key, out bool exists);
+        (former, slot) = (slot, value);
+        return exists;
+    }
+
+    /// <summary>The value's place, which no capture shares. A new key has the default value.</summary>
+    public ref TValue FindOrAdd(ReadOnlySpan<byte> key, out bool exists)
+    {
         CowNode<TValue> node = _root = Own(_root);
         if (node.IsFull)
         {
@@ -90,17 +98,15 @@ internal sealed class CowTree<TValue>
 
         var leaf = (CowLeaf<TValue>)node;
         int place = leaf.Find(key);
-        if (place >= 0)
+        exists = place >= 0;
+        if (!exists)
         {
-            former = leaf.Values[place];
-            leaf.Values[place] = value;
-            return true;
+            place = ~place;
+            leaf.Insert(place, new CowKey(key.ToArray()), default!);
+            Count++;
         }
 
-        leaf.Insert(~place, new CowKey(key.ToArray()), value);
-        Count++;
-        former = default!;
-        return false;
+        return ref leaf.Values[place];
     }
 
     /// <summary>Removes; false when the key was absent, and then no node is copied. Nodes at their minimum are filled on the way down.</summary>
@@ -169,8 +175,12 @@ internal sealed class CowTree<TValue>
 
     private CowNode<TValue> OwnChild(CowInner<TValue> parent, int child)
     {
-        CowNode<TValue> node = Own(parent.Child(child));
-        parent.Children[child] = node;
+        CowNode<TValue> node = parent.Child(child);
+        if (node.Generation != _generation)
+        {
+            parent.Children[child] = node = node.Copy(_generation);
+        }
+
         return node;
     }
 

@@ -13,6 +13,9 @@ internal sealed class KvMemoryMap : KvMap
     private CowTree<KvValue> _tree = new();
     private long _bytes;
 
+    // A capture or a fork ends it. Values of the current one are overwritten in place, which spares the collector an object that would survive. 0: none are.
+    private int _generation = 1;
+
     // The size of the snapshot in which values may still lie.
     private long _restoredBytes;
 
@@ -34,7 +37,19 @@ internal sealed class KvMemoryMap : KvMap
         return true;
     }
 
-    public override void Set(ReadOnlySpan<byte> key, ValueVersion version, ReadOnlySpan<byte> value) => Set(key, new KvValue(value.ToArray(), version));
+    public override void Set(ReadOnlySpan<byte> key, ValueVersion version, ReadOnlySpan<byte> value)
+    {
+        ref KvValue slot = ref _tree.FindOrAdd(key, out bool exists);
+        if (slot.UnsharedBytes(_generation) is { } bytes && bytes.Length == value.Length)
+        {
+            value.CopyTo(bytes);
+            slot = new KvValue(bytes, version, _generation);
+        }
+        else
+        {
+            Replace(ref slot, exists, key.Length, new KvValue(value.ToArray(), version, _generation));
+        }
+    }
 
     public override bool Remove(ReadOnlySpan<byte> key)
     {
@@ -55,13 +70,19 @@ internal sealed class KvMemoryMap : KvMap
 
     public override KvCursor Scan(ReadOnlySpan<byte> from, ReadOnlySpan<byte> hint) => new Cursor(_tree.Scan(from), _pages);
 
-    public override object? Remember(ReadOnlySpan<byte> key) => _tree.TryGet(key, out KvValue value) ? value : null;
+    public override object? Remember(ReadOnlySpan<byte> key) => !_tree.TryGet(key, out KvValue value) ? null
+        : value.UnsharedBytes(_generation) is { } bytes ? new KvValue([.. bytes], value.Version)
+        : value;
 
-    public override void PutBack(ReadOnlySpan<byte> key, object held) => Set(key, (KvValue)held);
+    public override void PutBack(ReadOnlySpan<byte> key, object held) => Set(key, ((KvValue)held).AsShared());
 
-    public override KvMap Fork() => new KvMemoryMap { _tree = _tree.Fork(), _bytes = _bytes };
+    public override KvMap Fork() => new KvMemoryMap { _tree = _tree.Fork(), _bytes = _bytes, _generation = EndGeneration() };
 
-    public override IStateCapture Capture() => new KvCapture(_tree.Capture());
+    public override IStateCapture Capture()
+    {
+        EndGeneration();
+        return new KvCapture(_tree.Capture());
+    }
 
     public override void Restore(Stream snapshot)
     {
@@ -124,8 +145,16 @@ internal sealed class KvMemoryMap : KvMap
         }
     }
 
-    private void Set(ReadOnlySpan<byte> key, KvValue value) =>
-        _bytes += value.EntryBytes(key.Length) - (_tree.Exchange(key, value, out KvValue former) ? former.EntryBytes(key.Length) : 0);
+    private void Set(ReadOnlySpan<byte> key, KvValue value) => Replace(ref _tree.FindOrAdd(key, out bool exists), exists, key.Length, value);
+
+    private void Replace(ref KvValue slot, bool exists, int keyBytes, KvValue value)
+    {
+        _bytes += value.EntryBytes(keyBytes) - (exists ? slot.EntryBytes(keyBytes) : 0);
+        slot = value;
+    }
+
+    /// <summary>Returns the next one. No number is used twice.</summary>
+    private int EndGeneration() => _generation = _generation is 0 or int.MaxValue ? 0 : _generation + 1;
 
     /// <summary>Copies the few values that are left. One of them would keep the whole snapshot open, and its disk space taken.</summary>
     private void DetachFromSnapshot()
