@@ -29,7 +29,7 @@ internal sealed class RecordReader(ulong journal)
         int skip = (int)(location.OffsetBytes % PageFormat.SizeBytes) - PageFormat.HeaderBytes;
         while (done < record.Length)
         {
-            if (!TryGetContent(segment, page, out ReadOnlySpan<byte> content) || content.Length <= skip)
+            if (!TryGetContent(segment, page, skip + record.Length - done, out ReadOnlySpan<byte> content) || content.Length <= skip)
             {
                 damage = $"Segment {segment.Number}, page {page}, fails its checksum.";
                 return false;
@@ -52,13 +52,16 @@ internal sealed class RecordReader(ulong journal)
         return true;
     }
 
-    private bool TryGetContent(Segment segment, uint page, out ReadOnlySpan<byte> content)
+    private bool TryGetContent(Segment segment, uint page, int neededBytes, out ReadOnlySpan<byte> content)
     {
         if (segment != _segment || page < _firstPage || page >= _firstPage + _pages)
         {
+            // The read-ahead grows only while records follow each other. Those of one stream among many lie far apart.
+            bool isSequential = segment == _segment && page >= _firstPage && page <= _firstPage + _pages + 1;
+            int pages = Math.Min(Math.Max(BatchBuffer.PagesFor(neededBytes), isSequential ? 2 * (int)_pages : 1), WindowPages);
             _segment = segment;
             _firstPage = page;
-            _pages = (uint)(segment.File.Read(_window, (long)page * PageFormat.SizeBytes) / PageFormat.SizeBytes);
+            _pages = (uint)(segment.File.Read(_window.AsSpan(0, pages * PageFormat.SizeBytes), (long)page * PageFormat.SizeBytes) / PageFormat.SizeBytes);
             Array.Clear(_usedBytes);
         }
 
@@ -78,7 +81,7 @@ internal sealed class RecordReader(ulong journal)
                 if (slot > 0)
                 {
                     _segment = null;
-                    return TryGetContent(segment, page, out content);
+                    return TryGetContent(segment, page, neededBytes, out content);
                 }
 
                 return false;
