@@ -64,9 +64,19 @@ internal sealed class LoadRun(LoadPlan plan, IWorkload workload)
 
     private static async Task RunClosedAsync(IWorkloadClient client, LoadMeter meter)
     {
-        for (long due = Stopwatch.GetTimestamp(); due < meter.End; due = Stopwatch.GetTimestamp())
+        // Not through RunOnceAsync, which costs a task per request.
+        for (long due = Stopwatch.GetTimestamp(), ended; due < meter.End; due = ended)
         {
-            await RunOnceAsync(client, due, meter).ConfigureAwait(false);
+            try
+            {
+                await client.RunAsync(out int kind).ConfigureAwait(false);
+                meter.CountAnswer(kind, due, ended = Stopwatch.GetTimestamp());
+            }
+            catch (RequestException failure)
+            {
+                meter.CountFailure(due, failure);
+                ended = Stopwatch.GetTimestamp();
+            }
         }
     }
 

@@ -3,7 +3,8 @@
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # The program as machine code, where there is a linker, and else compiled beforehand.
 published=$repository/artifacts/compare
-ours=$published/actorphysics
+# With --built, ACTORPHYSICS names another program, such as that of an earlier commit.
+ours=${ACTORPHYSICS:-$published/actorphysics}
 runtime=linux-x64
 [ "$(uname -m)" != aarch64 ] || runtime=linux-arm64
 publish() {
