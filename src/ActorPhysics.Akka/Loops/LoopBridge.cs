@@ -1,49 +1,49 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Wire.Buffers;
 
 namespace ActorPhysics.Akka.Loops;
 
-/// <summary>Carries calls from one thread's loop to another's, in order. Those of one turn cross together, so that the receiver wakes once and sees a whole batch.</summary>
-internal sealed class LoopBridge(IEventLoop from, IEventLoop to) : ILoopWork
+/// <summary>
+/// Carries calls from one thread's loop to another's, in order. They cross at the end of the turn or once they fill a batch, so that the receiver wakes
+/// seldom and still works beside the sender. Use it on the sending loop's thread.
+/// </summary>
+internal sealed class LoopBridge : ILoopWork
 {
-    private Queue<Action> _calls = new();
+    private readonly IEventLoop _from;
+    private readonly CallQueue _calls;
+    private bool _isPosted;
 
-    /// <summary>Call it on the sending loop's thread.</summary>
-    public void Send(Action call)
+    public LoopBridge(IEventLoop from, INetworkLoop to, int batchBytes)
     {
-        _calls.Enqueue(call);
-        if (_calls.Count == 1)
+        var receiver = new Receiver(this, to);
+        (_from, _calls) = (from, new CallQueue(() => to.Post(receiver), batchBytes));
+    }
+
+    /// <inheritdoc cref="CallQueue.Bytes"/>
+    public long Bytes => _calls.Bytes;
+
+    /// <inheritdoc cref="CallQueue.Buffer"/>
+    public PooledBuffer Buffer => _calls.Buffer;
+
+    public void Send(QueuedCall call)
+    {
+        _calls.Add(call);
+        if (!_isPosted)
         {
-            from.Post(this);
+            _isPosted = true;
+            _from.Post(this);
         }
     }
 
     public void RunOnLoop()
     {
-        (Queue<Action> batch, _calls) = (_calls, new Queue<Action>(_calls.Count));
-        to.Post(new Batch(batch));
+        _isPosted = false;
+        _calls.Publish();
     }
 
-    private sealed class Batch(Queue<Action> calls) : ILoopWork
+    private sealed class Receiver(LoopBridge bridge, INetworkLoop loop) : ILoopWork
     {
-        public void RunOnLoop()
-        {
-            List<Exception>? faults = null;
-            while (calls.TryDequeue(out Action? call))
-            {
-                try
-                {
-                    call();
-                }
-                catch (Exception fault)
-                {
-                    (faults ??= []).Add(fault);
-                }
-            }
-
-            if (faults is not null)
-            {
-                throw new AggregateException(faults);
-            }
-        }
+        public void RunOnLoop() => bridge._calls.Run(loop);
     }
 }

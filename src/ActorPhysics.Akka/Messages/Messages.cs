@@ -52,7 +52,7 @@ internal sealed record NodeResponse(ReadOnlyMemory<byte> Response, ReadOnlyMemor
     public int Bytes => Response.Length + Proof.Length;
 
     public static NodeResponse Of(in ClientResponse response, ReadOnlyMemory<byte> proof = default) =>
-        new(Wire.Protobuf.ProtoEncoding.ToArray<ClientResponse.Encoder, ClientResponse>(response), proof);
+        new(Wire.Protobuf.ProtoEncoding.ToArray<StructEncoders, ClientResponse>(response), proof);
 }
 
 /// <summary>Requests that clients of one system have for a node, in one message. They are all for one group, unless the node takes batches.</summary>

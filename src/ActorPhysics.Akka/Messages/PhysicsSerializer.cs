@@ -68,7 +68,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new ArgumentException($"{o.GetType().Name} is not an ActorPhysics message", nameof(o)),
     };
 
-    internal static byte[] Serialize(object obj) => MessageOf(obj).ToByteArray();
+    internal static byte[] Serialize(object obj) => obj is StreamEvent recorded ? StreamEventFormat.Encode(recorded) : MessageOf(obj).ToByteArray();
 
     private static IMessage MessageOf(object obj) => obj switch
     {
@@ -85,7 +85,6 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         ReplicaPicture picture => Encode(picture),
         AskReplicas => new Protos.AskReplicas(),
         ReplicaPictures pictures => new Protos.ReplicaPictures { Replicas = { pictures.Replicas.Select(Encode) } },
-        StreamEvent recorded => StreamEventFormat.Encode(recorded),
         PageWritten page => Encode(page),
         RegistryChanged change => new Protos.RegistryChange { Items = Wrap(change.Items), ReplacesAll = change.ReplacesAll },
         ClientAddress own => new Protos.ClientAddress { Address = own.Address, WantsReply = own.WantsReply, LinkRun = own.LinkRun.Value },
@@ -128,9 +127,10 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new System.Runtime.Serialization.SerializationException($"'{manifest}' is unknown to this version: it was written by a later one"),
     };
 
-    internal static PeerBatch ReadPeerBatch(ReadOnlySpan<byte> bytes)
+    internal static PeerBatch ReadPeerBatch(ReadOnlySpan<byte> bytes) => BatchOf(Protos.PeerBatch.Parser.ParseFrom(bytes));
+
+    internal static PeerBatch BatchOf(Protos.PeerBatch batch)
     {
-        Protos.PeerBatch batch = Protos.PeerBatch.Parser.ParseFrom(bytes);
         return new PeerBatch(new NodeId(batch.FromNode), batch.Cluster, TimeSpan.FromMilliseconds(batch.LoadDelayMs), Unwrap(batch.Lines), Unwrap(batch.Requests))
         {
             Calls = [.. batch.Calls.Select(call => new PeerCall(call.Link, Unwrap(call.Requests), call.Responses is null ? null : ResponsesOf(call.Responses)))],
@@ -157,7 +157,7 @@ public sealed class PhysicsSerializer(ExtendedActorSystem system) : SerializerWi
         return encoded;
     }
 
-    private static Protos.PeerBatch Encode(PeerBatch batch) => new()
+    internal static Protos.PeerBatch Encode(PeerBatch batch) => new()
     {
         FromNode = batch.From.Value,
         Cluster = batch.Cluster,

@@ -1,8 +1,8 @@
 using System.Net;
 using ActorPhysics.Akka.Loops;
-using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Wire.Protobuf;
@@ -18,15 +18,17 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
 {
     // Bounds what waits in the node's mailbox, counting an overhead for each request. Past it, connections are not read.
     private const int MaxQueuedBytes = 32 * 1024 * 1024;
-    private const int OverheadBytes = 512;
+
+    // A few hundred small requests or responses.
+    private const int RequestBatchBytes = 128 * 1024;
+    private const int ResponseBatchBytes = 32 * 1024;
 
     private readonly Dictionary<Requester, Proxy> _proxies = [];
-    private long _queuedBytes;
 
     public TcpEndpoint Endpoint { get; } = new(core.Options, core.Local, core.Ports.Time, core.Logger);
 
-    private LoopBridge ToNode => field ??= new LoopBridge(Endpoint.Loop, loop);
-    private LoopBridge ToSockets => field ??= new LoopBridge(loop, Endpoint.Loop);
+    private LoopBridge ToNode => field ??= new LoopBridge(Endpoint.Loop, loop, RequestBatchBytes);
+    private LoopBridge ToSockets => field ??= new LoopBridge(loop, Endpoint.Loop, ResponseBatchBytes);
 
     /// <summary>Call it on the node's loop.</summary>
     /// <exception cref="TransportConfigurationException">The address cannot be used.</exception>
@@ -40,27 +42,21 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
 
     public void Admit(Requester requester)
     {
-        var proxy = new Proxy(requester, ToSockets, addresses) { Access = requester.Access };
+        var proxy = new Proxy(requester, core, ToSockets, addresses) { Access = requester.Access };
         _proxies.Add(requester, proxy);
-        ToNode.Send(() => core.Router.Admit(proxy));
+        ToNode.Send(_ => core.Router.Admit(proxy));
     }
 
     public void Accept(Requester requester, in ClientRequest request)
     {
         Proxy proxy = _proxies[requester];
-        byte[] encoded = ProtoEncoding.ToArray<ClientRequest.Encoder, ClientRequest>(request);
-        bool isFull = Interlocked.Add(ref _queuedBytes, encoded.Length + OverheadBytes) > MaxQueuedBytes;
-        ToNode.Send(() =>
-        {
-            Interlocked.Add(ref _queuedBytes, -encoded.Length - OverheadBytes);
-            _ = ClientRequest.TryRead(encoded, out ClientRequest copy);
-            core.Router.Accept(proxy, copy);
-        });
-        if (isFull)
+        ProtoEncoding.Append<StructEncoders, ClientRequest>(ToNode.Buffer, request);
+        ToNode.Send(proxy.Accept);
+        if (ToNode.Bytes > MaxQueuedBytes)
         {
             // Until the node has taken this request.
             requester.PauseRequests(isPaused: true);
-            ToNode.Send(() => proxy.PauseRequests(isPaused: false));
+            ToNode.Send(_ => proxy.PauseRequests(isPaused: false));
         }
     }
 
@@ -68,7 +64,7 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
     {
         if (_proxies.Remove(requester, out Proxy? proxy))
         {
-            ToNode.Send(() => core.Router.Forget(proxy));
+            ToNode.Send(_ => core.Router.Forget(proxy));
         }
     }
 
@@ -80,24 +76,37 @@ internal sealed class ClientGateway(NodeCore core, ActorLoop loop, ClientAddress
     }
 
     /// <summary>Stands for a connection on the node's loop.</summary>
-    private sealed class Proxy(Requester connection, LoopBridge sockets, ClientAddresses addresses) : Requester
+    private sealed class Proxy(Requester connection, NodeCore core, LoopBridge sockets, ClientAddresses addresses) : Requester
     {
+        // Responses under one proof share their delegate.
+        private (ReadOnlyMemory<byte> Proof, QueuedCall? Write) _last;
+
+        /// <summary>Routes an encoded request.</summary>
+        public QueuedCall Accept => field ??= encoded =>
+        {
+            _ = ClientRequest.TryRead(encoded, out ClientRequest request);
+            core.Router.Accept(this, request);
+        };
+
         public override int AnswerWindowBytes { get; } = connection.AnswerWindowBytes;
 
         public override string AddressOf(NodeId node) => addresses.Of(node);
 
-        public override void WhenDelivered(Action delivered) => sockets.Send(() => connection.WhenDelivered(delivered));
+        public override void WhenDelivered(Action delivered) => sockets.Send(_ => connection.WhenDelivered(delivered));
 
-        public override void PauseRequests(bool isPaused) => sockets.Send(() => connection.PauseRequests(isPaused));
+        public override void PauseRequests(bool isPaused) => sockets.Send(_ => connection.PauseRequests(isPaused));
 
         public override void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
         {
-            var encoded = NodeResponse.Of(response, proof);
-            sockets.Send(() =>
+            if (_last.Write is null || !_last.Proof.Equals(proof))
             {
-                _ = ClientResponse.TryRead(encoded.Response.Span, out ClientResponse copy);
-                connection.Respond(copy, encoded.Proof);
-            });
+                _last = (proof, WriterWith(proof));
+            }
+
+            ProtoEncoding.Append<StructEncoders, ClientResponse>(sockets.Buffer, response with { Proof = default });
+            sockets.Send(_last.Write);
         }
+
+        private QueuedCall WriterWith(ReadOnlyMemory<byte> proof) => encoded => connection.RespondEncoded(encoded, proof);
     }
 }

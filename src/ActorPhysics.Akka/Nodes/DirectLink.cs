@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Runtime.Serialization;
 using ActorPhysics.Actors.Ports;
@@ -18,7 +19,7 @@ namespace ActorPhysics.Akka.Nodes;
 /// Carries <see cref="PeerBatch"/>es between the client ports of two nodes (docs/design/akka-io.md). The public methods are for the node's thread, and the
 /// interfaces for that of the sockets.
 /// </summary>
-internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncoder<byte[]>, ILoopWork, ITimerTarget
+internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncoder<PeerBatch>, ILoopWork, ITimerTarget
 {
     // The retries must come before leaders step down, by default after 1.2 s. Giving up a good link costs little, since Akka.Remote takes over.
     private static readonly TimeSpan LongestSilence = TimeSpan.FromMilliseconds(600);
@@ -29,7 +30,7 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<NodeId, Announced> _announced = [];
     private readonly ConcurrentDictionary<NodeId, ProcessRun> _connected = [];
-    private readonly ConcurrentQueue<(NodeId Node, Announced Peer, PeerBatch Batch)> _outgoing = new();
+    private readonly ConcurrentQueue<(NodeId Node, Announced Peer, PeerBatch Batch, byte[][] Rented)> _outgoing = new();
 
     /// <summary>Create it before the endpoint listens.</summary>
     public DirectLink(TcpEndpoint endpoint, NodeRoster roster, LinkMonitor monitor, ILoggingAdapter log)
@@ -67,7 +68,8 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
     public bool IsConnected(NodeId node) => FindConnected(node) is not null;
 
     /// <summary>Takes a batch for the next <see cref="Flush"/>, if the node is connected.</summary>
-    public bool TryAdd(NodeId node, PeerBatch batch)
+    /// <param name="rented">Pooled arrays of the batch, which go back once the link has copied them.</param>
+    public bool TryAdd(NodeId node, PeerBatch batch, List<byte[]> rented)
     {
         // A node that has moved is where the roster says, even before it has announced itself.
         if (FindConnected(node) is not { } peer || !peer.Actor.Equals(_roster.ActorOf(node)))
@@ -75,7 +77,7 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
             return false;
         }
 
-        _outgoing.Enqueue((node, peer, batch));
+        _outgoing.Enqueue((node, peer, batch, rented.ToArray()));
         return true;
     }
 
@@ -89,19 +91,26 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
 
     void ILoopWork.RunOnLoop()
     {
-        while (_outgoing.TryDequeue(out (NodeId Node, Announced Peer, PeerBatch Batch) next))
+        while (_outgoing.TryDequeue(out (NodeId Node, Announced Peer, PeerBatch Batch, byte[][] Rented) next))
         {
-            if (_endpoint.Peers.TrySend(next.Node, PhysicsSerializer.Serialize(next.Batch), this) != SendResult.Accepted)
+            if (_endpoint.Peers.TrySend(next.Node, next.Batch, this) == SendResult.Accepted)
+            {
+                Array.ForEach(next.Rented, static array => ArrayPool<byte>.Shared.Return(array));
+            }
+            else
             {
                 next.Peer.Actor.Tell(next.Batch, _roster.Door);
             }
         }
     }
 
-    void IFrameEncoder<byte[]>.Encode(in byte[] message, FrameWriter frames)
+    void IFrameEncoder<PeerBatch>.Encode(in PeerBatch message, FrameWriter frames)
     {
-        frames.Reserve(FrameKind.AkkaBatch, message.Length);
-        frames.Output.Write(message);
+        Protos.PeerBatch encoded = PhysicsSerializer.Encode(message);
+        int bytes = encoded.CalculateSize();
+        frames.Reserve(FrameKind.AkkaBatch, bytes);
+        encoded.WriteTo(frames.Output.GetSpan(bytes)[..bytes]);
+        frames.Output.Advance(bytes);
         frames.End();
     }
 
@@ -114,7 +123,7 @@ internal sealed class DirectLink : IPeerFrameHandler, IPeerListener, IFrameEncod
 
         try
         {
-            _roster.Door.Tell(PhysicsSerializer.ReadPeerBatch(body), peer.Actor);
+            _roster.Door.Tell(LinkBatch.Read(body), peer.Actor);
             return null;
         }
         catch (Exception malformed) when (malformed is InvalidProtocolBufferException or SerializationException)

@@ -42,6 +42,10 @@ internal sealed class PeerInbox(
             case OutgoingRequests outgoing:
                 calls.Send(outgoing, Sender);
                 break;
+            case LinkBatch linked:
+                Unpack(linked.Batch);
+                linked.Dispose();
+                break;
             case PeerBatch batch:
                 Unpack(batch);
                 break;

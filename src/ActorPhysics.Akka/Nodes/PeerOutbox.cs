@@ -2,6 +2,8 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Akka.Loops;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line.Messages;
+using ActorPhysics.Wire.Line;
 
 namespace ActorPhysics.Akka.Nodes;
 
@@ -33,12 +35,26 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
         {
             pending.Messages.ForEach(message => Tell(node, message));
             pending.Messages.Clear();
+            pending.Rented.Clear();
             Flush(node, pending);
         }
     }
 
     /// <param name="body">An encoded consensus message.</param>
     public void Send(NodeId node, GroupId group, ReadOnlyMemory<byte> body) => Add(node, new LineParcel(roster.Self, group, body, roster.Load.Delay), body.Length);
+
+    public void Send(NodeId node, GroupId group, LineMessage message)
+    {
+        if (message is not AppendEntries || Link?.IsConnected(node) != true || !_batches.TryGetValue(node, out Pending? pending))
+        {
+            Send(node, group, LineMessageCodec.ToBody(message));
+            return;
+        }
+
+        ArraySegment<byte> body = LineMessageCodec.RentBody(message);
+        Send(node, group, body);
+        pending.Rented.Add(body.Array!);
+    }
 
     public void Send(NodeId node, NodeRequest request) => Add(node, request, request.Request.Length);
 
@@ -104,13 +120,14 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
             return;
         }
 
-        if (Link?.TryAdd(node, BatchOf(pending)) != true)
+        if (Link?.TryAdd(node, BatchOf(pending), pending.Rented) != true)
         {
             Tell(node, pending is { Messages: [var only], Calls: [] } ? only : BatchOf(pending));
         }
 
         pending.Messages.Clear();
         pending.Calls.Clear();
+        pending.Rented.Clear();
         pending.Bytes = 0;
     }
 
@@ -133,5 +150,8 @@ internal sealed class PeerOutbox(IEventLoop loop, NodeRoster roster, string clus
         public int Bytes { get; set; }
 
         public bool TakesCalls { get; set; }
+
+        /// <summary>Pooled arrays of the messages. Akka.Remote does not say when it has sent one, so those are left to the collector.</summary>
+        public List<byte[]> Rented { get; } = [];
     }
 }

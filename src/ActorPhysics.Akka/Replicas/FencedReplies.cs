@@ -21,10 +21,15 @@ internal sealed class FencedReplies(IRequestReplies replies, JournalFence fence)
         if (level == ConsistencyLevel.FollowerRead || fence.IsCertain)
         {
             replies.Served(request, outcome, answer, level, frontier, knownLagEntries, proof);
-            return;
         }
+        else
+        {
+            ServeAfterCheck(request, outcome, answer.ToArray(), level, frontier, knownLagEntries, proof);
+        }
+    }
 
-        byte[] kept = answer.ToArray();
+    private void ServeAfterCheck(RequestToken request, QueryOutcome outcome, byte[] kept, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof)
+    {
         fence.Ask(
             () => replies.Served(request, outcome, kept, level, frontier, knownLagEntries, proof),
             () => replies.Refused(request, Refusal.Unavailable, default, "the journal could not confirm that this replica is still the one"));

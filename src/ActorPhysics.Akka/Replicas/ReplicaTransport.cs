@@ -18,6 +18,8 @@ internal sealed class ReplicaTransport(PersistentGroup group, NodeRoster roster,
 {
     public NodeLoad Load => roster.Load;
 
+    private Dictionary<NodeId, QueuedCall> Senders => field ??= [];
+
     public bool IsConnected(NodeId node) => roster.IsUp(node);
 
     public bool TrySend(NodeId node, LineMessage message)
@@ -48,7 +50,7 @@ internal sealed class ReplicaTransport(PersistentGroup group, NodeRoster roster,
     {
         if (group.GroupLoop is not { } loop)
         {
-            outbox.Send(node, group.Id, LineMessageCodec.ToBody(message));
+            outbox.Send(node, group.Id, message);
         }
         else if (loop.IsOutputFull)
         {
@@ -57,7 +59,7 @@ internal sealed class ReplicaTransport(PersistentGroup group, NodeRoster roster,
         else
         {
             LineMessageCodec.Append(loop.Output.Buffer, message);
-            loop.Output.Add(SenderTo(node));
+            loop.Output.Add(Senders.GetValueOrDefault(node) ?? (Senders[node] = SenderTo(node)));
         }
     }
 

@@ -29,7 +29,8 @@ internal static class WalFormat
     public static JournalRecord Encode(object message)
     {
         string manifest = PhysicsSerializer.ManifestOf(message);
-        return new JournalRecord((byte[])[(byte)manifest.Length, .. Encoding.ASCII.GetBytes(manifest)], PhysicsSerializer.Serialize(message), Guarded: false);
+        byte[] prefix = [(byte)manifest.Length, .. Encoding.ASCII.GetBytes(manifest)];
+        return message is RecordsAppended appended ? StreamEventFormat.ToRecord(prefix, appended) : new JournalRecord(prefix, PhysicsSerializer.Serialize(message), Guarded: false);
     }
 
     public static string ManifestOf(ReadOnlySpan<byte> record) => Encoding.ASCII.GetString(record.Slice(1, record[0]));

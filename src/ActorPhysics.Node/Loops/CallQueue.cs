@@ -9,15 +9,14 @@ internal delegate void QueuedCall(ReadOnlySpan<byte> bytes);
 
 /// <summary>Carries calls from one loop to another, in order and in batches. One producer and one consumer at a time.</summary>
 /// <param name="published">Wakes the consumer.</param>
-internal sealed class CallQueue(Action published)
+/// <param name="batchBytes">A batch of this size is published at once.</param>
+internal sealed class CallQueue(Action published, int batchBytes = 256 * 1024)
 {
-    private const int BatchBytes = 256 * 1024;
-
     // Roughly what a call's closure takes, so that calls without bytes count too.
     private const int CallBytes = 128;
 
     private readonly ConcurrentQueue<Batch> _published = new();
-    private Batch _open = new();
+    private Batch _open = new(expectedCalls: 0, expectedBytes: 0);
     private long _publishedBytes;
     private bool _isRunning;
 
@@ -31,7 +30,7 @@ internal sealed class CallQueue(Action published)
     {
         _open.Buffer.Write(bytes);
         _open.Calls.Add((call, _open.Buffer.Count));
-        if (_open.SizeBytes >= BatchBytes)
+        if (_open.SizeBytes >= batchBytes)
         {
             Publish();
         }
@@ -43,8 +42,8 @@ internal sealed class CallQueue(Action published)
         if (_open.Calls.Count > 0)
         {
             Interlocked.Add(ref _publishedBytes, _open.SizeBytes);
-            _published.Enqueue(_open);
-            _open = new Batch();
+            (Batch full, _open) = (_open, new Batch(_open.Calls.Count, Math.Min(_open.Buffer.Count, batchBytes)));
+            _published.Enqueue(full);
             published();
         }
     }
@@ -68,11 +67,11 @@ internal sealed class CallQueue(Action published)
         _isRunning = false;
     }
 
-    private sealed class Batch
+    private sealed class Batch(int expectedCalls, int expectedBytes)
     {
-        public List<(QueuedCall Call, int End)> Calls { get; } = [];
+        public List<(QueuedCall Call, int End)> Calls { get; } = new(expectedCalls);
 
-        public PooledBuffer Buffer { get; } = new(initialBytes: 16 * 1024, maxBytes: Array.MaxLength);
+        public PooledBuffer Buffer { get; } = new(expectedBytes, maxBytes: Array.MaxLength);
 
         public long SizeBytes => Buffer.Count + ((long)Calls.Count * CallBytes);
 

@@ -129,6 +129,14 @@ internal sealed class ClientConnection(Connection link, IRequestSink sink, PeerC
         }
     }
 
+    public override void RespondEncoded(ReadOnlySpan<byte> encoded, ReadOnlyMemory<byte> proof)
+    {
+        if (link.TryBeginSend() != SendResult.Accepted || !_responses.TryAddEncoded(encoded, proof))
+        {
+            base.RespondEncoded(encoded, proof);
+        }
+    }
+
     private void Write(in ClientResponse response, ReadOnlyMemory<byte> proof)
     {
         try

@@ -45,6 +45,13 @@ internal abstract class Requester
 
     public abstract void Respond(in ClientResponse response, ReadOnlyMemory<byte> proof = default);
 
+    /// <param name="encoded">A response without a proof reference.</param>
+    public virtual void RespondEncoded(ReadOnlySpan<byte> encoded, ReadOnlyMemory<byte> proof)
+    {
+        _ = ClientResponse.TryRead(encoded, out ClientResponse response);
+        Respond(response, proof);
+    }
+
     public void Respond(RequestId request, ResponseOutcome outcome, string detail) =>
         Respond(new ClientResponse { RequestId = request, Outcome = outcome, Detail = Encoding.UTF8.GetBytes(detail) });
 

@@ -39,7 +39,7 @@ public sealed class CommandBatchWriter
     /// <summary>Encodes and appends a command, and returns its ordinal.</summary>
     public EntryOrdinal Add(in CommandView command)
     {
-        ProtoEncoding.AppendField<CommandView.Encoder, CommandView>(_bytes, CommandField, command);
+        ProtoEncoding.AppendField<Requests.StructEncoders, CommandView>(_bytes, CommandField, command);
         return new EntryOrdinal((uint)Count++);
     }
 

@@ -75,9 +75,9 @@ public readonly ref struct CommandView
     }
 
     /// <summary>The length of the encoded command, in bytes.</summary>
-    public int EncodedBytes => ProtoSize.Of<Encoder, CommandView>(this);
+    public int EncodedBytes => ProtoSize.Of<Requests.StructEncoders, CommandView>(this);
 
-    public void WriteTo(IBufferWriter<byte> output) => ProtoEncoding.Append<Encoder, CommandView>(output, this);
+    public void WriteTo(IBufferWriter<byte> output) => ProtoEncoding.Append<Requests.StructEncoders, CommandView>(output, this);
 
     /// <summary>The command as fields of client.proto's <c>Command</c>.</summary>
     public sealed class Encoder : IProtoEncoder<CommandView>

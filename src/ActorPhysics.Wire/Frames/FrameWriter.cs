@@ -29,6 +29,8 @@ public sealed class FrameWriter(PooledBuffer output, FrameLimits limits)
     /// <summary>The bytes written into the open frame's body so far.</summary>
     public int OpenBodyBytes => IsOpen ? Output.Count - _start - FrameHeader.EncodedBytes : 0;
 
+    internal int MaxBodyBytes => _limits.MaxBodyBytes;
+
     /// <summary>Replaces the bounds for what is written from now on, for instance after the handshake.</summary>
     /// <exception cref="InvalidOperationException">A frame is open.</exception>
     public void Limit(FrameLimits limits)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using ActorPhysics.Core;
@@ -53,7 +54,7 @@ public static class LineMessageCodec
     {
         if (ReplicationCodec.Encodes(message))
         {
-            byte[] whole = new byte[ProtoSize.Delimited(MessagesField, ProtoSize.Of<ReplicationCodec, LineMessage>(message))];
+            byte[] whole = GC.AllocateUninitializedArray<byte>(ProtoSize.Delimited(MessagesField, ProtoSize.Of<ReplicationCodec, LineMessage>(message)));
             new ProtoWriter(whole).Message<ReplicationCodec, LineMessage>(MessagesField, message);
             return whole;
         }
@@ -63,6 +64,24 @@ public static class LineMessageCodec
         byte[] body = new byte[ProtoSize.Delimited(MessagesField, size)];
         new ProtoWriter(body).Delimiter(MessagesField, size);
         encoded.WriteTo(body.AsSpan(body.Length - size));
+        return body;
+    }
+
+    /// <summary>What <see cref="ToBody"/> returns, in an array of the shared pool.</summary>
+    internal static ArraySegment<byte> RentBody(LineMessage message)
+    {
+        byte[]? generated = ReplicationCodec.Encodes(message) ? null : ToBody(message);
+        int bytes = generated?.Length ?? ProtoSize.Delimited(MessagesField, ProtoSize.Of<ReplicationCodec, LineMessage>(message));
+        var body = new ArraySegment<byte>(ArrayPool<byte>.Shared.Rent(bytes), 0, bytes);
+        if (generated is null)
+        {
+            new ProtoWriter(body).Message<ReplicationCodec, LineMessage>(MessagesField, message);
+        }
+        else
+        {
+            generated.CopyTo(body.AsSpan());
+        }
+
         return body;
     }
 

@@ -149,7 +149,7 @@ public static class KvResults
         public readonly ReadOnlySpan<byte> Value = value;
     }
 
-    internal sealed class ValueEncoder : IProtoEncoder<ValueResult>
+    internal readonly struct ValueEncoder : IProtoEncoder<ValueResult>
     {
         public static void Encode<TSink>(ref TSink sink, in ValueResult message)
             where TSink : struct, IProtoSink, allows ref struct

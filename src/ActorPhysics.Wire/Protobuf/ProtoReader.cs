@@ -62,9 +62,11 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
         return count;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong UInt64() => Expect(WireType.Varint) ? Varint() : 0;
 
     /// <summary>A 32-bit value; a wider one makes the reader fail, where other readers would silently cut it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public uint UInt32()
     {
         ulong value = UInt64();
@@ -78,6 +80,7 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>A count, size or duration that is used as an <see cref="int"/>; one beyond it makes the reader fail.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Int32()
     {
         ulong value = UInt64();
@@ -90,8 +93,10 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
         return (int)value;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Bool() => UInt64() != 0;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong Fixed64()
     {
         if (!Expect(WireType.Fixed64))
@@ -111,6 +116,7 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>A bytes, string or message field; the span lies in the bytes being read.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> Bytes()
     {
         if (!Expect(WireType.LengthDelimited))
@@ -156,7 +162,16 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>Passes over a field that this version does not know.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Skip()
+    {
+        // On a copy: a reader whose address is taken cannot live in registers.
+        ProtoReader copy = this;
+        copy.SkipValue();
+        (_position, Failed) = (copy._position, copy.Failed);
+    }
+
+    private void SkipValue()
     {
         switch (_type)
         {
@@ -179,12 +194,14 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>Refuses the message for a reason that the wire format does not know, such as a value out of range.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Fail()
     {
         Failed = true;
         _position = _bytes.Length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool Expect(WireType type)
     {
         if (_type != type)
@@ -205,12 +222,19 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
             return only;
         }
 
-        return LongVarint();
+        (ulong value, int length) = LongVarint(_bytes[position..]);
+        _position = position + length;
+        if (length == 0)
+        {
+            Fail();
+        }
+
+        return value;
     }
 
-    private ulong LongVarint()
+    /// <summary>The length is 0 if the bytes are no varint.</summary>
+    private static (ulong Value, int Length) LongVarint(ReadOnlySpan<byte> rest)
     {
-        ReadOnlySpan<byte> rest = _bytes[_position..];
         ulong value = 0;
         int longest = Math.Min(rest.Length, LongestVarintBytes);
         for (int i = 0; i < longest; i++)
@@ -224,13 +248,11 @@ public ref struct ProtoReader(ReadOnlySpan<byte> bytes)
                     break;
                 }
 
-                _position += i + 1;
-                return value;
+                return (value, i + 1);
             }
         }
 
-        Fail();
-        return 0;
+        return default;
     }
 }
 

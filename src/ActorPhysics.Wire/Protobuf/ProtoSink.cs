@@ -142,8 +142,15 @@ public ref struct ProtoWriter(Span<byte> destination) : IProtoSink
     public void PresentBytes(int field, ReadOnlySpan<byte> value)
     {
         Delimiter(field, value.Length);
-        value.CopyTo(_destination[Position..]);
-        Position += value.Length;
+        Content(value);
+    }
+
+    /// <summary>Writes a part of what <see cref="Delimiter"/> announced.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal void Content(ReadOnlySpan<byte> part)
+    {
+        part.CopyTo(_destination[Position..]);
+        Position += part.Length;
     }
 
     public void String(int field, string value)

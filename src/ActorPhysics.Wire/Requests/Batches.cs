@@ -40,11 +40,7 @@ public sealed class ClientRequestBatch(FrameWriter frames)
     /// <summary>Appends a command; its payload goes from its owner's memory into the frame without a stop.</summary>
     /// <param name="envelope">The request; its operation is ignored.</param>
     /// <param name="command">What it asks for.</param>
-    public void Add(in ClientRequest envelope, in CommandView command)
-    {
-        AddEnvelope(envelope, command.EncodedBytes);
-        command.WriteTo(frames.Output);
-    }
+    public void Add(in ClientRequest envelope, in CommandView command) => Add<StructEncoders, CommandView>(envelope, command);
 
     /// <summary>Closes the open frame, if any; what was added may be sent from here on.</summary>
     public void Flush() => frames.EndIfOpen();
@@ -75,10 +71,15 @@ public sealed class ClientResponseBatch(FrameWriter frames)
 {
     private const int ProofsField = 1;
     private const int ResponsesField = 2;
+    private const int ReferenceField = 8;
 
     // Room is reserved before the reference is known.
-    private static readonly ProofReference LongestReference = new(uint.MaxValue);
+    private const int MaxReferenceBytes = 6;
 
+    // A client handles a frame at a time. With one frame for all callers, they would move in step, and the client and the nodes would wait for each other.
+    private const int MaxResponsesPerFrame = 128;
+
+    private int _responses;
     private ReadOnlyMemory<byte> _lastProof;
     private uint _proofs;
 
@@ -90,18 +91,28 @@ public sealed class ClientResponseBatch(FrameWriter frames)
     /// <exception cref="Buffers.BufferLimitException">The response is longer than a frame may be.</exception>
     public void Add(in ClientResponse response, ReadOnlyMemory<byte> proof = default)
     {
-        ClientResponse numbered = response;
-        numbered.Proof = proof.IsEmpty ? default : LongestReference;
-        int responseBytes = ProtoSize.Delimited(ResponsesField, ProtoSize.Of<ClientResponse.Encoder, ClientResponse>(numbered));
-        int proofBytes = proof.IsEmpty ? 0 : ProtoSize.Delimited(ProofsField, proof.Length);
-        if (frames.Reserve(FrameKind.ClientResponses, responseBytes + proofBytes))
+        ClientResponse numbered = response with { Proof = default };
+        int bytes = ProtoSize.Of<StructEncoders, ClientResponse>(numbered);
+        numbered.Proof = Reserve(bytes, proof);
+        ProtoEncoding.AppendCounted<StructEncoders, ClientResponse>(frames.Output, ResponsesField, numbered, bytes + SizeOf(numbered.Proof));
+    }
+
+    /// <summary>As <see cref="Add"/>, for a response that was encoded without a proof reference. False if no frame can hold it.</summary>
+    internal bool TryAddEncoded(ReadOnlySpan<byte> response, ReadOnlyMemory<byte> proof)
+    {
+        if (RoomFor(response.Length, proof) > frames.MaxBodyBytes)
         {
-            _proofs = 0;
-            _lastProof = default;
+            return false;
         }
 
-        numbered.Proof = proof.IsEmpty ? default : Reference(proof);
-        ProtoEncoding.AppendField<ClientResponse.Encoder, ClientResponse>(frames.Output, ResponsesField, numbered);
+        ProofReference reference = Reserve(response.Length, proof);
+        int length = SizeOf(reference) + response.Length;
+        var writer = new ProtoWriter(frames.Output.GetSpan(ProtoSize.Delimited(ResponsesField, length)));
+        writer.Delimiter(ResponsesField, length);
+        writer.UInt64(ReferenceField, reference.Value);
+        frames.Output.Advance(writer.Position);
+        frames.Output.Write(response);
+        return true;
     }
 
     /// <summary>Closes the open frame, if any; what was added may be sent from here on.</summary>
@@ -109,6 +120,29 @@ public sealed class ClientResponseBatch(FrameWriter frames)
     {
         frames.EndIfOpen();
         _lastProof = default;
+    }
+
+    private static int SizeOf(ProofReference reference) => reference.IsNone ? 0 : ProtoSize.Tag(ReferenceField) + ProtoSize.Varint(reference.Value);
+
+    private static int RoomFor(int responseBytes, ReadOnlyMemory<byte> proof) => proof.IsEmpty
+        ? ProtoSize.Delimited(ResponsesField, responseBytes)
+        : ProtoSize.Delimited(ResponsesField, responseBytes + MaxReferenceBytes) + ProtoSize.Delimited(ProofsField, proof.Length);
+
+    /// <summary>Makes room for a response, in a frame that has its proof.</summary>
+    private ProofReference Reserve(int responseBytes, ReadOnlyMemory<byte> proof)
+    {
+        if (_responses >= MaxResponsesPerFrame)
+        {
+            frames.EndIfOpen();
+        }
+
+        if (frames.Reserve(FrameKind.ClientResponses, RoomFor(responseBytes, proof)))
+        {
+            (_responses, _proofs, _lastProof) = (0, 0, default);
+        }
+
+        _responses++;
+        return proof.IsEmpty ? default : Reference(proof);
     }
 
     private ProofReference Reference(ReadOnlyMemory<byte> proof)

@@ -105,7 +105,7 @@ public ref struct ClientResponse
         {
             if (coordinate != default)
             {
-                sink.Message<CoordinateEncoder, Coordinate>(field, coordinate);
+                sink.Message<StructEncoders, Coordinate>(field, coordinate);
             }
         }
     }
