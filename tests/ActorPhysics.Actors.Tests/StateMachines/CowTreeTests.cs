@@ -55,6 +55,25 @@ public sealed class CowTreeTests
         AssertSame([.. model.Where(entry => ByteOrder.Instance.Compare(entry.Key, from) >= 0)], tree.Scan(from));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(12)]
+    [InlineData(17)]
+    public void Keys_that_differ_only_in_trailing_zeros_or_late_bytes_are_told_apart(int sharedBytes)
+    {
+        var random = new Random(1);
+        var tree = new CowTree<int>();
+        var model = new SortedDictionary<byte[], int>(ByteOrder.Instance);
+        for (int change = 0; change < 5_000; change++)
+        {
+            byte[] key = [.. Enumerable.Repeat((byte)5, sharedBytes), .. random.GetItems<byte>([0, 0, 0, 0, 255], random.Next(20))];
+            tree.Set(key, model[key] = change);
+        }
+
+        tree.CheckShape();
+        AssertSame([.. model], tree.Scan(default));
+    }
+
     [Fact]
     public void A_tree_emptied_in_either_direction_is_empty_and_usable()
     {

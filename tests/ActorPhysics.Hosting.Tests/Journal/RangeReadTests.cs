@@ -1,6 +1,8 @@
 using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Hosting.Journal;
+using ActorPhysics.Hosting.Tests.Storage;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 
@@ -25,6 +27,30 @@ public sealed class RangeReadTests
         Assert.Throws<FormatException>(() => journal.Replay(user.Stream, _ => throw new FormatException()));
         user.Persist("last");
         JournalHarness.Close(journal);
+    }
+
+    [Fact]
+    public void A_stream_among_others_is_read_page_by_page_and_a_dense_one_in_long_reads()
+    {
+        var disk = new HookedDisk(new MemoryDisk());
+        using var journal = WriteAheadJournal.Open(disk, WriteAheadHarness.Folder, WriteAheadHarness.Options with { SegmentBytes = 8 << 20 }, NullLogger.Instance);
+        StreamUser sparse = new(journal, StreamUser.Id(1)), dense = new(journal, StreamUser.Id(2));
+        for (int round = 0; round < 20; round++)
+        {
+            sparse.Persist("small");
+            dense.Persist([.. Enumerable.Range(0, 20).Select(number => StreamUser.Long(1_000, number))]);
+        }
+
+        Assert.Equal(20 * WriteAheadDisk.PageBytes, ReadsOf(sparse).Sum());
+        Assert.InRange(ReadsOf(dense).Count, 1, 12);
+
+        List<int> ReadsOf(StreamUser user)
+        {
+            List<int> reads = [];
+            disk.OnRead = reads.Add;
+            Assert.Equal(user.AcknowledgedRecords, (ulong)((IReadableJournal)journal).Read(user.Stream, JournalSequence.First, user.Next.Previous).Count);
+            return reads;
+        }
     }
 
     [Fact]

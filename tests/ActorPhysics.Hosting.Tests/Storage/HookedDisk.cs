@@ -8,6 +8,9 @@ internal sealed class HookedDisk(IDisk disk) : IDisk
     /// <summary>Hears "create", "read", "write", "cut", "sync", "rename", "sync-folder" or "delete".</summary>
     public Action<string> Before { get; set; } = _ => { };
 
+    /// <summary>Hears how many bytes each read asks for.</summary>
+    public Action<int> OnRead { get; set; } = _ => { };
+
     public static IOException Broken() => new("Input/output error", 5);
 
     public IDiskFile Open(string path, DiskAccess access)
@@ -55,6 +58,7 @@ internal sealed class HookedDisk(IDisk disk) : IDisk
         public int Read(Span<byte> destination, long offsetBytes)
         {
             owner.Before("read");
+            owner.OnRead(destination.Length);
             return real.Read(destination, offsetBytes);
         }
 

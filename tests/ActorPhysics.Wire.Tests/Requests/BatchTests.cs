@@ -94,6 +94,26 @@ public class BatchTests
     }
 
     [Fact]
+    public void Many_responses_are_cut_into_frames_that_each_have_the_proof()
+    {
+        ReadOnlyMemory<byte> proof = new byte[] { 7 };
+        using var output = new PooledBuffer();
+        var batch = new ClientResponseBatch(new FrameWriter(output, new FrameLimits(10_000)));
+        for (ulong id = 1; id <= 300; id += 2)
+        {
+            batch.Add(Response(id), proof);
+            Assert.False(batch.TryAddEncoded(new byte[10_000], proof));
+            Assert.True(batch.TryAddEncoded(new Protos.ClientResponse { RequestId = id + 1 }.ToByteArray(), proof));
+        }
+
+        batch.Flush();
+        Protos.ClientResponses[] frames = [.. Frames(output).Select(frame => Protos.ClientResponses.Parser.ParseFrom(frame.Body.Span))];
+        Assert.Equal([128, 128, 44], frames.Select(frame => frame.Responses.Count));
+        Assert.All(frames, frame => Assert.Equal(ByteString.CopyFrom(7), Assert.Single(frame.Proofs)));
+        Assert.Equal(Enumerable.Range(1, 300).Select(id => ((ulong)id, 1u)), frames.SelectMany(frame => frame.Responses).Select(response => (response.RequestId, response.Proof)));
+    }
+
+    [Fact]
     public void Copy_of_a_proof_is_made_once_and_outlives_the_frame()
     {
         using var output = new PooledBuffer();
