@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using ActorPhysics.Cli.Bench;
-using ActorPhysics.Cli.Mutants;
 
 namespace ActorPhysics.Cli;
 
@@ -24,6 +23,4 @@ internal static class JsonText
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(LoadReport))]
 [JsonSerializable(typeof(IdleReport))]
-[JsonSerializable(typeof(MutantNotes.Note))]
-[JsonSerializable(typeof(SimulateProcess.Report))]
 internal sealed partial class ReportJson : JsonSerializerContext;

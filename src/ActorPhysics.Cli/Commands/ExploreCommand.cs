@@ -51,7 +51,7 @@ internal static class ExploreCommand
         {
             if (parsed.GetValue(mutant) is { } bug)
             {
-                return await ExploreProcess.RunAsync(bug, ArgumentsWithout(parsed, mutant), Console.Out, cancellation).ConfigureAwait(false);
+                return await MutantCommands.ExploreAsync(bug, ArgumentsWithout(parsed, mutant), Console.Out, cancellation).ConfigureAwait(false);
             }
 
             ExplorationScope named = parsed.GetValue(scope) switch

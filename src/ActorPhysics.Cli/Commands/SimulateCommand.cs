@@ -106,8 +106,7 @@ internal static class SimulateCommand
 
             if (mutants.PlanOf(parsed, Math.Max(1, parsed.GetValue(threads))) is { } plan)
             {
-                HuntSeeds hunt = diagnoses ? SimulateProcess.DiagnoseAsync : SimulateProcess.HuntAsync;
-                int code = await MutantSession.RunAsync(diagnoses ? SimulatedDiagnosis.Narrow(plan) : plan, hunt, parsed.GetValue(json) ? Console.Error : Console.Out, cancellation).ConfigureAwait(false);
+                int code = await MutantCommands.SimulateAsync(diagnoses ? SimulatedDiagnosis.Narrow(plan) : plan, diagnoses, parsed.GetValue(json) ? Console.Error : Console.Out, cancellation).ConfigureAwait(false);
                 if (parsed.GetValue(json))
                 {
                     Console.WriteLine(new JsonObject { ["passed"] = code == ExitCodes.Done }.ToJsonString());

@@ -11,7 +11,7 @@ internal static class ExploreProcess
     public static async Task<int> RunAsync(string name, IEnumerable<string> arguments, TextWriter output, CancellationToken cancellation)
     {
         Checkout checkout = Checkout.Around(AppContext.BaseDirectory)
-            ?? throw new ArgumentException("mutants are compiled from source: run this command from a checkout of the repository");
+            ?? throw MutantCommands.NoCheckout();
         Mutant mutant = checkout.Mutants().SingleOrDefault(mutant => mutant.Name == name) ?? throw new ArgumentException($"there is no mutant '{name}' in tests/mutants");
         using TestBuild build = await TestBuild.CreateAsync(checkout, mutant, AppContext.BaseDirectory, cancellation);
         ChildOutcome outcome = await ChildProcess.RunAsync(build.PathOf(SimulateProcess.Command), arguments, Patience, cancellation);

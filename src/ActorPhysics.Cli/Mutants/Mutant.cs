@@ -41,6 +41,3 @@ internal sealed record Hunk(string File, string Find, string With, int LineNumbe
 /// <param name="Project">The test project's name.</param>
 /// <param name="Filter">As test runners take it.</param>
 internal sealed record TestSelection(string Project, string Filter);
-
-/// <summary>A mutant that cannot be read, applied or compiled: it has gone stale, or never was right.</summary>
-internal sealed class MutantException(string message) : Exception(message);

@@ -46,7 +46,7 @@ internal sealed class MutantNotes(string path, string program, int baseSeeds, in
 
     /// <summary>Begins a line of its own, whatever became of the one before.</summary>
     public void Add(MutantReport report) =>
-        File.AppendAllText(path, Environment.NewLine + JsonSerializer.Serialize(new Note(report.Mutant.Name, SubjectOf(report.Mutant), report.Hunts), ReportJson.Default.Note));
+        File.AppendAllText(path, Environment.NewLine + JsonSerializer.Serialize(new Note(report.Mutant.Name, SubjectOf(report.Mutant), report.Hunts), MutantJson.Default.Note));
 
     private string SubjectOf(Mutant mutant)
     {
@@ -58,7 +58,7 @@ internal sealed class MutantNotes(string path, string program, int baseSeeds, in
     {
         try
         {
-            return JsonSerializer.Deserialize(line, ReportJson.Default.Note);
+            return JsonSerializer.Deserialize(line, MutantJson.Default.Note);
         }
         catch (JsonException)
         {

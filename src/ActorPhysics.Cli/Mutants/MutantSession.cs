@@ -3,21 +3,6 @@ using ActorPhysics.Hosting.Nodes;
 
 namespace ActorPhysics.Cli.Mutants;
 
-/// <summary>What <c>simulate --mutants</c> was asked for.</summary>
-/// <param name="Name">A part of the names of the mutants to run; null for all, whose table is then printed.</param>
-/// <param name="MostSeeds">From each base seed, also where a mutant's own budget is larger; null: each has its own.</param>
-/// <param name="Threads">How many mutants at once.</param>
-/// <param name="Notes">A file that keeps what is found, from which a run that was interrupted goes on; null for none.</param>
-internal sealed record MutantPlan(string? Name, int BaseSeeds, int? MostSeeds, int Threads, string? Notes = null)
-{
-    /// <summary>If set, exactly these mutants are run.</summary>
-    public IReadOnlyList<string>? Only { get; init; }
-
-    public bool IsComplete => Name is null && Only is null;
-
-    public bool Includes(Mutant mutant) => Only?.Contains(mutant.Name) ?? mutant.Name.Contains(Name ?? "", StringComparison.Ordinal);
-}
-
 /// <summary>Runs mutants from a terminal.</summary>
 internal static class MutantSession
 {
@@ -26,10 +11,10 @@ internal static class MutantSession
     {
         if (Checkout.Around(AppContext.BaseDirectory) is not { } checkout)
         {
-            throw new ArgumentException("mutants are compiled from source: run this command from a checkout of the repository");
+            throw MutantCommands.NoCheckout();
         }
 
-        IReadOnlyList<Mutant> mutants = [.. checkout.Mutants().Where(plan.Includes)];
+        IReadOnlyList<Mutant> mutants = [.. checkout.Mutants().Where(mutant => plan.Includes(mutant.Name))];
         if (mutants.Count == 0)
         {
             throw new ArgumentException($"there is no mutant '{plan.Name}' in tests/mutants");

@@ -42,7 +42,7 @@ internal static class SimulateProcess
     public static Hunt? Read(string output)
     {
         string? last = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).LastOrDefault(line => line.StartsWith('{'));
-        if (last is null || JsonSerializer.Deserialize(last, ReportJson.Default.Report) is not { } report)
+        if (last is null || JsonSerializer.Deserialize(last, MutantJson.Default.Report) is not { } report)
         {
             return null;
         }
