@@ -73,6 +73,11 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
                 {
                     LogIgnored(node.Logger, ignored);
                 }
+
+                if (stored.Settings.Replicas == 1 && node.Directory.Others.Any())
+                {
+                    LogSingleCopy(node.Logger, declared.Name);
+                }
             }
         }
     }
@@ -101,4 +106,7 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Ignored}")]
     private static partial void LogIgnored(ILogger logger, string ignored);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The space '{Space}' keeps one copy of each shard, although the cluster has several nodes: one lost disk loses data. A space's number of replicas is fixed when it is created.")]
+    private static partial void LogSingleCopy(ILogger logger, string space);
 }

@@ -76,6 +76,8 @@ public sealed class AkkaHostingSpecs
         {
             object warning = inbox.ReceiveWhere(message => $"{message}".Contains("'orders' exists already", StringComparison.Ordinal), Patience);
             Assert.Contains("ignores shards = 8 (it has 2).", $"{warning}", StringComparison.Ordinal);
+            object singleCopy = inbox.ReceiveWhere(message => $"{message}".Contains("one copy", StringComparison.Ordinal), Patience);
+            Assert.Contains("'orders' keeps one copy of each shard", $"{singleCopy}", StringComparison.Ordinal);
         }
     }
 
