@@ -76,7 +76,7 @@ public sealed class NodeReporter : ITimerTarget
 
     internal Func<NodeId, bool> IsConnected { get; init; } = _ => true;
 
-    internal Func<bool> IsCatchingUp { get; init; } = () => false;
+    internal Func<bool> DeclinesLeaders { get; init; } = () => false;
 
     internal IExpectedShards? Shards { get; init; }
 
@@ -137,7 +137,7 @@ public sealed class NodeReporter : ITimerTarget
             Unlinked = [.. _directory.Nodes.Select(peer => peer.Node).Where(peer => peer != _self.Node && !IsConnected(peer))],
             Sequence = ++_sequence,
             WantsShards = Shards is { AreWanted: true },
-            IsCatchingUp = IsCatchingUp(),
+            DeclinesLeaders = DeclinesLeaders(),
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;

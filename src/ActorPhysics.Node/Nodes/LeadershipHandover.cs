@@ -13,6 +13,8 @@ internal sealed class LeadershipHandover : Requester
     /// <summary>Call it on the loop. Ends when every transfer has ended or the shutdown timeout has passed.</summary>
     public static async Task RunAsync(NodeCore node)
     {
+        node.IsStopping = true;
+        node.Reporter?.Nudge();
         var handover = new LeadershipHandover();
         node.Router.Admit(handover);
         foreach (ReplicaActor replica in node.Leaders.Where(replica => replica.Configurations.Newest.Members.Length > 1))

@@ -191,6 +191,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     /// <summary>Null without a config group, and on a node that takes no replicas from it.</summary>
     public NodeReporter? Reporter { get; }
 
+    /// <summary>Set from the handover on, so that the planner gives the node no leaders back.</summary>
+    public bool IsStopping { get; set; }
+
     /// <inheritdoc cref="Reporter"/>
     public ControlDesk? Control { get; }
 
@@ -291,7 +294,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
-        IsCatchingUp = () => Replicas.All.Any(group => group is { RetiredBecause: null, Fitness: ReplicaFitness.CatchingUp }),
+        DeclinesLeaders = () => IsStopping || Replicas.All.Any(group => group is { RetiredBecause: null, Fitness: ReplicaFitness.CatchingUp }),
         Shards = ExpectedShards,
     };
 }

@@ -24,7 +24,7 @@ internal sealed class NodeSight
     /// <summary>The nodes to which it had no connection at its last report.</summary>
     public ImmutableArray<NodeId> Unlinked { get; set; } = [];
 
-    public bool IsCatchingUp { get; set; }
+    public bool DeclinesLeaders { get; set; }
 
     /// <summary>The replicas that live there, by the last whole report, and by the reports and finished orders since.</summary>
     public SortedDictionary<GroupId, HostedReplica> Hosted { get; } = [];
@@ -85,7 +85,7 @@ internal sealed class ClusterSight
 
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.Claim = (report.Name, report.Address);
-        sight.IsCatchingUp = report.IsCatchingUp;
+        sight.DeclinesLeaders = report.DeclinesLeaders;
         sight.IsWhole |= report.IsWhole;
         if (report.IsWhole)
         {

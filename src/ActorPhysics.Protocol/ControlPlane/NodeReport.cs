@@ -35,8 +35,8 @@ public sealed record NodeReport(
     /// <summary>Whether the answer shall list the shards that have a member on the node.</summary>
     internal bool WantsShards { get; init; }
 
-    /// <summary>Whether a replica there has yet to catch up since the node started.</summary>
-    internal bool IsCatchingUp { get; init; }
+    /// <summary>Whether the node is stopping, or a replica there has yet to catch up since its start.</summary>
+    internal bool DeclinesLeaders { get; init; }
 }
 
 /// <summary>A replica that lives on a node.</summary>

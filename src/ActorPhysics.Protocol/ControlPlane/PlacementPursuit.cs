@@ -111,9 +111,9 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         ? desk.Policy.Placement.RepairAfter - TimeSpan.FromMilliseconds((double)desk.WallTime.MillisecondsSince(absent.Since))
         : TimeSpan.Zero;
 
-    /// <summary>Balance is no reason to give a group a leader that must first apply a backlog, or that one of its members cannot reach.</summary>
+    /// <summary>Balance is no reason to give a group a leader that is stopping or must first apply a backlog, or that one of its members cannot reach.</summary>
     private bool PicksUnfitLeader(PlacementMove move, GroupRecord group) => move is TransferLeader { Reason: PlacementReason.LeaderBalance } transfer
-        && (desk.Sight.Nodes.GetValueOrDefault(transfer.To) is { IsCatchingUp: true }
+        && (desk.Sight.Nodes.GetValueOrDefault(transfer.To) is { DeclinesLeaders: true }
             || group.Configuration.Members.Any(member => desk.IsPresent(member.Node) && desk.Sight.IsLinkDown(transfer.To, member.Node)));
 
     private ClusterView? View()

@@ -34,7 +34,7 @@ public static class NodeReportCodec
             KnownNodes = knownNodes,
             Sequence = report.Sequence,
             WantsShards = report.WantsShards,
-            CatchingUp = report.IsCatchingUp,
+            DeclinesLeaders = report.DeclinesLeaders,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
         message.Led.Add(report.Led.Select(ToMessage));
@@ -82,7 +82,7 @@ public static class NodeReportCodec
             Unlinked = [.. message.Unlinked.Select(node => new NodeId(node))],
             Sequence = message.Sequence,
             WantsShards = message.WantsShards,
-            IsCatchingUp = message.CatchingUp,
+            DeclinesLeaders = message.DeclinesLeaders,
         };
         return true;
     }

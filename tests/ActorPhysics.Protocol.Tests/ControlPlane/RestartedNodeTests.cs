@@ -25,7 +25,7 @@ public sealed class RestartedNodeTests() : ControllerBench(plans: true)
 
     private bool GetsLeader(bool isCatchingUp)
     {
-        Controller.Step(new ReportArrived(Now, new NodeReport(Restarted, "n3", "n3:1", default, 1, IsWhole: true, [], []) { IsCatchingUp = isCatchingUp }), Effects);
+        Controller.Step(new ReportArrived(Now, new NodeReport(Restarted, "n3", "n3:1", default, 1, IsWhole: true, [], []) { DeclinesLeaders = isCatchingUp }), Effects);
         OrdersAfter(new ConfigPolicy().PlanEvery);
         return Effects.OfType<ProposeCommand>().Any(proposal => proposal.Command is BeginMove { Move: TransferLeader transfer } && transfer.To == Restarted);
     }

@@ -40,7 +40,7 @@ public sealed class NodeReportCodecTests
     {
         Unlinked = [new NodeId(2)],
         Sequence = 9,
-        IsCatchingUp = true,
+        DeclinesLeaders = true,
     };
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal(Report.Hosted.AsEnumerable(), read.Hosted);
         Assert.Equal(new NodeId(2), Assert.Single(read.Unlinked));
         Assert.Equal(9UL, read.Sequence);
-        Assert.True(read.IsCatchingUp);
+        Assert.True(read.DeclinesLeaders);
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));
