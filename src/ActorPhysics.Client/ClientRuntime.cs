@@ -14,6 +14,9 @@ internal class ClientRuntime
 {
     public static ClientRuntime Default { get; } = new();
 
+    /// <summary>Whether all code must stay on one thread, that of the application too.</summary>
+    public virtual bool IsSimulated => false;
+
     /// <summary>Runs work later, outside the caller's locks.</summary>
     public virtual void Post(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static work => work(), work, preferLocal: false);
 

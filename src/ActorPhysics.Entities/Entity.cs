@@ -8,11 +8,9 @@ public interface IRequest<TReply>;
 /// <summary>What all entities can do. Derive from <see cref="Entity{TState}"/>.</summary>
 public abstract class Entity
 {
-    internal HandlerContext Context
-    {
-        get => field is { HasEnded: false } ? field : throw new InvalidOperationException("An entity can be used only in a handler: not in its constructor, nor after the handler has returned.");
-        set;
-    }
+    internal HandlerRun? CurrentRun { get; set; }
+
+    internal HandlerContext Context => HandlerRun.Enter(CurrentRun);
 
     protected string Id => Context.Id;
 

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -17,8 +18,13 @@ public sealed class EntityClient
     {
     }
 
-    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services) =>
-        (Caller, Types, Services, Timeout) = (new EntityCaller(client), types, new HandlerServices(services, client.Options.Clock), client.Options.RequestTimeout);
+    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services)
+    {
+        Caller = new EntityCaller(client);
+        Types = types;
+        Services = new HandlerServices(services, client.Options.Clock) { Flows = FlowHost.For(Caller.Runtime, types, FlowHost.LoggerOf(services)) };
+        Timeout = client.Options.RequestTimeout;
+    }
 
     internal EntityCaller Caller { get; }
     internal EntityTypes Types { get; }
@@ -79,7 +85,7 @@ public sealed class EntityClient
 
         async Task<bool> RunAsync(EntityTransaction transaction)
         {
-            await body(transaction).ConfigureAwait(false);
+            await body(transaction).ConfigureAwait(true);
             return true;
         }
     }

@@ -32,7 +32,13 @@ public sealed class EntityRef
 
     public override string ToString() => _key.ToStringUtf8();
 
-    internal async Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
+    internal Task<TReply> CallAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
+    {
+        Task<TReply> call = SendAsync<TReply>(request, idempotencyKey, cancellation);
+        return _transaction is null ? call : _transaction.Calls.Track(call);
+    }
+
+    private async Task<TReply> SendAsync<TReply>(object request, string? idempotencyKey, CancellationToken cancellation)
     {
         Handler handler = _type.HandlerOf(request);
         Message message = handler.Encode(request);

@@ -1,5 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -15,10 +17,23 @@ public sealed class EntityTransaction
     private readonly Hold _hold;
     private readonly TimeLimit _deadline;
     private readonly CancellationToken _cancellation;
+    private readonly TransactionHandlers _handlers;
     private bool _hasEnded;
 
-    internal EntityTransaction(EntityClient entities, Hold hold, TimeLimit deadline, CancellationToken cancellation) =>
-        (_entities, _hold, _deadline, _cancellation) = (entities, hold, deadline, cancellation);
+    internal EntityTransaction(EntityClient entities, Hold hold, TimeLimit deadline, CancellationToken cancellation)
+    {
+        _entities = entities;
+        _hold = hold;
+        _deadline = deadline;
+        _cancellation = cancellation;
+        Body = new Flow(entities.Services.Flows, entity: null);
+        Calls = new TransactionCalls(Body);
+        _handlers = new TransactionHandlers(entities, Body);
+    }
+
+    internal Flow Body { get; }
+
+    internal TransactionCalls Calls { get; }
 
     /// <summary>In order. Read it after the attempt has ended.</summary>
     internal ByteString[] Keys => [.. _copies.Values.Select(copy => copy.Key)];
@@ -41,10 +56,16 @@ public sealed class EntityTransaction
         (Copy copy, Task earlier) = Enqueue(key, done.Task);
         try
         {
+            bool waits = !earlier.IsCompleted || copy.Row is null;
             await earlier.ConfigureAwait(false);
             EntityRow row = copy.Row ?? await LoadAsync(copy).ConfigureAwait(false);
+            if (waits)
+            {
+                await _entities.Services.Flows.SwitchThread();
+            }
+
             copy.Commit ??= type.NewCommit(row.Version);
-            Outcome outcome = await RunAsync(type, key, row.State, message).ConfigureAwait(false);
+            Outcome outcome = await _handlers.RunAsync(type, key, row.State, message).ConfigureAwait(false);
             CallReply reply = outcome.Reply;
             (row.State, outcome.Reply) = (outcome.StateAfter(row.State), null);
             if (outcome.HasEffect())
@@ -66,7 +87,7 @@ public sealed class EntityTransaction
         lock (_copies)
         {
             _hasEnded = true;
-            return keepsChanges && _copies.Values.Any(copy => !copy.LastCall.IsCompleted)
+            return keepsChanges && (Calls.HasOpenCalls || _copies.Values.Any(copy => !copy.LastCall.IsCompleted))
                 ? throw new InvalidOperationException("The transaction's body has returned before one of its calls. Await every call.")
                 : [.. _copies.Values.Where(copy => copy.Commit is not null).Select(copy => StepOf(copy.Key, copy.Commit!, keepsChanges))];
         }
@@ -79,6 +100,7 @@ public sealed class EntityTransaction
             _hasEnded = true;
         }
 
+        _handlers.AbandonAll();
         foreach (ByteString key in _hold.DurationMs > 0 ? Keys : [])
         {
             _ = TryReleaseAsync(key);
@@ -89,7 +111,13 @@ public sealed class EntityTransaction
     {
         lock (_copies)
         {
-            string name = _hasEnded ? throw new InvalidOperationException("The transaction has ended. Use its handles only inside its body.") : key.ToStringUtf8();
+            if (_hasEnded)
+            {
+                Body.Report(TransactionHandlers.Ended());
+                throw TransactionHandlers.Ended();
+            }
+
+            string name = key.ToStringUtf8();
             Copy copy = _copies.GetValueOrDefault(name) ?? (_copies[name] = new Copy(key));
             (Task earlier, copy.LastCall) = (copy.LastCall, call);
             return (copy, earlier);
@@ -107,18 +135,6 @@ public sealed class EntityTransaction
         {
             _cancellation.ThrowIfCancellationRequested();
             throw new RequestTimedOutException($"The transaction could not read '{copy.Key.ToStringUtf8()}'.");
-        }
-    }
-
-    private async ValueTask<Outcome> RunAsync(EntityType type, ByteString key, ByteString state, Message message)
-    {
-        try
-        {
-            return await type.RunAsync(type.IdOf(key), state, message, _entities.Services).ConfigureAwait(false);
-        }
-        catch (Exception fault) when (fault is not (RefusedException or EntityException))
-        {
-            throw new EntityException(EntityFailure.HandlerFailed, Outcomes.ReplyOf(fault).Reason, fault);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Machines;
@@ -43,7 +44,8 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
             try
             {
                 await attempt.LoadAllAsync(used).ConfigureAwait(false);
-                (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt).ConfigureAwait(false);
+                bool isOnCallersThread = keyed is null && used is [];
+                (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
 
                 // A failure counts only if what the body read was consistent.
                 List<TransactionStep> steps = attempt.End(keepsChanges: failure is null);
@@ -69,17 +71,36 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
         }
     }
 
-    private async Task<(T?, ExceptionDispatchInfo?)> RunBodyAsync(EntityTransaction attempt)
+    private async Task<(T?, ExceptionDispatchInfo?)> RunBodyAsync(EntityTransaction attempt, bool isOnCallersThread)
     {
-        RepeatableCode.Enter(RepeatableCode.Transaction);
+        Flow flow = attempt.Body;
+        using ITimer limit = Caller.Clock.CreateTimer(_ => flow.Abandon(TimedOut()), state: null, _deadline.Remaining, Timeout.InfiniteTimeSpan);
+        using CancellationTokenRegistration cancelled = cancellation.Register(() => flow.Abandon(new OperationCanceledException(cancellation)));
         try
         {
-            return (await body(attempt).ConfigureAwait(false), null);
+            T? result = default;
+            _ = StartAsync(flow, async () => result = await body(attempt).ConfigureAwait(true), isOnCallersThread);
+            await flow.WaitAsync().ConfigureAwait(false);
+            attempt.Calls.ThrowUnseenFailure();
+            return (result, null);
         }
         catch (Exception fault) when (fault is not (RequestTimedOutException or OperationCanceledException))
         {
             return (default, ExceptionDispatchInfo.Capture(fault));
         }
+    }
+
+    private static RequestTimedOutException TimedOut() => new("The transaction's body, or one of its calls, did not return in time.");
+
+    /// <summary>A repeated attempt has its entities loaded, so a handler could block before the body first pauses.</summary>
+    private async Task StartAsync(Flow flow, Func<ValueTask> code, bool isOnCallersThread)
+    {
+        if (!isOnCallersThread)
+        {
+            await entities.Services.Flows.SwitchThread();
+        }
+
+        flow.Start(code);
     }
 
     private async Task<CallReply?> FirstReplyAsync()

@@ -16,8 +16,6 @@ namespace ActorPhysics.Entities.Runtime;
 /// </summary>
 internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimerTarget
 {
-    public static readonly TimeSpan HandlerTimeout = TimeSpan.FromSeconds(30);
-
     private const int MaxWaitingCalls = 256;
     private const int MaxRowBytes = 4 * 1024 * 1024;
     private const uint LongestHoldMs = 5000;
@@ -70,7 +68,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
-        _running?.Running.IsStuck = true;
+        _running?.Abandon();
         Continue();
     }
 
@@ -209,7 +207,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         if (batch.Count > 0)
         {
             _running = new Batch(runtime, this, runtime.Types.Find(key.Span), row, batch);
-            _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + HandlerTimeout, this, tag: 0);
+            _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + HandlerRun.Limit, this, tag: 0);
             runtime.RunHandlers(_running.Start);
         }
 

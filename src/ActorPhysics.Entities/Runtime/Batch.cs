@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -14,7 +15,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
     // Later calls do not hold back the replies to earlier ones for longer.
     private static readonly TimeSpan FullTime = TimeSpan.FromMilliseconds(20);
 
-    private volatile int _running;
+    private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
 
     public Activation Owner => owner;
 
@@ -23,10 +24,15 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
     /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls.</summary>
     public List<(CallReply Reply, Exception? Fault)> Results { get; } = new(calls.Count);
 
-    /// <summary>Callable while it runs.</summary>
-    public PendingCall Running => calls[_running];
-
     public void Start() => _ = RunAsync();
+
+    /// <summary>Gives up the running handler. Called on the loop.</summary>
+    public void Abandon()
+    {
+        Attempt stuck = _running;
+        stuck.Call.IsStuck = true;
+        runtime.Services.Flows.Blocked.Abandon(stuck.Flow, stuck.Call.Call.Message, HandlerRun.TimedOut());
+    }
 
     private async Task RunAsync()
     {
@@ -34,13 +40,17 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
         (long began, ByteString state, int bytes) = (time.GetTimestamp(), row.State, 0);
         for (bool isFull = false; !isFull;)
         {
-            _running = Results.Count;
-            ValueTask<(Outcome, Exception?)> run = RunAsync(Running, state);
+            if (Results.Count > 0)
+            {
+                _running = new Attempt(calls[Results.Count], new Flow(runtime.Services.Flows, owner.Key));
+            }
 
-            // After an await this is a thread of the application's pool, which the next handler must not block.
+            ValueTask<(Outcome, Exception?)> run = RunAsync(_running.Call, state);
+
+            // After an await this may be the loop or a thread of the application's pool, which the next handler must not block.
             bool hasLeftThread = !run.IsCompleted;
             (Outcome outcome, Exception? fault) = await run.ConfigureAwait(false);
-            outcome.Origin = Running.Origin;
+            outcome.Origin = _running.Call.Origin;
             Commit.Outcomes.Add(outcome);
             Results.Add((outcome.Reply, fault));
             state = outcome.StateAfter(state);
@@ -61,13 +71,29 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
 
         try
         {
-            return type is null ? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'")
-                : call.IsStuck ? throw new TimeoutException($"The handler did not return within {Activation.HandlerTimeout.TotalSeconds} s.")
-                : (await type.RunAsync(type.IdOf(owner.Key), state, call.Call.Message, runtime.Services, now: now).ConfigureAwait(false), null);
+            EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
+            RequireNotStuck(call);
+            HandlerServices services = runtime.Services with { Flow = _running.Flow };
+            return (await known.RunAsync(known.IdOf(owner.Key), state, call.Call.Message, services, now: now).ConfigureAwait(false), null);
         }
         catch (Exception fault)
         {
             return (new Outcome { Reply = Outcomes.ReplyOf(fault) }, fault);
         }
     }
+
+    private void RequireNotStuck(PendingCall call)
+    {
+        if (call.IsStuck)
+        {
+            throw HandlerRun.TimedOut();
+        }
+
+        if (runtime.Services.Flows.Blocked.HoldsBack(owner.Key, call.Call.Message))
+        {
+            throw new TimeoutException("An earlier run of the handler did not return in time, and still blocks its thread.");
+        }
+    }
+
+    private sealed record Attempt(PendingCall Call, Flow Flow);
 }

@@ -6,6 +6,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
@@ -39,7 +40,10 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
     public EntityRuntime(NodeCore node, IServiceProvider? services, EntityCaller caller, Action<Action> runHandlers)
     {
-        (_node, Types, Services, RunHandlers) = (node, EntityTypes.Of(node.Machines), new HandlerServices(services, node.Ports.Time), runHandlers);
+        _node = node;
+        Types = EntityTypes.Of(node.Machines);
+        Services = new HandlerServices(services, node.Ports.Time) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
+        RunHandlers = runHandlers;
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));
         OutboxPolicy policy = node.Options.Effects.ToPolicy();

@@ -109,7 +109,8 @@ internal sealed class EntityType
         var state = new LoadedState(this, stored);
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
         Outcome outcome = context.Outcome;
-        outcome.Reply = new CallReply { Json = await InvokeAsync(handler, request, context, services).ConfigureAwait(false) };
+        var run = new HandlerRun(_create, _needsServices, handler, request, context, services);
+        outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
         if (outcome.Deleted)
         {
             context.RequireNoChangeAfterDelete();
@@ -122,25 +123,6 @@ internal sealed class EntityType
         return outcome.CalculateSize() is var bytes and > MaxOutcomeBytes
             ? throw new EntityException(EntityFailure.TooLarge, $"The state, reply, timers and messages of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
             : outcome;
-    }
-
-    private async ValueTask<ByteString> InvokeAsync(Handler handler, object request, HandlerContext context, HandlerServices services)
-    {
-        RepeatableCode.Enter(RepeatableCode.Handler);
-        AsyncServiceScope? scope = _needsServices ? services.GetService<IServiceScopeFactory>()?.CreateAsyncScope() : null;
-        Entity? entity = null;
-        try
-        {
-            entity = (Entity)_create(scope is { } scoped ? services with { Application = scoped.ServiceProvider } : services, arguments: null);
-            entity.Context = context;
-            return await handler.InvokeAsync(entity, request).ConfigureAwait(false);
-        }
-        finally
-        {
-            context.HasEnded = true;
-            (entity as IDisposable)?.Dispose();
-            await (scope?.DisposeAsync() ?? default).ConfigureAwait(false);
-        }
     }
 
     private EntityException NoHandler(string message) =>

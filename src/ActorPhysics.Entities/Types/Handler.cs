@@ -86,9 +86,10 @@ internal sealed class Handler
         return Message.GetConstructors()[0].Invoke([request, reply, answer.HasBody ? null : answer.Refusal + answer.Failure, answer.HasFailure]);
     }
 
+    /// <summary>It stays in the handler's synchronization context, so that no stray task runs while the reply is written.</summary>
     public async ValueTask<ByteString> InvokeAsync(Entity entity, object message)
     {
-        object? reply = await _await(_invoker.Invoke(entity, message)).ConfigureAwait(false);
+        object? reply = await _await(_invoker.Invoke(entity, message)).ConfigureAwait(true);
         return Reply?.Encode(reply) ?? ByteString.Empty;
     }
 
@@ -103,11 +104,11 @@ internal sealed class Handler
         return returned == typeof(Task) || returned == typeof(ValueTask) ? (null, AwaitAsync) : (returned == typeof(void) ? null : returned, ValueTask.FromResult);
     }
 
-    private static async ValueTask<object?> AwaitReplyAsync<T>(object? pending) => await (pending is Task<T> task ? new(task) : (ValueTask<T>)pending!).ConfigureAwait(false);
+    private static async ValueTask<object?> AwaitReplyAsync<T>(object? pending) => await (pending is Task<T> task ? new(task) : (ValueTask<T>)pending!).ConfigureAwait(true);
 
     private static async ValueTask<object?> AwaitAsync(object? pending)
     {
-        await (pending is Task task ? new(task) : (ValueTask)pending!).ConfigureAwait(false);
+        await (pending is Task task ? new(task) : (ValueTask)pending!).ConfigureAwait(true);
         return null;
     }
 }

@@ -19,7 +19,6 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public DateTimeOffset Now => now;
     public bool Exists => exists;
     public object State { get; set; } = state;
-    public bool HasEnded { get; set; }
     public Outcome Outcome { get; } = new();
 
     /// <summary>Gets each message or call with its target, in a unit test.</summary>

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Flows;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Entities.Types;
@@ -5,6 +6,15 @@ namespace ActorPhysics.Entities.Types;
 /// <summary>What an entity's constructor can ask for: the application's services, and the clock that its timers go by.</summary>
 internal sealed record HandlerServices(IServiceProvider? Application, TimeProvider Time) : IKeyedServiceProvider
 {
+    public FlowHost Flows
+    {
+        get => field ??= new FlowHost(FlowHost.LoggerOf(Application));
+        init;
+    }
+
+    /// <summary>The flow for the handler, from a caller that may have to abandon it. Without one, the handler has no time limit.</summary>
+    public Flow? Flow { get; init; }
+
     public object? GetService(Type serviceType) => serviceType == typeof(TimeProvider) ? Time : Application?.GetService(serviceType);
 
     public object? GetKeyedService(Type serviceType, object? serviceKey) => (Application as IKeyedServiceProvider)?.GetKeyedService(serviceType, serviceKey);

@@ -6,6 +6,8 @@ namespace ActorPhysics.Simulation.Clients;
 /// <summary>Keeps a shipped client on the simulation's thread, with seeded randomness.</summary>
 internal abstract class SimulatedRuntime(SeededRandom random) : ClientRuntime
 {
+    public override bool IsSimulated => true;
+
     public abstract override void Post(Action work);
 
     public override ulong NextId() => random.NextBits();

@@ -1,0 +1,73 @@
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Calls;
+
+/// <summary>Runs the handlers of one attempt of a transaction, each within its time limit. Thread-safe.</summary>
+internal sealed class TransactionHandlers(EntityClient entities, Flow body)
+{
+    private static readonly TimeSpan BlockedPollInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly List<(Flow Flow, Message Message)> _running = [];
+
+    private FlowHost Host => entities.Services.Flows;
+
+    public static InvalidOperationException Ended() => new("The transaction has ended. Use its handles only inside its body, and await every call.");
+
+    public async ValueTask<Outcome> RunAsync(EntityType type, ByteString key, ByteString state, Message message)
+    {
+        // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
+        using ITimer? limit = TimeLimit.Finite(entities.Timeout) > HandlerRun.Limit
+            ? entities.Caller.Clock.CreateTimer(_ => body.Abandon(Failed(HandlerRun.TimedOut())), state: null, HandlerRun.Limit, Timeout.InfiniteTimeSpan)
+            : null;
+
+        // An earlier attempt may have been given up a moment ago, with a handler that is merely slow.
+        while (Host.Blocked.HoldsBack(key, message) && !body.HasEnded)
+        {
+            await entities.Caller.Runtime.DelayAsync(BlockedPollInterval, entities.Caller.Clock, CancellationToken.None).ConfigureAwait(false);
+            await Host.SwitchThread();
+        }
+
+        var flow = new Flow(Host, key);
+        lock (_running)
+        {
+            _running.Add(body.HasEnded ? throw Ended() : (flow, message));
+        }
+
+        try
+        {
+            return await type.RunAsync(type.IdOf(key), state, message, entities.Services with { Flow = flow }).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is not (RefusedException or EntityException))
+        {
+            throw Failed(fault);
+        }
+        finally
+        {
+            lock (_running)
+            {
+                _running.Remove((flow, message));
+            }
+        }
+    }
+
+    /// <summary>Gives up the handlers that have outlasted the body.</summary>
+    public void AbandonAll()
+    {
+        (Flow Flow, Message Message)[] running;
+        lock (_running)
+        {
+            running = [.. _running];
+        }
+
+        foreach ((Flow flow, Message message) in running)
+        {
+            Host.Blocked.Abandon(flow, message, Ended());
+        }
+    }
+
+    private static EntityException Failed(Exception fault) => new(EntityFailure.HandlerFailed, Outcomes.ReplyOf(fault).Reason, fault);
+}

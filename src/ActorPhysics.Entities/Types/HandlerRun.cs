@@ -1,0 +1,88 @@
+using System.Runtime.ExceptionServices;
+using ActorPhysics.Entities.Flows;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>Creates an entity, runs one handler on it in a <see cref="Flow"/>, and disposes of it.</summary>
+internal sealed class HandlerRun(ObjectFactory create, bool needsServices, Handler handler, object request, HandlerContext context, HandlerServices services)
+{
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+
+    private const string OutsideHandler = "An entity can be used only in a handler: not in its constructor, nor after the handler has returned. "
+        + "Await every task, and use foreach in place of ForEach(async ...).";
+
+    private static readonly Lazy<bool> SurvivesLateUse = new(TrySurviveLateUse);
+
+    private readonly Flow _flow = services.Flow ?? new Flow(services.Flows, ByteString.CopyFromUtf8(context.Id));
+    private ByteString _reply = ByteString.Empty;
+    private volatile bool _hasReturned;
+
+    public static TimeoutException TimedOut() => new($"The handler did not return within {Limit.TotalSeconds} s.");
+
+    /// <summary>Admits the calling thread to the entity.</summary>
+    /// <param name="run">Null while the entity's constructor runs.</param>
+    public static HandlerContext Enter(HandlerRun? run) => run?.Enter() ?? throw new InvalidOperationException(OutsideHandler);
+
+    /// <summary>Returns the reply's JSON, or throws what the handler or its stray work threw.</summary>
+    public async ValueTask<ByteString> InvokeAsync()
+    {
+        _flow.Start(RunAsync);
+        await _flow.WaitAsync().ConfigureAwait(false);
+        return _reply;
+    }
+
+    /// <summary>
+    /// Nothing else catches our refusal in the callback of a thread or a <see cref="Timer"/>. A process has one such handler, so we ask for it only
+    /// once the mistake has happened, when the application has had its chance.
+    /// </summary>
+    private static bool TrySurviveLateUse()
+    {
+        try
+        {
+            ExceptionHandling.SetUnhandledExceptionHandler(static fault => fault.GetBaseException() is InvalidOperationException { Message: OutsideHandler });
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
+        }
+    }
+
+    private HandlerContext Enter()
+    {
+        _flow.BorrowTurn();
+        if (!_hasReturned && !_flow.HasEnded)
+        {
+            return context;
+        }
+
+        // The exception that is thrown may vanish in a task that nobody awaits.
+        _flow.Fail(ExceptionDispatchInfo.SetCurrentStackTrace(new InvalidOperationException(OutsideHandler)));
+        _ = SurvivesLateUse.Value;
+        throw new InvalidOperationException(OutsideHandler);
+    }
+
+    private async ValueTask RunAsync()
+    {
+        AsyncServiceScope? scope = needsServices ? services.GetService<IServiceScopeFactory>()?.CreateAsyncScope() : null;
+        Entity? entity = null;
+        try
+        {
+            using (_flow.Detach())
+            {
+                entity = (Entity)create(scope is { } scoped ? services with { Application = scoped.ServiceProvider } : services, arguments: null);
+            }
+
+            entity.CurrentRun = this;
+            _reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
+        }
+        finally
+        {
+            _hasReturned = true;
+            (entity as IDisposable)?.Dispose();
+            await (scope?.DisposeAsync() ?? default).ConfigureAwait(true);
+        }
+    }
+}

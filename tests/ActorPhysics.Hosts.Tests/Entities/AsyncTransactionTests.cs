@@ -1,0 +1,158 @@
+using ActorPhysics.Client;
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Hosts.Tests.Entities;
+
+/// <summary>Transactions run in the client, so one node of one host is enough.</summary>
+public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : IClassFixture<AsyncTransactionTests.OneNode>
+{
+    private static readonly Dictionary<string, Action<EntityRef>> Mistakes = new(StringComparer.Ordinal)
+    {
+        ["call"] = wallet => _ = wallet.AskAsync(new Add(-1)),
+        ["method"] = wallet => _ = DebitAsync(wallet),
+        ["WhenAll"] = wallet => _ = Task.WhenAll(DebitAsync(wallet), wallet.AskAsync(new Add(-1))),
+        ["async void"] = wallet => Scripted.Stray(() => DebitAsync(wallet)),
+    };
+
+    private readonly string _id = Guid.NewGuid().ToString();
+
+    public static TheoryData<string> MistakeNames => [.. Mistakes.Keys];
+
+    private EntityClient Entities => node.Cluster.EntitiesOf(1);
+
+    [Theory]
+    [MemberData(nameof(MistakeNames))]
+    public async Task A_refusal_that_nobody_awaited_undoes_the_transaction(string mistake)
+    {
+        await Assert.ThrowsAsync<RefusedException>(() => Entities.TransactAsync(async transaction =>
+        {
+            EntityRef empty = transaction.Get<Wallet>("empty");
+            await empty.AskAsync(new Add(0));
+            Mistakes[mistake](empty);
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+        }));
+
+        Assert.Null(await CentsAsync());
+    }
+
+    [Theory]
+    [MemberData(nameof(MistakeNames))]
+    public async Task A_refusal_that_may_still_be_under_way_undoes_the_transaction(string mistake)
+    {
+        for (int i = 0; i < 25; i++)
+        {
+            Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => Entities.TransactAsync(transaction =>
+            {
+                Mistakes[mistake](transaction.Get<Wallet>("empty"));
+                return transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            }));
+            Assert.True(failure is RefusedException or InvalidOperationException, failure.ToString());
+        }
+
+        Assert.Null(await CentsAsync());
+    }
+
+    [Fact]
+    public async Task An_unknown_request_that_nobody_awaited_undoes_the_transaction()
+    {
+        await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => Entities.TransactAsync(transaction =>
+        {
+            _ = transaction.Get<Wallet>(_id).AskAsync("no request");
+            return transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+        }));
+
+        Assert.Null(await CentsAsync());
+    }
+
+    [Fact]
+    public async Task Refusals_that_the_body_has_caught_let_it_commit()
+    {
+        await Entities.TransactAsync(async transaction =>
+        {
+            EntityRef wallet = transaction.Get<Wallet>(_id);
+            await Assert.ThrowsAsync<RefusedException>(() => wallet.AskAsync(new Add(-1)));
+            await Assert.ThrowsAsync<RefusedException>(() => Task.WhenAll(DebitAsync(wallet), DebitAsync(wallet)));
+            Assert.Throws<AggregateException>(DebitAsync(wallet).Wait);
+            await wallet.AskAsync(new Add(7));
+        });
+
+        Assert.Equal(7, await CentsAsync());
+    }
+
+    [Fact]
+    public async Task The_timeout_ends_a_body_that_never_returns()
+    {
+        await Assert.ThrowsAsync<RequestTimedOutException>(() => Entities.WithTimeout(TimeSpan.FromMilliseconds(200)).TransactAsync(async transaction =>
+        {
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            await new TaskCompletionSource().Task;
+        }).WaitAsync(TimeSpan.FromMinutes(1)));
+
+        Assert.Null(await CentsAsync());
+    }
+
+    [Fact]
+    public async Task A_blocked_handler_holds_one_thread_however_often_its_transaction_is_retried()
+    {
+        using var gate = new ManualResetEventSlim();
+        using var cancellation = new CancellationTokenSource();
+        int runs = 0;
+        Run block = Wallet.Hook(() =>
+        {
+            Interlocked.Increment(ref runs);
+            gate.Wait(TimeSpan.FromMinutes(1), CancellationToken.None);
+        });
+        Task BodyAsync(EntityTransaction transaction) => transaction.Get<Wallet>(_id).AskAsync(block, cancellation: CancellationToken.None);
+        Task first = Entities.TransactAsync(BodyAsync, cancellation.Token);
+        await HostCluster.UntilAsync(() => Task.FromResult(runs == 1));
+
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+        EntityClient impatient = Entities.WithTimeout(TimeSpan.FromMilliseconds(200));
+        await Assert.ThrowsAsync<RequestTimedOutException>(() => impatient.TransactAsync(BodyAsync, CancellationToken.None));
+
+        Assert.Equal(1, runs);
+        gate.Set();
+        await Entities.TransactAsync(BodyAsync, CancellationToken.None);
+        Assert.Single((await Entities.States<WalletState>().GetAsync(_id, CancellationToken.None))!.Notes);
+    }
+
+    /// <summary>The limit is no setting, so this takes 30 seconds without using the CPU.</summary>
+    [Fact]
+    public async Task A_handler_fails_at_its_limit_on_a_node_and_in_a_transaction_and_a_retry_takes_no_thread()
+    {
+        using var gate = new ManualResetEventSlim();
+        EntityClient patient = Entities.WithTimeout(TimeSpan.FromMinutes(3));
+        EntityRef wallet = patient.Get<Wallet>(_id);
+        int runs = 0;
+        Run block = Wallet.Hook(() =>
+        {
+            Interlocked.Increment(ref runs);
+            gate.Wait(TimeSpan.FromMinutes(2));
+        });
+
+        Task[] calls = [wallet.AskAsync(block), patient.TransactAsync(transaction => transaction.Get<Wallet>($"{_id}/2").AskAsync(block))];
+        await Task.WhenAll(calls.Select(call => EntityCluster.FailsAsync(EntityFailure.HandlerFailed, () => call)));
+        string retry = await EntityCluster.FailsAsync(EntityFailure.HandlerFailed, () => wallet.AskAsync(block));
+        await wallet.AskAsync(new Run("another request"));
+
+        Assert.Contains("still blocks", retry, StringComparison.Ordinal);
+        Assert.Equal(2, runs);
+        gate.Set();
+        await HostCluster.UntilAsync(async () => await Record.ExceptionAsync(() => wallet.AskAsync(block)) is null);
+        Assert.Equal(["another request", block.Hook], (await Entities.States<WalletState>().GetAsync(_id))!.Notes);
+    }
+
+    private static async Task DebitAsync(EntityRef wallet) => await wallet.AskAsync(new Add(-1));
+
+    private async Task<long?> CentsAsync() => (await Entities.States<WalletState>().GetAsync(_id))?.Cents;
+
+    public sealed class OneNode : IAsyncLifetime
+    {
+        internal HostCluster Cluster { get; } = EntityCluster.New(Host.Standalone, nodes: 1);
+
+        public Task InitializeAsync() => Cluster.StartAsync();
+
+        public Task DisposeAsync() => Cluster.DisposeAsync().AsTask();
+    }
+}
