@@ -21,9 +21,9 @@ public sealed class ReleasedFeatureTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;
 
-    public static IEnumerable<object[]> Stores => ForEachRelease(FeatureSet.Stores);
+    public static IEnumerable<object[]> Stores => Release.Since("0.2.0", FeatureSet.Stores);
 
-    public static IEnumerable<object[]> Hosts => ForEachRelease(["write-ahead", "akka"]);
+    public static IEnumerable<object[]> Hosts => Release.Since("0.2.0", ["write-ahead", "akka"]);
 
     [Theory]
     [MemberData(nameof(Stores))]
@@ -76,9 +76,6 @@ public sealed class ReleasedFeatureTests : IDisposable
         Microsoft.Data.Sqlite.SqliteConnection.ClearAllPools();
         Directory.Delete(_folder, recursive: true);
     }
-
-    private static IEnumerable<object[]> ForEachRelease(IEnumerable<string> stores) =>
-        Release.Versions.Where(version => version != "0.1.0").SelectMany(_ => stores, (version, store) => new object[] { version, store });
 
     /// <summary>Each part finds the release's writes and one from each earlier start, and adds one.</summary>
     private static Task CheckAndExtendAsync(FeatureCluster cluster, int earlierStarts) => Task.WhenAll(

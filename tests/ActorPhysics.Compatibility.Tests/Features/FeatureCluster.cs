@@ -1,12 +1,16 @@
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Client;
+using ActorPhysics.Compatibility.Tests.Entities;
+using ActorPhysics.Effects;
+using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorPhysics.Compatibility.Tests.Features;
 
@@ -17,13 +21,20 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
 
     private const string Name = "features";
 
-    private readonly List<IHost> _hosts = [];
+    private readonly List<Node> _hosts = [];
     private readonly List<ActorSystem> _systems = [];
     private readonly ByzantineKeys? _keys = set.IsByzantine ? new ByzantineKeys(folder, Name, set.Nodes) : null;
     private FixedPorts? _ports;
     private ActorPhysicsClient? _client;
 
     public ActorPhysicsClient Client => _client ?? throw new InvalidOperationException("the cluster has not started");
+
+    public EntityClient Entities => field ??= new EntityClient(Client, Register);
+
+    /// <summary>For the client and standalone nodes.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
+    public CardService Cards { get; } = new();
 
     /// <summary>The first node's actor system; null in the standalone host.</summary>
     public ActorSystem? Actors => _systems.FirstOrDefault();
@@ -54,6 +65,7 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
     {
         Nodes = [.. ContactPoints.Select(NodeAddress.Parse)],
         Credentials = _keys is null ? [] : [_keys.Client],
+        Clock = Clock,
         ConnectTimeout = Timeout,
         RequestTimeout = Timeout,
     });
@@ -69,7 +81,7 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
             }
 
             await Task.WhenAll([.. _hosts.Select(host => host.StopAsync()), .. _systems.Select(system => system.Terminate())]);
-            _hosts.ForEach(host => host.Dispose());
+            await Task.WhenAll(_hosts.Select(host => host.DisposeAsync().AsTask()));
         }
     }
 
@@ -82,13 +94,31 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
           snapshots.every-entries = 20
           store.memory-bytes = 32 MiB
         }
-        {{(BackupFile.SettingsIn(folder) is { } restored ? File.ReadAllText(restored) : _keys is null ? Contents.Settings : ByzantineGroupOf(node, _keys))}}
+        {{(BackupFile.SettingsIn(folder) is { } restored ? File.ReadAllText(restored) : GroupsOf(node))}}
         """;
+
+    private string GroupsOf(int node)
+    {
+        if (set.HasEntities)
+        {
+            return EntityContents.Settings(storage: set.IsAkka ? "disk" : "memory");
+        }
+
+        return _keys is null ? Contents.Settings : ByzantineGroupOf(node, _keys);
+    }
+
+    private void Register(StateMachineRegistry machines)
+    {
+        if (set.HasEntities)
+        {
+            EntityContents.Register(machines);
+        }
+    }
 
     private static string ByzantineGroupOf(int node, ByzantineKeys keys) =>
         $"actorphysics.groups = [ {{ id = {Contents.MainGroup.Value}, name = main, failure-model = byzantine, public-keys = {Quoted.Hocon(keys.PublicFile)}, signing-key = {Quoted.Hocon(keys.FileOf(node))} }} ]";
 
-    private IHost HostOf(int node)
+    private Node HostOf(int node)
     {
         var options = NodeOptions.FromText($$"""
             {{SettingsOf(node)}}
@@ -97,9 +127,9 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
               journal { kind = {{set.Store}}, segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
             }
             """);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.Services.AddActorPhysics(options, _ => { });
-        return builder.Build();
+        var machines = StateMachineRegistry.WithBuiltIns();
+        Register(machines);
+        return new Node(options, machines, NullLoggerFactory.Instance, Clock, Cards.AddTo(new EffectDeliverers()));
     }
 
     private ActorSystem SystemOf(int node)
@@ -124,6 +154,6 @@ internal sealed class FeatureCluster(FeatureSet set, string folder) : IAsyncDisp
               coordinated-shutdown.run-by-actor-system-terminate = off
             }
             """);
-        return ActorSystem.Create(Name, BootstrapSetup.Create().WithConfig(config).WithActorPhysics(_ => { }));
+        return ActorSystem.Create(Name, BootstrapSetup.Create().WithConfig(config).WithActorPhysics(Register, effects => Cards.AddTo(effects)));
     }
 }

@@ -15,7 +15,10 @@ internal static class TypeContracts
     private const BindingFlags Members = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
 
     private static readonly string[] Libraries =
-        ["Actors", "Akka", "Akka.TestKit", "Checking", "Client", "Core", "Effects", "Hosting", "Http", "Node", "Protocol", "Receivers", "RocksDb", "Simulation", "Wire"];
+    [
+        "Actors", "Akka", "Akka.TestKit", "Checking", "Client", "Core", "Effects", "Entities", "Hosting", "Http", "Node", "Protocol", "Receivers",
+        "RocksDb", "Simulation", "Wire",
+    ];
 
     public static string[] Describe() =>
         [.. Libraries.Select(library => Assembly.Load($"ActorPhysics.{library}"))
