@@ -6,6 +6,7 @@ using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using Akka.Actor;
@@ -29,7 +30,16 @@ internal static class LoadedNode
     {
         TextWriter answers = Console.Out;
         Console.SetOut(Console.Error);
-        (TransactionClient client, Func<Task> stopNode) = await (host == "akka" ? StartAkkaAsync(settings, register) : StartStandaloneAsync(settings, register));
+        Action<EffectDeliverers> addServices = _ => { };
+#if !BEFORE_ENTITIES
+        if (settings.Contains("machine = entities", StringComparison.Ordinal))
+        {
+            register += EntityNode.Register;
+            addServices = effects => EntityNode.AddServices(effects);
+        }
+#endif
+        (TransactionClient client, object node, Func<Task> stopNode) =
+            await (host == "akka" ? StartAkkaAsync(settings, register, addServices) : StartStandaloneAsync(settings, register, addServices));
         using var stopping = new CancellationTokenSource();
         var outcomes = new ConcurrentQueue<string>();
         using var ended = new SemaphoreSlim(0);
@@ -52,6 +62,11 @@ internal static class LoadedNode
                     await client.CloseAsync(Patience);
                     await answers.WriteLineAsync(string.Join(';', outcomes));
                     break;
+#if !BEFORE_ENTITIES
+                case var _ when line.Split(';') is ["entities", .. var calls]:
+                    await answers.WriteLineAsync(await EntityNode.AnswerAsync(EntityNode.ClientOf(node).WithTimeout(Patience), calls));
+                    break;
+#endif
                 default:
                     await answers.WriteLineAsync(await ExecuteAsync(client, "version", TimeSpan.Parse(line, CultureInfo.InvariantCulture)));
                     break;
@@ -87,22 +102,27 @@ internal static class LoadedNode
         return outcome.IsCommitted ? string.Join(' ', outcome.Results.Select(result => Encoding.UTF8.GetString(result.Span))) : outcome.Fate.ToString();
     }
 
-    private static async Task<(TransactionClient, Func<Task>)> StartAkkaAsync(string settings, Action<StateMachineRegistry> register)
+    private static async Task<(TransactionClient, object, Func<Task>)> StartAkkaAsync(
+        string settings, Action<StateMachineRegistry> register, Action<EffectDeliverers> addServices)
     {
-        var system = ActorSystem.Create("shop", BootstrapSetup.Create().WithConfig(ConfigurationFactory.ParseString(settings)).WithActorPhysics(register));
+        Config config = ConfigurationFactory.ParseString(settings);
+        var system = ActorSystem.Create("shop", BootstrapSetup.Create().WithConfig(config).WithActorPhysics(register, addServices));
         await system.GetActorPhysics().Started.WaitAsync(Patience);
-        return (system.GetActorPhysics().Transactions, system.Terminate);
+        return (system.GetActorPhysics().Transactions, system.GetActorPhysics(), system.Terminate);
     }
 
-    private static async Task<(TransactionClient, Func<Task>)> StartStandaloneAsync(string settings, Action<StateMachineRegistry> register)
+    private static async Task<(TransactionClient, object, Func<Task>)> StartStandaloneAsync(
+        string settings, Action<StateMachineRegistry> register, Action<EffectDeliverers> addServices)
     {
         var machines = StateMachineRegistry.WithBuiltIns();
         register(machines);
         var options = NodeOptions.FromText(settings);
-        var node = new Node(options, machines, NullLoggerFactory.Instance);
+        var effects = new EffectDeliverers();
+        addServices(effects);
+        var node = new Node(options, machines, NullLoggerFactory.Instance, effects: effects);
         await node.StartAsync();
         ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(
             new ClientOptions { Nodes = [.. options.Cluster.Nodes.Select(each => NodeAddress.Parse(each.Address.ToString()))], ConnectTimeout = Patience });
-        return (client.Transactions, () => node.StopAsync());
+        return (client.Transactions, node, () => node.StopAsync());
     }
 }

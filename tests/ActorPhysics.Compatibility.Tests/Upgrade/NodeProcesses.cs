@@ -7,11 +7,14 @@ using Xunit.Abstractions;
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
 /// <summary>Three nodes as child processes, each of which holds every group. The groups have the ids 1, 2 and so on.</summary>
-internal sealed class NodeProcesses(ITestOutputHelper output, (string Name, string Machine)[] groups) : IDisposable
+internal sealed class NodeProcesses(ITestOutputHelper output, (string Name, string Machine)[] groups, string settings = "") : IDisposable
 {
     private const string Variable = "ACTORPHYSICS_TEST_RELEASED_NODE";
 
     public static readonly string? Released = Environment.GetEnvironmentVariable(Variable);
+    public static readonly bool ReleaseHasEntities = !string.IsNullOrEmpty(Released)
+        && File.Exists(Path.Combine(Path.GetDirectoryName(Released)!, "ActorPhysics.Entities.dll"));
+
     public static readonly string Current = typeof(CurrentNode).Assembly.Location;
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
 
@@ -84,7 +87,7 @@ internal sealed class NodeProcesses(ITestOutputHelper output, (string Name, stri
               remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{Ports[index]}}, batching.enabled = off }
             }
             """;
-        return $"{common}\n{(host == "akka" ? akka : standalone)}";
+        return $"{common}\n{settings}\n{(host == "akka" ? akka : standalone)}";
     }
 
     [AttributeUsage(AttributeTargets.Method)]

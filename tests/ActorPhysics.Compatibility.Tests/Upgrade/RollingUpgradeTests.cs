@@ -4,31 +4,33 @@ using static ActorPhysics.Compatibility.Tests.Upgrade.NodeProcesses;
 
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
-/// <summary>Three processes are replaced one at a time while the clients in all of them run transactions.</summary>
-public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
+/// <summary>Three processes are replaced one at a time while the clients in all of them run transactions and call entities.</summary>
+public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private readonly NodeProcesses _cluster = new(output, [("left", "tally"), ("right", "tally")]);
+    private static readonly (string Name, string Machine)[] Tallies = [("left", "tally"), ("right", "tally")];
 
     [Fact]
-    public Task A_new_command_waits_until_every_member_runs_the_new_machine() => RollAsync("standalone", Current);
+    public Task A_new_command_waits_until_every_member_runs_the_new_machine() => RollAsync("standalone", Current, hasEntities: false);
 
     [ReleaseTheory]
     [InlineData("standalone")]
     [InlineData("akka")]
-    public Task The_released_runtime_and_its_machine_are_upgraded_under_load(string host) => RollAsync(host, Released!);
+    public Task The_released_runtime_its_machine_and_its_entities_are_upgraded_under_load(string host) => RollAsync(host, Released!, ReleaseHasEntities);
 
-    public void Dispose() => _cluster.Dispose();
-
-    private async Task RollAsync(string host, string oldProgram)
+    private async Task RollAsync(string host, string oldProgram, bool hasEntities)
     {
-        Process[] nodes = [.. _cluster.Ports.Select((_, index) => _cluster.Start(oldProgram, host, index, version: "1"))];
+        using NodeProcesses cluster = hasEntities ? new(output, [.. Tallies, ("config", "config")], EntityLoad.Settings) : new(output, Tallies);
+        var entities = new EntityLoad(hasEntities);
+        Process[] nodes = [.. cluster.Ports.Select((_, index) => cluster.Start(oldProgram, host, index, version: "1"))];
         List<string> outcomes = [];
         for (int index = 0; index < nodes.Length; index++)
         {
             await Task.WhenAll(nodes.Select(node => AskAsync(node, "progress")));
+            await entities.UseEachAsync(nodes);
+            Process[] others = [.. nodes.Except([nodes[index]])];
             outcomes.Add(await AskAsync(nodes[index], "outcomes"));
             nodes[index].StandardInput.Close();
-            await nodes[index].WaitForExitAsync().WaitAsync(Patience);
+            await entities.RunDuringAsync(nodes[index].WaitForExitAsync().WaitAsync(Patience), others);
             if (index == nodes.Length - 1)
             {
                 // The leaders run version 2 now, and a quorum with them. The last member does not.
@@ -36,10 +38,11 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
                 Assert.Equal("Aborted", await AskAsync(nodes[0], "00:00:00.5"));
             }
 
-            nodes[index] = _cluster.Start(Current, host, index, version: "2");
+            nodes[index] = cluster.Start(Current, host, index, version: "2");
+            await entities.RunDuringAsync(AskAsync(nodes[index], "progress"), others);
         }
 
-        await AskAsync(nodes[2], "progress");
+        await entities.UseEachAsync(nodes);
         Assert.Equal("2 2", await AskAsync(nodes[0], "00:00:50"));
 
         // From here on no quorum exists without the last node.
@@ -47,6 +50,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IDisposable
         nodes[0].Kill();
         await AskAsync(nodes[2], "progress");
         outcomes.AddRange(await Task.WhenAll(nodes[1..].Select(node => AskAsync(node, "outcomes"))));
+        await entities.UseEachAsync(nodes[1..]);
+        await entities.CheckAsync(nodes[2]);
 
         // No commit was lost or applied twice, no abort took effect, and both groups saw the same order.
         string[] results = [.. outcomes.SelectMany(line => line.Split(';')).OrderBy(result => result.Length).ThenBy(result => result, StringComparer.Ordinal)];
