@@ -6,6 +6,7 @@
 - { name: Concepts, href: concepts.md }
 - name: Build
 - { name: Entities, href: entities.md }
+- { name: Async code and time limits, href: entities-handlers.md }
 - { name: Entities behind HTTP, href: entities-http.md }
 - { name: Simulate entities, href: entities-simulation.md }
 - { name: Write a machine, href: writing-a-machine.md }
@@ -81,6 +82,7 @@
     - href: design/entities.md
     - href: design/escrow.md
     - href: design/exploration.md
+    - href: design/handlers.md
     - href: design/group-loops.md
     - href: design/hot-keys.md
     - href: design/identity.md
