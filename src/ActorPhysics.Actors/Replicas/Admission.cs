@@ -77,6 +77,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         if (!_peers.TryGetValue(peer, out HostReport known) || known != report)
         {
             _peers[peer] = report;
+            engine.EffectSalt.Hear(peer, report);
             _ = report.SharesKeys ? _sharing.Add(peer) : _sharing.Remove(peer);
             _isAnyPeerShort = _peers.Values.Any(each => !each.HasRoom);
         }
@@ -89,7 +90,11 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     public void RefreshReport()
     {
         CapacityReading reading = ports.Capacity?.Reading ?? CapacityReading.Ample;
-        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, MemoryShortageIn(reading) is not null, reading.DiskShortage is not null) { SharesKeys = true };
+        engine.Stepper.Host = new HostReport(engine.State.Definition.Version, MemoryShortageIn(reading) is not null, reading.DiskShortage is not null)
+        {
+            SharesKeys = true,
+            TakesEffectSalt = engine.EffectSalt.HasEffects,
+        };
     }
 
     /// <summary>Whether a part may be logged as one that shares keys. Until every member can apply that, it locks them exclusively.</summary>

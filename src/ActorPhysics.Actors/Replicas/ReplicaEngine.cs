@@ -51,6 +51,7 @@ public sealed class ReplicaEngine
         BlockedReads = new BlockedReads(ports, _replica);
         _interpreter = new EffectInterpreter(this, self, recovered.Configurations, state, _intake, ports);
         Results = ports.ResultCheck is { } check ? new ReplicaResults(this, self, check, _interpreter.Orders) : null;
+        EffectSalt = new EffectSalt(this, self, randomSeed);
         Admission = new Admission(this, self, ports);
         Admission.RefreshReport();
     }
@@ -59,6 +60,7 @@ public sealed class ReplicaEngine
     internal LockQueue Locks { get; }
     internal BlockedReads BlockedReads { get; }
     internal Admission Admission { get; }
+    internal EffectSalt EffectSalt { get; }
 
     /// <summary>Null if the replica neither logs nor checks digests.</summary>
     internal ReplicaResults? Results { get; }
@@ -137,7 +139,7 @@ public sealed class ReplicaEngine
         if (Role == LineRole.Leader && !(IsPaused && kind == CommandKind.NoteTime))
         {
             var batch = new CommandBatchWriter();
-            batch.Add(new CommandView { Kind = kind, Payload = payload });
+            batch.Add(new CommandView { Kind = kind, Payload = payload, EffectSalt = EffectSalt.ForNextCommand() });
             StepWithDigests(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, Results is null ? batch.Take() : batch.Take(Results.Offer()), [EffectInterpreter.Unanswered]));
         }
     }

@@ -201,6 +201,8 @@ public sealed partial class ReplicatedState
         var reader = new CommandBatchReader(commands);
         while (reader.TryRead(out CommandView command))
         {
+            _parts.Outbox.OfferSalt(command.EffectSalt);
+
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
             var context = new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted, MachineVersion = MachineVersion };
             if (quarantined.Contains(reader.Ordinal))

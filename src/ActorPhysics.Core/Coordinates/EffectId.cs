@@ -7,7 +7,7 @@ namespace ActorPhysics.Core.Coordinates;
 /// Names one external effect by where it came from: the entry, the command within it, and the effect among those of the command. It never changes, whatever
 /// happens to the effect's key or group, so whoever carries the effect out knows it again. <c>default</c> is no effect's.
 /// </summary>
-/// <param name="Incarnation">Of the group that applied the entry.</param>
+/// <param name="Incarnation">Of the group that applied the entry, mixed with the group's random salt, so that no other cluster has it.</param>
 /// <param name="Ordinal">The effect's place among those of its command, from 0.</param>
 public readonly record struct EffectId(GroupIncarnation Incarnation, Coordinate Origin, EntryOrdinal Command, uint Ordinal) : IComparable<EffectId>
 {

@@ -22,6 +22,9 @@ internal readonly record struct HostReport(int MachineVersion, bool LacksMemory,
 
     /// <summary>Whether its build can apply parts that share keys.</summary>
     public bool SharesKeys { get; init; }
+
+    /// <summary>Whether it can apply a salt for the keys of effects. False also for a machine that has no effects.</summary>
+    public bool TakesEffectSalt { get; init; }
 }
 
 /// <summary>Hashes of the settings on which the replicas of a group must agree. A hash of 0 matches any other.</summary>

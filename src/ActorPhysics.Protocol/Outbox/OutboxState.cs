@@ -53,9 +53,12 @@ public sealed record OutboxState
     /// </summary>
     internal ImmutableArray<(LogIndex Through, GroupIncarnation Incarnation)> Former { get; init; } = [];
 
+    /// <summary>A random number that sets the ids of effects apart from those of every other cluster, from that entry on. It never changes.</summary>
+    internal (LogIndex From, ulong Value)? Salt { get; init; }
+
     public long PendingBytes { get; private init; }
 
-    /// <summary>Whether the group never had an effect, and nothing needs to be written.</summary>
+    /// <summary>Whether the group never had an effect.</summary>
     public bool IsUnused => Next == 0 && Generation == default && Dead.IsEmpty;
 
     public bool IsFull => Pending.Count >= MostPending || PendingBytes >= MostPendingBytes;

@@ -12,6 +12,7 @@ public readonly ref struct CommandView
 {
     // Part of the encoded kind, so that an older build halts at such a command. It would skip a field, and vote differently.
     private const uint SharingBit = 64;
+    private const uint SaltBit = 128;
 
     /// <summary>The session's id, or the nonce of an open command.</summary>
     public SessionId Session { get; init; }
@@ -28,6 +29,9 @@ public readonly ref struct CommandView
     /// <summary>Set by the leader on an <c>Execute</c> or <c>Prepare</c>: its adds without a result may share their keys.</summary>
     internal bool SharesKeys { get; init; }
 
+    /// <summary>Set by the leader until the group has a salt for the keys of its effects; otherwise 0.</summary>
+    internal ulong EffectSalt { get; init; }
+
     /// <summary>The nonce of an open command.</summary>
     public SessionNonce Nonce => new(Session.Value);
 
@@ -38,7 +42,7 @@ public readonly ref struct CommandView
     public static bool TryRead(ReadOnlySpan<byte> encoded, out CommandView command, [NotNullWhen(false)] out string? refusal)
     {
         var reader = new ProtoReader(encoded);
-        ulong session = 0, sequence = 0, completedThrough = 0;
+        ulong session = 0, sequence = 0, completedThrough = 0, salt = 0;
         uint kind = 0;
         bool isValidated = false;
         ReadOnlySpan<byte> payload = default;
@@ -52,10 +56,13 @@ public readonly ref struct CommandView
                 case 4: payload = reader.Bytes(); break;
                 case 5: kind = reader.UInt32(); break;
                 case 6: isValidated = reader.Bool(); break;
+                case 8: salt = reader.Fixed64(); break;
                 default: reader.Skip(); break;
             }
         }
 
+        bool hasSalt = salt != 0 && (kind & SaltBit) != 0;
+        kind ^= hasSalt ? SaltBit : 0;
         bool sharesKeys = (CommandKind)(kind ^ SharingBit) is CommandKind.Execute or CommandKind.Prepare;
         kind ^= sharesKeys ? SharingBit : 0;
         command = new CommandView
@@ -67,6 +74,7 @@ public readonly ref struct CommandView
             Payload = payload,
             IsValidated = isValidated,
             SharesKeys = sharesKeys,
+            EffectSalt = hasSalt ? salt : 0,
         };
         refusal = reader.Failed ? "The command is malformed."
             : kind > (uint)CommandKind.TrackWrites ? $"Command kind {kind} is unknown."
@@ -93,8 +101,9 @@ public readonly ref struct CommandView
             sink.UInt64(2, message.Sequence.Value);
             sink.UInt64(3, message.CompletedThrough.Value);
             sink.Bytes(4, message.Payload);
-            sink.UInt64(5, (uint)message.Kind | (message.SharesKeys ? SharingBit : 0));
+            sink.UInt64(5, (uint)message.Kind | (message.SharesKeys ? SharingBit : 0) | (message.EffectSalt != 0 ? SaltBit : 0));
             sink.UInt64(6, message.IsValidated ? 1u : 0u);
+            sink.Fixed64(8, message.EffectSalt);
         }
     }
 }

@@ -24,6 +24,7 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
         sink.UInt64(9, message.Host.LacksMemory ? 1u : 0u);
         sink.UInt64(10, message.Host.LacksDisk ? 1u : 0u);
         sink.UInt64(11, message.Host.SharesKeys ? 1u : 0u);
+        sink.UInt64(12, message.Host.TakesEffectSalt ? 1u : 0u);
     }
 
     public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
@@ -71,6 +72,9 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
                     break;
                 case 11:
                     host = host with { SharesKeys = fields.Bool() };
+                    break;
+                case 12:
+                    host = host with { TakesEffectSalt = fields.Bool() };
                     break;
                 default:
                     fields.Skip();

@@ -19,6 +19,11 @@ public static class OutboxFormat
         header.Runs.Add(EvidenceMapping.ToMessages(outbox.Runs));
         header.Former.Add(outbox.Former.Select(former => new Protos.FormerIncarnation { Through = former.Through.Value, Incarnation = former.Incarnation.Value }));
         new Protos.OutboxItem { Header = header }.WriteDelimitedTo(output);
+        if (outbox.Salt is { } salt)
+        {
+            new Protos.OutboxItem { Salt = new Protos.EffectSalt { FromIndex = salt.From.Value, Value = salt.Value } }.WriteDelimitedTo(output);
+        }
+
         foreach (OwedEffect owed in outbox.Pending.Values)
         {
             new Protos.OutboxItem { Owed = OutboxMapping.ToMessage(owed) }.WriteDelimitedTo(output);
@@ -57,6 +62,7 @@ public static class OutboxFormat
         {
             return OutboxState.Restore(items.Owed, items.Dead, header.Next, new ConfigEpoch(header.Generation), runs) with
             {
+                Salt = items.Salt is { } salt ? (new LogIndex(salt.FromIndex), salt.Value) : null,
                 Former = [.. header.Former.Select(former => (new LogIndex(former.Through), new GroupIncarnation(former.Incarnation)))],
             };
         }
@@ -77,6 +83,7 @@ public static class OutboxFormat
     private static Items ReadItems(Stream input)
     {
         Protos.OutboxHeader? header = null;
+        Protos.EffectSalt? salt = null;
         ImmutableArray<OwedEffect>.Builder owed = ImmutableArray.CreateBuilder<OwedEffect>();
         ImmutableArray<DeadEffect>.Builder dead = ImmutableArray.CreateBuilder<DeadEffect>();
         ImmutableArray<OutboundEffect>.Builder moving = ImmutableArray.CreateBuilder<OutboundEffect>();
@@ -89,6 +96,9 @@ public static class OutboxFormat
                 {
                     case Protos.OutboxItem.ItemOneofCase.Header when header is null:
                         header = item.Header;
+                        break;
+                    case Protos.OutboxItem.ItemOneofCase.Salt when header is not null && salt is null:
+                        salt = item.Salt;
                         break;
                     case Protos.OutboxItem.ItemOneofCase.Owed when OutboxMapping.FromMessage(item.Owed) is { } effect:
                         owed.Add(effect);
@@ -109,7 +119,7 @@ public static class OutboxFormat
             throw new InvalidDataException("The outbox is damaged.", fault);
         }
 
-        return new Items(header, owed.ToImmutable(), dead.ToImmutable(), moving.ToImmutable());
+        return new Items(header, salt, owed.ToImmutable(), dead.ToImmutable(), moving.ToImmutable());
     }
 
     /// <summary>Null at the end. The parser's own method does not tell an end from an empty message.</summary>
@@ -159,5 +169,9 @@ public static class OutboxFormat
     }
 
     private readonly record struct Items(
-        Protos.OutboxHeader? Header, ImmutableArray<OwedEffect> Owed, ImmutableArray<DeadEffect> Dead, ImmutableArray<OutboundEffect> Moving);
+        Protos.OutboxHeader? Header,
+        Protos.EffectSalt? Salt,
+        ImmutableArray<OwedEffect> Owed,
+        ImmutableArray<DeadEffect> Dead,
+        ImmutableArray<OutboundEffect> Moving);
 }

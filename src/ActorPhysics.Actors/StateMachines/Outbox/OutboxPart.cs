@@ -28,13 +28,22 @@ internal sealed class OutboxPart : IStatePart
     /// <summary>Where a command's effects go until it is known to take effect.</summary>
     public EffectBuffer Emitted { get; } = new();
 
-    public bool IsEmpty => State.IsUnused;
+    public bool IsEmpty => State.IsUnused && State.Salt is null;
 
     /// <summary>The entry at this place is being applied.</summary>
     public void Enter(Coordinate at)
     {
         _at = at;
         State = State.After(at.Position);
+    }
+
+    /// <summary>Takes the salt of a command, unless it is 0 or the group has one.</summary>
+    public void OfferSalt(ulong salt)
+    {
+        if (salt != 0 && State.Salt is null)
+        {
+            State = State with { Salt = (_at.Index, salt) };
+        }
     }
 
     /// <summary>The command took effect: what it asked for is owed from now on.</summary>
@@ -45,7 +54,7 @@ internal sealed class OutboxPart : IStatePart
         uint ordinal = _last.Origin == context.Coordinate && _last.Command == context.Ordinal ? _last.Count : 0;
         foreach (EmittedEffect emitted in Emitted.Emitted)
         {
-            var id = new EffectId(IncarnationAt(context.Coordinate.Index), context.Coordinate, context.Ordinal, ordinal++);
+            var id = new EffectId(SaltedIncarnationAt(context.Coordinate.Index), context.Coordinate, context.Ordinal, ordinal++);
             State = State.With(new OutboundEffect(id, emitted.Destination, emitted.OrderingKey, emitted.Payload, context.Time, owner), _at);
             _changes.Write(Encoding.UTF8.GetBytes($"{id} {emitted.Destination} {emitted.OrderingKey} "));
             _changes.Write(emitted.Payload.Span);
@@ -89,6 +98,10 @@ internal sealed class OutboxPart : IStatePart
         changes.Write(_changes.WrittenSpan);
         _changes.ResetWrittenCount();
     }
+
+    /// <summary>A transaction that was prepared before the salt goes without it: the cluster of a backup may have delivered its effects.</summary>
+    private GroupIncarnation SaltedIncarnationAt(LogIndex entry) =>
+        State.Salt is { } salt && entry >= salt.From ? new GroupIncarnation(IncarnationAt(entry).Value ^ salt.Value) : IncarnationAt(entry);
 
     private GroupIncarnation IncarnationAt(LogIndex entry)
     {
