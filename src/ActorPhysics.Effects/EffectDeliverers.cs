@@ -7,7 +7,7 @@ namespace ActorPhysics.Effects;
 /// <summary>Who brings effects to the outside world, by the names that state machines give as destinations. Filled before the node starts.</summary>
 public sealed class EffectDeliverers
 {
-    private static readonly HttpClient Client = new(
+    internal static readonly HttpClient Client = new(
         new PostRedirectHandler(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) }))
     {
         Timeout = Timeout.InfiniteTimeSpan,

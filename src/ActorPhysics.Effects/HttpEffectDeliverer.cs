@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Net.Http.Headers;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Outbox;
@@ -16,8 +15,6 @@ namespace ActorPhysics.Effects;
 /// <param name="address">Where to post.</param>
 public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffectDeliverer
 {
-    private const int MostDetailCharacters = 200;
-
     public async Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(delivery);
@@ -30,45 +27,17 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
         request.Headers.Add(EffectHeaders.Certificate, Convert.ToBase64String(ExternalizationProof.Encode(delivery.Certificate, delivery.Configuration)));
         try
         {
-            using HttpResponseMessage response = await client.SendAsync(request, cancellation).ConfigureAwait(false);
+            using HttpResponseMessage response =
+                await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
 
             // A client that follows a 301, 302 or 303 changes the method, even if the target is the same URL.
             return response.RequestMessage is { } answered && answered.Method != HttpMethod.Post
-                ? DeliveryResult.Failed(RedirectTo(answered.RequestUri))
-                : response.IsSuccessStatusCode && delivery.WantsAnswer
-                ? DeliveryResult.Delivered with { Answer = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false) }
-                : await ResultOfAsync(response, request.RequestUri, cancellation).ConfigureAwait(false) with { RetryAfter = RetryAfterOf(response) };
+                ? DeliveryResult.Failed(HttpAnswers.RedirectTo(answered.RequestUri))
+                : await HttpAnswers.ReadAsync(response, request.RequestUri, delivery.MaxAnswerBytes, cancellation).ConfigureAwait(false);
         }
         catch (HttpRequestException) when (request.Method != HttpMethod.Post)
         {
-            return DeliveryResult.Failed(RedirectTo(request.RequestUri));
+            return DeliveryResult.Failed(HttpAnswers.RedirectTo(request.RequestUri));
         }
-    }
-
-    private static async Task<DeliveryResult> ResultOfAsync(HttpResponseMessage response, Uri? requested, CancellationToken cancellation)
-    {
-        if (response.IsSuccessStatusCode)
-        {
-            return DeliveryResult.Delivered;
-        }
-
-        int status = (int)response.StatusCode;
-        string detail = status is >= 300 and < 400 && response.Headers.Location is { } location
-            ? RedirectTo(Uri.TryCreate(requested, location, out Uri? target) ? target : location)
-            : await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
-        string reason = $"{status} {response.ReasonPhrase}: {detail[..Math.Min(detail.Length, MostDetailCharacters)]}";
-        return response.StatusCode == HttpStatusCode.PreconditionFailed ? DeliveryResult.Fenced(reason)
-            : EffectStatus.IsRetryable(status) ? DeliveryResult.Failed(reason)
-            : DeliveryResult.Refused(reason);
-    }
-
-    private static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
-
-    /// <summary>A date is compared with the response's own, so that the two machines' clocks need not agree.</summary>
-    private static TimeSpan RetryAfterOf(HttpResponseMessage response)
-    {
-        RetryConditionHeaderValue? header = response.Headers.RetryAfter;
-        TimeSpan? pause = header?.Delta ?? (header?.Date - (response.Headers.Date ?? DateTimeOffset.UtcNow));
-        return !response.IsSuccessStatusCode && pause > TimeSpan.Zero ? pause.Value : TimeSpan.Zero;
     }
 }

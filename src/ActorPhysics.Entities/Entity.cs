@@ -56,7 +56,7 @@ public abstract class Entity
     /// Calls another system through the outbox, once this call is committed. For an <see cref="IRequest{TReply}"/> the entity must handle
     /// <see cref="Answer{TRequest, TReply}"/>. Any other request gets no answer, and becomes a dead letter if it fails for good.
     /// </summary>
-    /// <param name="destination">The name of a deliverer or web service (docs/operations/effects.md).</param>
+    /// <param name="destination">The name of a deliverer or web service (docs/entities-calls.md).</param>
     protected void Call(string destination, object request) => Context.Call(destination, request);
 }
 
@@ -78,9 +78,16 @@ public abstract class Entity<TState> : Entity
 /// <summary>How a call to another system ended.</summary>
 /// <param name="Reply">The default value after a failure, or if the answer had no body.</param>
 /// <param name="Failure">Null on success.</param>
-/// <param name="IsInDoubt">The other system did not refuse, but the outbox gave up or the answer cannot be read: the request may have been carried out.</param>
+/// <param name="IsInDoubt">Whether the request may have been carried out despite the failure. Otherwise it was certainly refused.</param>
 public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false)
-    where TRequest : IRequest<TReply>;
+    where TRequest : IRequest<TReply>
+{
+    /// <summary>The HTTP status of a failure; null on success, and if the last attempt got no response.</summary>
+    public int? Status { get; init; }
+
+    /// <summary>The first 64 KiB of a failure's response; null on success, and if the last attempt got no response.</summary>
+    public string? Body { get; init; }
+}
 
 /// <summary>Lets <see cref="EntityStates{TState}.FindAsync"/> search by this member of a state: a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.</summary>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Field)]

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Protocol.Outbox;
 
 namespace ActorPhysics.Entities;
 
@@ -20,27 +20,32 @@ public static class EntityRegistration
         return machines;
     }
 
-    /// <summary>Adds a function as the destination of an entity's <c>Call</c>.</summary>
+    /// <summary>Adds a function for an entity's <c>Call</c>. A destination can have one for each type of request.</summary>
     /// <param name="call">
     /// Gets the request, and an idempotency key that is the same in every attempt. A <see cref="RefusedException"/> is final; after any other it is called again.
     /// </param>
+    /// <exception cref="ArgumentException">The destination takes this type already, or is a deliverer for all types.</exception>
     public static EffectDeliverers AddService<TRequest, TReply>(this EffectDeliverers effects, string destination, Func<TRequest, string, CancellationToken, Task<TReply>> call)
         where TRequest : IRequest<TReply>
     {
         ArgumentNullException.ThrowIfNull(effects);
         ArgumentNullException.ThrowIfNull(call);
-        return effects.Add(destination, async (delivery, cancellation) =>
-        {
-            try
-            {
-                var request = (TRequest)ValueCodec.Of(typeof(TRequest), JsonRole.Request).Decode(delivery.Effect.Payload.Span)!;
-                TReply reply = await call(request, delivery.IdempotencyKey.ToString(), cancellation).ConfigureAwait(false);
-                return DeliveryResult.Delivered with { Answer = JsonSerializer.SerializeToUtf8Bytes(reply, Handler.ServiceJson) };
-            }
-            catch (RefusedException refusal)
-            {
-                return DeliveryResult.Refused(refusal.Message);
-            }
-        });
+        ServiceRoutes.Of(effects, destination).AddFunction(call);
+        return effects;
+    }
+
+    /// <summary>Adds a web service for one type of request. A destination can have an address or a function for each type.</summary>
+    /// <param name="json">How the service spells requests and replies. By default names are in camel case, and enums go by name.</param>
+    /// <param name="client">For credentials, certificates and proxies.</param>
+    /// <exception cref="ArgumentException">The destination takes this type already, or is a deliverer for all types.</exception>
+    public static EffectDeliverers AddWebService<TRequest, TReply>(
+        this EffectDeliverers effects, string destination, Uri address, JsonSerializerOptions? json = null, HttpClient? client = null)
+        where TRequest : IRequest<TReply>
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        ArgumentNullException.ThrowIfNull(address);
+        var service = new HttpEffectDeliverer(client ?? EffectDeliverers.Client, address);
+        ServiceRoutes.Of(effects, destination).AddWebService<TRequest, TReply>(service, json);
+        return effects;
     }
 }

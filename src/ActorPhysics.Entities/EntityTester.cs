@@ -1,4 +1,4 @@
-using System.Text.Json;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -58,10 +58,8 @@ public sealed class EntityTester<TEntity, TState>
     public Task AnswerAsync<TRequest, TReply>(Answer<TRequest, TReply> answer)
         where TRequest : IRequest<TReply>
     {
-        var message = new Message { Name = _type.HandlerOf(answer).Name, Json = ValueCodec.Of(typeof(TRequest), JsonRole.Reply).Encode(answer.Request) };
-        message.Answer = answer.Failure is null ? new ServiceAnswer { Body = ByteString.CopyFrom(JsonSerializer.SerializeToUtf8Bytes(answer.Reply, Handler.ServiceJson)) }
-            : answer.IsInDoubt ? new ServiceAnswer { Failure = answer.Failure }
-            : new ServiceAnswer { Refusal = answer.Failure };
+        Message message = ServiceRequests.ToMessage(_type.HandlerOf(answer).Name, answer.Request);
+        message.Answer = ServiceAnswers.Encode(answer);
         return RunAsync(message, fired: null);
     }
 

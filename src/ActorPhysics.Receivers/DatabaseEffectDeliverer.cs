@@ -24,11 +24,19 @@ public sealed class DatabaseEffectDeliverer(
         Receipt receipt = await receiver.ReceiveAsync(effect, (transaction, token) => work(delivery, transaction, token), cancellation).ConfigureAwait(false);
         return receipt.Verdict switch
         {
-            ReceiptVerdict.CarriedOut or ReceiptVerdict.Repeated => receipt.Answer!.Status < FirstRefusal
-                ? DeliveryResult.Delivered
-                : DeliveryResult.Refused($"answered {receipt.Answer.Status}"),
+            ReceiptVerdict.CarriedOut or ReceiptVerdict.Repeated => ResultOf(receipt.Answer!, delivery),
             ReceiptVerdict.Fenced => DeliveryResult.Fenced(receipt.Detail),
+            ReceiptVerdict.TooOld or ReceiptVerdict.KeyReused => DeliveryResult.InDoubt(receipt.Detail),
             _ => DeliveryResult.Refused(receipt.Detail),
         };
+    }
+
+    private static DeliveryResult ResultOf(EffectAnswer answer, EffectDelivery delivery)
+    {
+        bool isDone = answer.Status < FirstRefusal;
+        DeliveryResult result = isDone ? DeliveryResult.Delivered : DeliveryResult.Refused($"answered {answer.Status}");
+        return delivery.MaxAnswerBytes == 0 || (isDone && answer.Body.IsEmpty)
+            ? result
+            : result with { Answer = answer.Body, Status = answer.Status, MediaType = answer.ContentType };
     }
 }

@@ -18,9 +18,22 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>A receiver rejects the attempt if it has seen a newer token from this group.</summary>
     public FencingToken Token => Certificate.Token;
 
-    /// <summary>Whether anybody reads <see cref="DeliveryResult.Answer"/>.</summary>
-    internal bool WantsAnswer { get; init; }
+    /// <summary>The longest <see cref="DeliveryResult.Answer"/> that is of use; 0 if nobody reads it.</summary>
+    internal int MaxAnswerBytes { get; init; }
+
+    /// <summary>What an entity has asked for; null for the effect of a state machine.</summary>
+    internal TypedRequest? Request { get; init; }
+
+    /// <summary>Whether the effect was emitted under this very leader, so that no other process can have attempted it.</summary>
+    internal bool IsUnderFirstLeader =>
+        Effect.Id.Origin.Group == Token.Group && Effect.Id.Origin.LeaderEpoch == Token.Epoch && Effect.Id.Origin.ConfigEpoch >= Token.Generation;
 }
+
+/// <summary>The request of an entity's call.</summary>
+/// <param name="Name">For messages to people.</param>
+/// <param name="Type">Null unless the entity handles its answer in this build.</param>
+/// <param name="Stored">All of its data, also what other systems do not see.</param>
+internal sealed record TypedRequest(string Name, Type? Type, ReadOnlyMemory<byte> Stored);
 
 /// <summary>Brings effects to the outside world. Used on the loop only.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -1,9 +1,10 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -12,8 +13,7 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>Carries the outbox of entity shards: timers and messages to entities, and calls to other systems, whose answers it brings back. Used on the loop.</summary>
 internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPolicy policy) : IEffectCarrier
 {
-    private const int LongestReason = 2000;
-
+    private readonly EntityTypes _types = EntityTypes.Of(node.Machines);
     private readonly LoopQueue<(Action<DeliveryResult> Ended, DeliveryResult Result)> _ended = new(node.Loop, static each => each.Ended(each.Result));
     private readonly Dictionary<(GroupId, string), ServiceCalls> _services = [];
 
@@ -26,11 +26,11 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
             return;
         }
 
-        EffectDelivery request = delivery with { Effect = delivery.Effect with { Payload = call.Message.Json.Memory }, WantsAnswer = call.AnswerToken != 0 };
-        CallService(request, result =>
+        var outgoing = new OutgoingCall(call, _types.Find(call.Key.Span));
+        CallService(outgoing.ToDelivery(delivery), result =>
         {
-            bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || (result.Outcome == DeliveryOutcome.Failed && delivery.Attempt >= policy.MostAttempts);
-            _ = EndAsync(call, request.WantsAnswer && isFinal ? AnswerAsync(call, result) : Task.FromResult(result), ended);
+            bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || delivery.Attempt >= policy.MostAttempts;
+            _ = EndAsync(call, outgoing.WantsAnswer && isFinal ? AnswerAsync(call, outgoing.Judge(result)) : Task.FromResult(result), ended);
         });
     }
 
@@ -81,18 +81,7 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
     /// <summary>The call is done once its answer is committed. Until then it is repeated, under the same idempotency key.</summary>
     private async Task<DeliveryResult> AnswerAsync(EntityCall call, DeliveryResult result)
     {
-        if (result.Answer.Length > EntityRequests.MaxValueBytes)
-        {
-            result = DeliveryResult.Failed($"The request was accepted, but the answer has {result.Answer.Length} bytes, and the limit is {EntityRequests.MaxValueBytes}.");
-        }
-
-        string reason = result.Reason[..Math.Min(result.Reason.Length, LongestReason)];
-        call.Message.Answer = result.Outcome switch
-        {
-            DeliveryOutcome.Delivered => new ServiceAnswer { Body = ByteString.CopyFrom(result.Answer.Span) },
-            DeliveryOutcome.Refused => new ServiceAnswer { Refusal = reason },
-            _ => new ServiceAnswer { Failure = reason },
-        };
+        call.Message.Answer = ServiceAnswers.Encode(result);
         await caller.AskShardAsync(new EntityRequest { Key = call.Key, Answer = call }, node.Options.Effects.Timeout, CancellationToken.None).ConfigureAwait(false);
         return DeliveryResult.Delivered;
     }
@@ -106,7 +95,7 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
         }
         catch (Exception fault)
         {
-            result = DeliveryResult.Failed(fault.Message);
+            result = DeliveryResult.Failed(fault.Message) with { MustRetry = call.AnswerToken != 0 };
         }
 
         _ended.Add((ended, result.Outcome == DeliveryOutcome.Delivered ? result : result with { Reason = $"{call.Key.ToStringUtf8()} {call.Message.Name}: {result.Reason}" }));

@@ -70,6 +70,8 @@ internal sealed class EntityType
         return _byMessage.GetValueOrDefault(message.GetType()) ?? throw NoHandler(message.GetType().ToString());
     }
 
+    public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name);
+
     public Handler HandlerNamed(string name) => _byName.GetValueOrDefault(name) ?? throw NoHandler(name);
 
     public Commit NewCommit(ulong expectedVersion)

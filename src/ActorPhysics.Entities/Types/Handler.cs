@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
-using System.Text.Json.Serialization;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -16,7 +15,7 @@ internal sealed class Handler
     private readonly ValueCodec _request;
 
     // Null unless the message is an Answer.
-    private readonly Type? _serviceReply;
+    private readonly Func<Message, object>? _readAnswer;
 
     /// <exception cref="NotSupportedException">The method cannot be a handler.</exception>
     public Handler(MethodInfo method)
@@ -28,7 +27,8 @@ internal sealed class Handler
 
         (Message, _invoker) = (message, MethodInvoker.Create(method));
         bool isAnswer = message.IsGenericType && message.GetGenericTypeDefinition() == typeof(Answer<,>);
-        (Type request, _serviceReply) = isAnswer ? (message.GenericTypeArguments[0], message.GenericTypeArguments[1]) : (message, null);
+        Type request = isAnswer ? message.GenericTypeArguments[0] : message;
+        _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0]) : null;
         Name = isAnswer ? AnswerName(request) : TypeShape.NameOf(message);
         (Type? reply, _await) = Unwrap(method.ReturnType);
         _request = ValueCodec.Of(request, JsonRole.Request);
@@ -42,9 +42,6 @@ internal sealed class Handler
             throw new NotSupportedException($"{method.Name}({Name}): {problem}");
         }
     }
-
-    /// <summary>For the answers of other systems, which follow none of our rules.</summary>
-    public static JsonSerializerOptions ServiceJson { get; } = new(JsonSerializerOptions.Web) { IncludeFields = true, Converters = { new JsonStringEnumConverter() } };
 
     /// <summary>Travels with each message, and is stored with timers.</summary>
     public string Name { get; }
@@ -60,31 +57,11 @@ internal sealed class Handler
     public static Type? ReplyTypeOf(Type request) =>
         Array.Find(request.GetInterfaces(), each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(IRequest<>))?.GenericTypeArguments[0];
 
-    public Message Encode(object message) => _serviceReply is null
+    public Message Encode(object message) => _readAnswer is null
         ? new Message { Name = Name, Json = _request.Encode(message) }
         : throw new EntityException(EntityFailure.InvalidRequest, $"Only the outbox sends {Name}.");
 
-    public object Decode(Message message)
-    {
-        object request = _request.Decode(message.Json.Span)!;
-        if (_serviceReply is null)
-        {
-            return request;
-        }
-
-        ServiceAnswer answer = message.Answer;
-        object? reply = null;
-        try
-        {
-            reply = answer.Body.IsEmpty ? null : JsonSerializer.Deserialize(answer.Body.Span, _serviceReply, ServiceJson);
-        }
-        catch (JsonException fault)
-        {
-            answer = new ServiceAnswer { Failure = $"The request was accepted, but the answer is no JSON of {TypeShape.NameOf(_serviceReply)}: {fault.Message}" };
-        }
-
-        return Message.GetConstructors()[0].Invoke([request, reply, answer.HasBody ? null : answer.Refusal + answer.Failure, answer.HasFailure]);
-    }
+    public object Decode(Message message) => _readAnswer is null ? _request.Decode(message.Json.Span)! : _readAnswer(message);
 
     /// <summary>It stays in the handler's synchronization context, so that no stray task runs while the reply is written.</summary>
     public async ValueTask<ByteString> InvokeAsync(Entity entity, object message)

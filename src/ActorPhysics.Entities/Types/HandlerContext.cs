@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -69,9 +70,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         ArgumentOutOfRangeException.ThrowIfEqual(Names.Require(destination, "destination"), OutboundEffect.EntityDestination, nameof(destination));
         bool wantsAnswer = Handler.ReplyTypeOf(request.GetType()) is not null;
         string name = wantsAnswer ? type.HandlerNamed(Handler.AnswerName(request.GetType())).Name : request.GetType().Name;
-
-        // Another system gets every member, also those that have their default.
-        var message = new Message { Name = name, Json = ValueCodec.Of(request.GetType(), JsonRole.Reply).Encode(request) };
+        Message message = ServiceRequests.ToMessage(name, request);
         Outcome.Sends.Add(new Send { Destination = destination, Message = message, WantsAnswer = wantsAnswer });
         Sent?.Add((null, destination, request));
     }

@@ -207,7 +207,7 @@ public sealed class OutboxDispatcher
         {
             _ended[ended.Number] = EffectEnd.Delivered(ended.Number);
         }
-        else if (ended.Result.Outcome == DeliveryOutcome.Refused || errand.Attempts >= _policy.MostAttempts)
+        else if (ended.Result.Outcome == DeliveryOutcome.Refused || (errand.Attempts >= _policy.MostAttempts && !ended.Result.MustRetry))
         {
             _ended[ended.Number] = new EffectEnd(
                 ended.Number, IsDelivered: false, errand.Attempts, ended.Result.Reason[..Math.Min(ended.Result.Reason.Length, MostReasonCharacters)]);

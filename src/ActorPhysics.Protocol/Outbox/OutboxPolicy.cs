@@ -44,14 +44,29 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     /// <summary>The least pause before the next attempt, if the receiver asked for one; at most <see cref="OutboxPolicy.MaxRetryAfter"/> counts.</summary>
     public TimeSpan RetryAfter { get; init; }
 
-    /// <summary>The receiver's answer as JSON, for an entity that waits for it. State machines are not told.</summary>
+    /// <summary>The receiver's answer as JSON, or the body of its error, for an entity that waits for it. State machines are not told.</summary>
     public ReadOnlyMemory<byte> Answer { get; init; }
+
+    /// <summary>The HTTP status that came with <see cref="Answer"/>, from 100 to 999; null if there is none.</summary>
+    public int? Status { get; init; }
+
+    /// <summary>The media type of <see cref="Answer"/>, if it is known. A reply of type string may be <c>text/plain</c>.</summary>
+    public string? MediaType { get; init; }
+
+    /// <summary>Whether this is a result of <see cref="InDoubt"/>.</summary>
+    public bool IsInDoubt { get; private init; }
+
+    /// <summary>The effect is not given up after this failure, whatever the number of attempts: an entity has yet to get its answer.</summary>
+    internal bool MustRetry { get; init; }
 
     public static DeliveryResult Delivered => new(DeliveryOutcome.Delivered, "");
 
     public static DeliveryResult Failed(string reason) => new(DeliveryOutcome.Failed, reason);
 
     public static DeliveryResult Refused(string reason) => new(DeliveryOutcome.Refused, reason);
+
+    /// <summary>The effect may have been carried out, and no further attempt would tell. It ends as a refused one does.</summary>
+    public static DeliveryResult InDoubt(string reason) => new(DeliveryOutcome.Refused, reason) { IsInDoubt = true };
 
     public static DeliveryResult Fenced(string reason) => new(DeliveryOutcome.Fenced, reason);
 }

@@ -88,6 +88,11 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
             return;
         }
 
+        if (receipt.Verdict == ReceiptVerdict.KeyReused)
+        {
+            context.Response.Headers[EffectHeaders.KeyReused] = "true";
+        }
+
         int status = receipt.Verdict switch
         {
             ReceiptVerdict.Fenced => StatusCodes.Status412PreconditionFailed,

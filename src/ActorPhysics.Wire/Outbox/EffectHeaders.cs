@@ -14,4 +14,7 @@ public static class EffectHeaders
 
     /// <summary>An <see cref="ExternalizationProof"/> in Base64.</summary>
     public const string Certificate = "Externalization-Certificate";
+
+    /// <summary>In a response: the key came with another request before, which may have been carried out.</summary>
+    public const string KeyReused = "Idempotency-Key-Reused";
 }

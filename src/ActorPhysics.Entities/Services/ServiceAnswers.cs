@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Net;
+using System.Reflection;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Effects;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Services;
+
+/// <summary>Brings the end of a call from its deliverer through the log to the entity's <see cref="Answer{TRequest, TReply}"/>.</summary>
+internal static class ServiceAnswers
+{
+    private const int LongestReason = 2000;
+
+    // Parts the reason, status and body in the text of a failure, which has no fields of its own for the same cause as AnswerBody.
+    private const char Separator = '\u001f';
+
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    /// <summary>The result for a reply that is at hand as an object.</summary>
+    public static DeliveryResult Done<TReply>(TReply reply)
+    {
+        try
+        {
+            if (reply is null)
+            {
+                return DeliveryResult.Delivered;
+            }
+
+            ValueCodec codec = ValueCodec.Of(typeof(TReply), JsonRole.Reply);
+            return codec.Problem is null
+                ? DeliveryResult.Delivered with { Answer = codec.Encode(reply).Memory, MediaType = AnswerBody.StoredMediaType }
+                : DeliveryResult.Delivered with { Answer = JsonSerializer.SerializeToUtf8Bytes(reply, ServiceJson.Default.Options) };
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            return DeliveryResult.InDoubt($"The request was accepted, but the answer cannot be stored: {fault.Message}");
+        }
+    }
+
+    /// <summary>Reads a success under its destination's own options, which the entity's handler does not know.</summary>
+    public static DeliveryResult Translate<TReply>(DeliveryResult result, ServiceJson json)
+    {
+        if (result is not { Outcome: DeliveryOutcome.Delivered, Answer.Length: > 0 and <= EntityRequests.MaxValueBytes })
+        {
+            return result;
+        }
+
+        try
+        {
+            return ReplyIn<TReply>(AnswerBody.Of(result), json, mayBeNull: true) is { } reply ? Done(reply) : result;
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            return DeliveryResult.InDoubt(Unreadable<TReply>(fault)) with { Status = result.Status, Answer = result.Answer };
+        }
+    }
+
+    /// <param name="last">The result of the call's last attempt.</param>
+    public static ServiceAnswer Encode(DeliveryResult last)
+    {
+        bool isDelivered = last.Outcome == DeliveryOutcome.Delivered;
+        if (isDelivered && last.Answer.Length <= EntityRequests.MaxValueBytes)
+        {
+            return new ServiceAnswer { Body = AnswerBody.Of(last).Encode() };
+        }
+
+        string reason = isDelivered ? $"The request was accepted, but the answer has more than {EntityRequests.MaxValueBytes} bytes." : last.Reason;
+        string text = reason[..Math.Min(reason.Length, LongestReason)].Replace(Separator, ' ');
+        if (last.Status is not null || !last.Answer.IsEmpty)
+        {
+            text = string.Create(CultureInfo.InvariantCulture, $"{text}{Separator}{last.Status}{Separator}{StartOf(last.Answer)}");
+        }
+
+        bool isRefused = last is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
+        return isRefused ? new ServiceAnswer { Refusal = text } : new ServiceAnswer { Failure = text };
+    }
+
+    /// <summary>For an answer that a unit test has made up.</summary>
+    public static ServiceAnswer Encode<TRequest, TReply>(Answer<TRequest, TReply> answer)
+        where TRequest : IRequest<TReply>
+    {
+        if (answer.Failure is null)
+        {
+            return Encode(Done(answer.Reply));
+        }
+
+        DeliveryResult failure = answer.IsInDoubt ? DeliveryResult.InDoubt(answer.Failure) : DeliveryResult.Refused(answer.Failure);
+        return Encode(failure with { Status = answer.Status, Answer = Encoding.UTF8.GetBytes(answer.Body ?? "") });
+    }
+
+    /// <param name="answer">A handler's parameter.</param>
+    public static Func<Message, object> ReaderFor(ParameterInfo answer)
+    {
+        bool mayBeNull = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1].ReadState == NullabilityState.Nullable;
+        Func<Message, bool, object> decode = typeof(ServiceAnswers).GetMethod(nameof(Decode))!
+            .MakeGenericMethod(answer.ParameterType.GenericTypeArguments)
+            .CreateDelegate<Func<Message, bool, object>>();
+        return message => decode(message, mayBeNull);
+    }
+
+    /// <exception cref="EntityException">This build cannot read the request. A reply that it cannot read is an answer in doubt.</exception>
+    public static Answer<TRequest, TReply> Decode<TRequest, TReply>(Message message, bool mayBeNull)
+        where TRequest : IRequest<TReply>
+    {
+        var answer = new Answer<TRequest, TReply>((TRequest)ServiceRequests.Read(typeof(TRequest), message.Json.Memory), Reply: default);
+        ServiceAnswer stored = message.Answer ?? new ServiceAnswer { Failure = "The call has no answer yet." };
+        if (!stored.HasBody)
+        {
+            string[] parts = (stored.HasRefusal ? stored.Refusal : stored.Failure).Split(Separator, 3);
+            int? status = int.TryParse(parts.ElementAtOrDefault(1), CultureInfo.InvariantCulture, out int number) ? number : null;
+            return answer with { Failure = parts[0], IsInDoubt = !stored.HasRefusal, Status = status, Body = parts.ElementAtOrDefault(2) };
+        }
+
+        var body = AnswerBody.Decode(stored.Body);
+        try
+        {
+            return answer with { Reply = ReplyIn<TReply>(body, ServiceJson.Default, mayBeNull) };
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            return answer with { Failure = Unreadable<TReply>(fault), IsInDoubt = true, Status = body.Status, Body = StartOf(body.Bytes) };
+        }
+    }
+
+    private static TReply? ReplyIn<TReply>(AnswerBody body, ServiceJson json, bool mayBeNull)
+    {
+        ReadOnlySpan<byte> bytes = body.Bytes.Span;
+        if (bytes.IsEmpty)
+        {
+            bool saysNull = body.Status is null || (body.Status == (int)HttpStatusCode.NoContent && default(TReply) is null);
+            return saysNull || mayBeNull || json.NeedsNoData(typeof(TReply)) ? default : throw new JsonException("It is empty.");
+        }
+
+        object? reply = body.Form switch
+        {
+            BodyForm.Stored => ServiceRequests.Read(typeof(TReply), body.Bytes),
+            BodyForm.Text when typeof(TReply) == typeof(string) && bytes[0] != '"' => StrictUtf8.GetString(bytes),
+            _ => json.ReadWhole(bytes, typeof(TReply)),
+        };
+        return reply is not null || mayBeNull || body.Status is null ? (TReply?)reply : throw new JsonException("It is null.");
+    }
+
+    private static string Unreadable<TReply>(Exception fault) =>
+        $"The request was accepted, but the answer is no JSON of {TypeShape.NameOf(typeof(TReply))}: {fault.Message}";
+
+    private static string StartOf(ReadOnlyMemory<byte> body) =>
+        Encoding.UTF8.GetString(body.Span[..Math.Min(body.Length, HttpAnswers.MaxErrorBytes)]);
+}

@@ -1,0 +1,93 @@
+using System.Text.Json;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Effects;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Entities.Services;
+
+/// <summary>A destination that gives each request to the function or web service for exactly its type. Filled before the node starts.</summary>
+internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
+{
+    private readonly Dictionary<Type, Route> _routes = [];
+
+    private delegate Task<DeliveryResult> Route(EffectDelivery delivery, CancellationToken cancellation);
+
+    public static ServiceRoutes Of(EffectDeliverers effects, string destination)
+    {
+        if (!effects.TryGet(destination, out IEffectDeliverer? deliverer))
+        {
+            deliverer = new ServiceRoutes(destination);
+            effects.Add(destination, deliverer);
+        }
+
+        return deliverer as ServiceRoutes
+            ?? throw new ArgumentException($"The destination '{destination}' has a deliverer for all requests already.", nameof(destination));
+    }
+
+    public void AddFunction<TRequest, TReply>(Func<TRequest, string, CancellationToken, Task<TReply>> function) =>
+        Add(typeof(TRequest), async (delivery, cancellation) =>
+        {
+            try
+            {
+                TReply reply = await function(RequestOf<TRequest>(delivery), delivery.IdempotencyKey.ToString(), cancellation).ConfigureAwait(false);
+                return delivery.MaxAnswerBytes == 0 ? DeliveryResult.Delivered : ServiceAnswers.Done(reply);
+            }
+            catch (RefusedException refusal)
+            {
+                return DeliveryResult.Refused(refusal.Message);
+            }
+        });
+
+    public void AddWebService<TRequest, TReply>(HttpEffectDeliverer service, JsonSerializerOptions? options)
+    {
+        if (options is null)
+        {
+            Add(typeof(TRequest), service.DeliverAsync);
+            return;
+        }
+
+        var json = new ServiceJson(options);
+        Add(typeof(TRequest), async (delivery, cancellation) =>
+        {
+            OutboundEffect effect = delivery.Effect with { Payload = JsonSerializer.SerializeToUtf8Bytes(RequestOf<TRequest>(delivery), options) };
+            DeliveryResult result = await service.DeliverAsync(delivery with { Effect = effect }, cancellation).ConfigureAwait(false);
+            return ServiceAnswers.Translate<TReply>(result, json);
+        });
+    }
+
+    public Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)
+    {
+        if (RouteOf(delivery.Request) is { } route)
+        {
+            return route(delivery, cancellation);
+        }
+
+        string types = string.Join(", ", _routes.Keys.Select(type => type.ToString()).Order(StringComparer.Ordinal));
+        string reason = $"The destination '{destination}' takes {types}, but not {delivery.Request?.Name ?? "an effect without a type"}.";
+
+        // An earlier leader may have had a build that took the request, and a build that does not know the request may soon be replaced.
+        bool isUnknownToBuild = delivery is { MaxAnswerBytes: > 0, Request.Type: null };
+        return Task.FromResult(delivery.IsUnderFirstLeader && !isUnknownToBuild ? DeliveryResult.Refused(reason) : DeliveryResult.Failed(reason));
+    }
+
+    private static TRequest RequestOf<TRequest>(EffectDelivery delivery) => delivery.Request is { } typed
+        ? (TRequest)ServiceRequests.Read(typeof(TRequest), typed.Stored)
+        : (TRequest)ValueCodec.Of(typeof(TRequest), JsonRole.Request).Decode(delivery.Effect.Payload.Span)!;
+
+    /// <summary>A state machine emits bytes without a type, so its destination must leave no choice.</summary>
+    private Route? RouteOf(TypedRequest? request) => request switch
+    {
+        { Type: { } type } => _routes.GetValueOrDefault(type),
+        null when _routes.Count == 1 => _routes.Values.First(),
+        _ => null,
+    };
+
+    private void Add(Type request, Route route)
+    {
+        if (!_routes.TryAdd(request, route))
+        {
+            throw new ArgumentException($"The destination '{destination}' takes {request} already.", nameof(request));
+        }
+    }
+}

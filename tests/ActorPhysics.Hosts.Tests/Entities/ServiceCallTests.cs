@@ -1,0 +1,195 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Effects;
+using ActorPhysics.Entities;
+using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorPhysics.Hosts.Tests.Entities;
+
+public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture<ServiceCallTests.Shop>
+{
+    [Fact]
+    public async Task A_request_reaches_only_the_function_for_its_own_type()
+    {
+        Assert.Equal("debit", (await shop.CallAsync("functions", "debit")).Reply);
+        Assert.Equal("credit", (await shop.CallAsync("functions", "credit")).Reply);
+
+        Told other = await shop.CallAsync("debits", "credit");
+        Assert.Equal((null, false), (other.Reply, other.IsInDoubt));
+        Assert.Matches("takes .*Debit, but not .*Credit", other.Failure);
+    }
+
+    [Fact]
+    public void A_destination_takes_each_type_once()
+    {
+        static EffectDeliverers Add(EffectDeliverers effects) => effects.AddService<Debit, string>("d", (_, _, _) => Task.FromResult(""));
+
+        Assert.Throws<ArgumentException>(() => Add(Add(new EffectDeliverers())));
+        Assert.Throws<ArgumentException>(() => Add(new EffectDeliverers().Add("d", (_, _) => Task.FromResult(DeliveryResult.Delivered))));
+    }
+
+    [Theory]
+    [InlineData("402", 402, false, 1, "the end")]
+    [InlineData("409", 409, true, 3, "the end")]
+    [InlineData("410", 410, true, 1, "the end")]
+    [InlineData("412", 412, true, 3, "the end")]
+    [InlineData("500", 500, true, 3, "the end")]
+    [InlineData("refused", 409, false, 1, "no money")]
+    [InlineData("reused", 422, true, 1, "another request")]
+    [InlineData("endless", 200, true, 1, "xxx")]
+    [InlineData("endless error", 400, false, 1, "xxx")]
+    public async Task A_failure_is_told_truthfully_with_status_and_body(string script, int status, bool isInDoubt, int attempts, string body)
+    {
+        Told told = await shop.CallAsync("web", script);
+
+        Assert.Equal((status, isInDoubt, attempts), (told.Status, told.IsInDoubt, shop.Attempts[script]));
+        Assert.Contains(body, told.Body);
+    }
+
+    [Fact]
+    public async Task A_web_service_gets_ordinary_json_under_its_options()
+    {
+        Assert.Equal("""{"script":"echo","lines":[5,6],"totalCents":11}""", (await shop.CallAsync("web", "echo")).Reply);
+        Assert.Equal("""{"script":"echo","lines":[5,6],"total_cents":11}""", (await shop.CallAsync("snake", "echo")).Reply);
+    }
+
+    [Theory]
+    [InlineData("Answer<Debit>", 1UL)]
+    [InlineData(nameof(PendingInvoice), 0UL)]
+    public void A_call_that_the_last_release_left_in_its_stored_form_leaves_as_ordinary_json(string name, ulong answerToken)
+    {
+        var stored = ByteString.CopyFromUtf8("""{"script":"s","lines":[7]}""" + "\t \t\t  \t \t   ");
+        var call = new EntityCall { AnswerToken = answerToken, Message = new Message { Name = name, Json = stored } };
+        var outgoing = new OutgoingCall(call, new EntityTypes().Add(typeof(Buyer), "buyer"));
+
+        EffectDelivery delivery = outgoing.ToDelivery(new(new OutboundEffect(default, "web", "", default, default, null), 1, null!, null!));
+
+        Assert.Equal("""{"script":"s","lines":[7],"totalCents":7}""", Encoding.UTF8.GetString(delivery.Effect.Payload.Span));
+        Assert.True(outgoing.Judge(DeliveryResult.Refused("another body") with { Status = 422 }).IsInDoubt);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task Two_clusters_with_the_same_settings_send_different_keys(Host host)
+    {
+        async Task<string> IncarnationInFirstKeyAsync()
+        {
+            await using HostCluster cluster = await new HostCluster(host, nodes: 1)
+            {
+                Machines = (_, machines) => machines.AddEntity<Buyer>("buyer"),
+                Effects = (_, effects) => effects.AddService<Debit, string>("keys", (_, key, _) => Task.FromResult(key)),
+            }.StartAsync();
+            return (await Shop.CallAsync(cluster.EntitiesOf(1), "keys", "debit")).Reply!.Split('-')[1];
+        }
+
+        Assert.Distinct(await Task.WhenAll(IncarnationInFirstKeyAsync(), IncarnationInFirstKeyAsync()));
+    }
+
+    public sealed record Buy(string Destination, string Script);
+
+    public record PendingInvoice(string Script)
+    {
+        public List<int> Lines { get; } = [];
+        public int TotalCents => Lines.Sum();
+    }
+
+    public sealed record Debit(string Script) : PendingInvoice(Script), IRequest<string>;
+
+    public sealed record Credit(string Script) : PendingInvoice(Script), IRequest<string>;
+
+    public sealed record Told(string? Reply, string? Failure, bool IsInDoubt, int? Status, string? Body);
+
+    public sealed class BuyerState
+    {
+        public Told? Told { get; set; }
+    }
+
+    public sealed class Buyer : Entity<BuyerState>
+    {
+        public void Handle(Buy buy) =>
+            Call(buy.Destination, buy.Script == "credit" ? new Credit(buy.Script) : new Debit(buy.Script) { Lines = { 5, 6 } });
+
+        public void Handle(Answer<Debit, string> answer) => Keep(answer);
+
+        public void Handle(Answer<Credit, string> answer) => Keep(answer);
+
+        private void Keep<T>(Answer<T, string> answer)
+            where T : IRequest<string> => State.Told = new Told(answer.Reply, answer.Failure, answer.IsInDoubt, answer.Status, answer.Body);
+    }
+
+    /// <summary>One node, and a provider that answers as each request's script says.</summary>
+    public sealed class Shop : IAsyncLifetime
+    {
+        private static readonly JsonSerializerOptions SnakeCase = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+
+        private WebApplication _provider = null!;
+        private HostCluster _cluster = null!;
+
+        public ConcurrentDictionary<string, int> Attempts { get; } = [];
+
+        public static async Task<Told> CallAsync(EntityClient entities, string destination, string script)
+        {
+            string id = $"{destination} {script}";
+            using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+            await entities.Get<Buyer>(id).AskAsync(new Buy(destination, script), cancellation: deadline.Token);
+            return await entities.States<BuyerState>().WatchAsync(id, cancellation: deadline.Token)
+                .Select(change => change.State?.Told).OfType<Told>().FirstAsync(deadline.Token);
+        }
+
+        public Task<Told> CallAsync(string destination, string script) => CallAsync(_cluster.EntitiesOf(1), destination, script);
+
+        public async Task InitializeAsync()
+        {
+            _provider = await LoopbackService.StartAsync(app => app.MapPost("/", Serve));
+            var address = new Uri(_provider.Urls.Single());
+            _cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
+            {
+                Machines = (_, machines) => machines.AddEntity<Buyer>("buyer"),
+                Effects = (_, effects) => effects
+                    .AddWebService("web", address)
+                    .AddWebService<Debit, string>("snake", address, SnakeCase)
+                    .AddService<Debit, string>("debits", (_, _, _) => Task.FromResult("debit"))
+                    .AddService<Debit, string>("functions", (_, _, _) => Task.FromResult("debit"))
+                    .AddService<Credit, string>("functions", (_, _, _) => Task.FromResult("credit")),
+            }.StartAsync();
+        }
+
+        public async Task DisposeAsync()
+        {
+            await _cluster.DisposeAsync();
+            await _provider.DisposeAsync();
+        }
+
+        private static IResult Endless(HttpContext http, int status) => Results.Stream(async _ =>
+        {
+            http.Response.StatusCode = status;
+            while (!http.RequestAborted.IsCancellationRequested)
+            {
+                await http.Response.WriteAsync(new string('x', 16 * 1024), http.RequestAborted);
+            }
+        });
+
+        private IResult Serve(JsonElement request, HttpContext http)
+        {
+            string script = request.GetProperty("script").GetString()!;
+            Attempts.AddOrUpdate(script, 1, (_, before) => before + 1);
+            return script switch
+            {
+                "echo" => Results.Text(request.GetRawText()),
+                "refused" => throw new RefusedException("no money"),
+                "reused" => throw new EntityException(EntityFailure.KeyReused, "another request"),
+                "endless" => Endless(http, 200),
+                "endless error" => Endless(http, 400),
+                _ => Results.Text("the end".PadLeft(5000), statusCode: JsonSerializer.Deserialize<int>(script)),
+            };
+        }
+    }
+}
