@@ -93,6 +93,7 @@
     - href: design/loops-and-transport.md
     - href: design/membership.md
     - href: design/outbox.md
+    - href: design/http-keys.md
     - href: design/overload.md
     - href: design/persistence-plugins.md
     - href: design/postgresql.md

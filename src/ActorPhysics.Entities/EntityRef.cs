@@ -18,6 +18,10 @@ public sealed class EntityRef
 
     public string Id { get; }
 
+    internal EntityClient Client => _entities;
+
+    internal bool IsInTransaction => _transaction is not null;
+
     /// <summary>Runs the request's handler, and returns its reply once the outcome is committed. The call takes effect once, also through a failover.</summary>
     /// <param name="idempotencyKey">For at least 24 hours, a repeat under this key gets this entity's first reply or refusal.</param>
     /// <param name="cancellation">Ends the wait. What was sent may still take effect.</param>

@@ -40,6 +40,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     {
         var deadline = new TimeLimit(Clock, timeout);
         var call = new EntityCall { Key = key, Origin = origin, Message = message };
+        KeyOwner.Claim(origin);
         Begin(key, origin);
         try
         {
@@ -57,13 +58,20 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
                 }
                 else if (reply.IsRecorded || !call.MustRecord)
                 {
+                    EffectWatch.Note(reply);
                     return reply;
                 }
             }
         }
         catch (Exception fault) when (call.MustRecord && fault is RequestException { MayHaveTakenEffect: false } or OperationCanceledException or ObjectDisposedException)
         {
+            EffectWatch.Note(mayHaveTakenEffect: true);
             throw new OutcomeUnknownException(fault is OperationCanceledException ? UnknownCause.Cancellation : UnknownCause.LaterRefusal, fault.Message, cancellation);
+        }
+        catch (RequestException failure)
+        {
+            EffectWatch.Note(failure.MayHaveTakenEffect);
+            throw;
         }
         finally
         {

@@ -22,8 +22,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
 
     private readonly TimeLimit _deadline = new(entities.Caller.Clock, entities.Timeout);
 
-    // No entity type has such a name.
-    private readonly ByteString _receiptKey = keyed is null ? ByteString.Empty : ByteString.CopyFrom([.. "$transaction/"u8, .. keyed.Receipt.Span]);
+    private readonly ByteString _receiptKey = keyed is null ? ByteString.Empty : KeyOwner.TransactionKeyOf(keyed.Receipt);
 
     private EntityCaller Caller => entities.Caller;
 
@@ -33,10 +32,12 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
     {
         var attempt = new EntityTransaction(entities, new Hold { Transaction = Caller.Runtime.NextId() | 1 }, _deadline, cancellation);
         ByteString[] used = [];
+        KeyOwner.Claim(keyed);
         while (true)
         {
             if (await FirstReplyAsync().ConfigureAwait(false) is { } first)
             {
+                EffectWatch.Note(first.Kind == ReplyKind.Done);
                 return (T)first.Unwrap(Codec)!;
             }
 
@@ -51,12 +52,15 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
                 List<TransactionStep> steps = attempt.End(keepsChanges: failure is null);
                 if (keyed is not null)
                 {
-                    steps.Add(ReceiptStep(failure is null ? new CallReply { Json = Codec.Encode(result) } : Outcomes.ReplyOf(failure.SourceException)));
+                    CallReply reply = failure is null ? new CallReply { Json = Codec.Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
+                    KeyOwner.Record(reply, keyed);
+                    steps.Add(ReceiptStep(reply));
                 }
 
                 if (steps.Count == 0 || await TryCommitAsync(steps).ConfigureAwait(false))
                 {
                     failure?.Throw();
+                    EffectWatch.Note(steps.Count > 0);
                     return result!;
                 }
             }
@@ -112,6 +116,11 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
 
         Reply<ReadOnlyMemory<byte>> stored = await Caller.AskShardAsync(new EntityRequest { Key = _receiptKey, Receipt = keyed.Receipt }, _deadline.Remaining, cancellation).ConfigureAwait(false);
         Receipt receipt = Receipt.Parser.ParseFrom(stored.Result.Span);
+        if (KeyOwner.IsAnothers(receipt.Reply, keyed))
+        {
+            return Outcomes.KeyReused;
+        }
+
         return receipt.Reply is null || receipt.Fingerprint == keyed.Fingerprint ? receipt.Reply : Outcomes.KeyReused;
     }
 
@@ -121,6 +130,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
     private async Task<bool> TryCommitAsync(List<TransactionStep> steps)
     {
         TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
+        EffectWatch.Note(outcome.Fate == TransactionFate.Unknown);
         return outcome switch
         {
             { Fate: TransactionFate.Committed } => true,

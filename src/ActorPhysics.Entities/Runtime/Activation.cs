@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -85,6 +86,8 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         for (int i = 0; i < batch.Results.Count; i++)
         {
             Outcome outcome = batch.Commit.Outcomes[i];
+            KeyOwner.Record(outcome.Reply, outcome.Origin);
+            EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
             mustStore |= outcome.Reply is not null;
             clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
@@ -224,6 +227,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     {
         if (Receipts.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
         {
+            isOtherRequest |= KeyOwner.IsAnothers(first, call.Origin);
             runtime.Respond(call, isOtherRequest ? Outcomes.KeyReused : first, isRecorded: true);
         }
         else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)

@@ -1,0 +1,148 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Entities;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.AspNetCore.Mvc.Abstractions;
+using Microsoft.AspNetCore.Mvc.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using HttpJsonOptions = Microsoft.AspNetCore.Http.Json.JsonOptions;
+
+namespace ActorPhysics.Http.Idempotency;
+
+/// <summary>
+/// Stores the result of one transaction where that is no plain data, such as <c>Results.Ok(…)</c>, so that a repeat gets the same response. The
+/// declared type decides how it is rebuilt; no type is loaded by a stored name.
+/// </summary>
+internal sealed class StoredResults(HttpContext http)
+{
+    private const char Null = 'n';
+    private const char Text = 't';
+    private const char Response = 'r';
+    private const char Fields = 'f';
+    private const char Data = 'd';
+    private const char Json = 'j';
+
+    private (string Stored, object? Result) _last;
+
+    /// <summary>Whether a transaction can store values of the type by itself.</summary>
+    public static bool IsPlain(Type type)
+    {
+        try
+        {
+            return type != typeof(object) && !IsResult(type) && ValueCodec.Of(type, JsonRole.Reply).Problem is null;
+        }
+        catch (NotSupportedException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Controllers and minimal APIs have separate options.</summary>
+    public static JsonSerializerOptions JsonOf(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<ActionDescriptor>() is null
+        ? http.RequestServices?.GetService<IOptions<HttpJsonOptions>>()?.Value.SerializerOptions ?? JsonSerializerOptions.Web
+        : http.RequestServices.GetRequiredService<IOptions<JsonOptions>>().Value.JsonSerializerOptions;
+
+    /// <exception cref="EntityException">A repeat could not get this result.</exception>
+    public async Task<string> WriteAsync<T>(T result)
+    {
+        try
+        {
+            string stored = await WriteAsync(result, typeof(T)).ConfigureAwait(false);
+            object? rebuilt = Read(stored, typeof(T));
+
+            // Recording a file has used up its stream.
+            bool isUsedUp = result is IFileHttpResult or FileResult or INestedHttpResult { Result: IFileHttpResult };
+            _last = (stored, isUsedUp ? rebuilt : result);
+            return stored;
+        }
+        catch (Exception fault) when (fault is JsonException or NotSupportedException or InvalidOperationException)
+        {
+            string reason = $"The result {TypeShape.NameOf(typeof(T))} cannot be stored for a repeat. Return plain data or an IResult.";
+            throw new EntityException(EntityFailure.NotStorable, $"{reason} {fault.Message}", fault);
+        }
+    }
+
+    /// <summary>The request that ran the body gets the very object that it returned.</summary>
+    public T Read<T>(string stored) => (T)(stored == _last.Stored ? _last.Result : Read(stored, typeof(T)))!;
+
+    private static bool IsResult(Type type) =>
+        type.IsAssignableTo(typeof(IResult)) || type.IsAssignableTo(typeof(IActionResult)) || type.IsAssignableTo(typeof(IConvertToActionResult));
+
+    private static IEnumerable<FieldInfo> FieldsOf(Type type) => TypeShape.Lineage(type).SelectMany(each => each.GetFields(TypeShape.Declared));
+
+    private static string NameOf(FieldInfo field) => $"{field.DeclaringType!.Name}.{field.Name}";
+
+    private async Task<string> WriteAsync(object? value, Type declared)
+    {
+        switch (value)
+        {
+            case null:
+                return $"{Null}";
+            case string text:
+                return Text + text;
+            case IResult or IActionResult when declared.IsAssignableFrom(typeof(RecordedResult)):
+                return Response + JsonSerializer.Serialize(await RecordedResult.OfAsync(value, http).ConfigureAwait(false));
+            case not null when IsResult(declared):
+                return Fields + await WriteFieldsAsync(value, declared).ConfigureAwait(false);
+            case not null when IsPlain(declared):
+                return Data + ValueCodec.Of(declared, JsonRole.Reply).Encode(value).ToStringUtf8();
+            default:
+                return Json + WriteJson(value, declared);
+        }
+    }
+
+    /// <summary>Typed results, such as <c>Ok&lt;T&gt;</c>, have no public constructor.</summary>
+    private async Task<string> WriteFieldsAsync(object result, Type declared)
+    {
+        if (result.GetType() != declared)
+        {
+            throw new NotSupportedException($"It is a {result.GetType().Name}, declared as {declared.Name}.");
+        }
+
+        var fields = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (FieldInfo field in FieldsOf(declared))
+        {
+            fields[NameOf(field)] = await WriteAsync(field.GetValue(result), field.FieldType).ConfigureAwait(false);
+        }
+
+        return JsonSerializer.Serialize(fields);
+    }
+
+    private string WriteJson(object value, Type declared)
+    {
+        JsonElement json = JsonSerializer.SerializeToElement(value, declared, JsonOf(http));
+        JsonElement again = JsonSerializer.SerializeToElement(json.Deserialize(declared, JsonOf(http)), declared, JsonOf(http));
+        return JsonElement.DeepEquals(json, again)
+            ? json.GetRawText()
+            : throw new NotSupportedException($"{declared.Name} would not come back as it is.");
+    }
+
+    private object? Read(string stored, Type declared) => stored switch
+    {
+        [Null] => null,
+        [Text, .. var text] => text,
+        [Response, .. var json] => JsonSerializer.Deserialize<RecordedResult>(json),
+        [Fields, .. var json] => ReadFields(json, declared),
+        [Data, .. var json] => ValueCodec.Of(declared, JsonRole.Reply).Decode(Encoding.UTF8.GetBytes(json)),
+        [Json, .. var json] => JsonSerializer.Deserialize(json, declared, JsonOf(http)),
+        _ => throw new EntityException(EntityFailure.IncompatibleState, "Another build has stored the first result with another type."),
+    };
+
+    private object ReadFields(string json, Type declared)
+    {
+        Dictionary<string, string> fields = JsonSerializer.Deserialize<Dictionary<string, string>>(json)!;
+        object result = RuntimeHelpers.GetUninitializedObject(declared);
+        foreach (FieldInfo field in FieldsOf(declared))
+        {
+            field.SetValue(result, Read(fields.GetValueOrDefault(NameOf(field), ""), field.FieldType));
+        }
+
+        return result;
+    }
+}

@@ -1,0 +1,230 @@
+using System.Security.Claims;
+using System.Text;
+using System.Text.Json;
+using ActorPhysics.Entities;
+using ActorPhysics.Http;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.HttpResults;
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.AspNetCore.Mvc.Infrastructure;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Hosts.Tests.Entities;
+
+public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<HttpKeyTests.OneNode>
+{
+    private static readonly ServiceProvider Services = new ServiceCollection().AddLogging().AddMvcCore().Services.BuildServiceProvider();
+
+    // The test's key, and the id of its wallet.
+    private readonly string _id = Guid.NewGuid().ToString();
+
+    private EntityClient Entities => node.Cluster.EntitiesOf(1);
+
+    private EntityRef Wallet => Entities.Get<Wallet>(_id);
+
+    [Theory]
+    [InlineData("client_id=a", "client_id=b")]
+    [InlineData("email=a", "email=b")]
+    [InlineData("sub=1 iss=a", "sub=1 iss=b")]
+    [InlineData("sub=1=https://a.example", "sub=1=https://b.example")]
+    [InlineData("sub=1 tenant_id=a", "sub=1 tenant_id=b")]
+    [InlineData("client_id=a user_id=1", "client_id=a user_id=2")]
+    [InlineData("", "client_id=a")]
+    public async Task Each_caller_gets_the_reply_to_their_own_request(string one, string other)
+    {
+        List<long> replies = [];
+        foreach (string caller in (string[])[one, other, one, other])
+        {
+            replies.Add(await Wallet.AskAsync(new Add(1), Request(caller)));
+            replies.Add(await AddInTransactionAsync(Request(caller), cents => cents));
+        }
+
+        Assert.Equal([1, 2, 3, 4, 1, 2, 3, 4], replies);
+    }
+
+    [Fact]
+    public async Task Callers_who_race_for_one_key_each_count_once()
+    {
+        long[] replies = await Task.WhenAll(Enumerable.Range(0, 8).Select(i => Wallet.AskAsync(new Add(1), Request($"client_id={i / 2}"))));
+
+        Assert.Equal([1, 1, 2, 2, 3, 3, 4, 4], replies.Order());
+    }
+
+    [Fact]
+    public async Task A_renewed_token_is_the_same_caller()
+    {
+        await Wallet.AskAsync(new Add(1), Request("sub=1 jti=a name=old"));
+
+        Assert.Equal(1, await Wallet.AskAsync(new Add(1), Request("name=new role=admin jti=b sub=1")));
+    }
+
+    [Fact]
+    public async Task An_anonymous_caller_never_gets_the_reply_of_a_signed_in_one()
+    {
+        await Wallet.AskAsync(new Add(1), Request("client_id=a"));
+        await AddInTransactionAsync(Request("client_id=a"), cents => cents);
+
+        await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => Wallet.AskAsync(new Add(1), Request()));
+        await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => AddInTransactionAsync(Request(), cents => cents));
+    }
+
+    [Fact]
+    public async Task A_caller_who_cannot_be_told_apart_has_no_keys_until_the_application_says_how()
+    {
+        await using ServiceProvider badges = new ServiceCollection()
+            .Configure<EntityHttpOptions>(options => options.CallerOf = http => http.User.FindFirstValue("badge")).BuildServiceProvider();
+        Task<long> AddAsync(string claims) => Wallet.AskAsync(new Add(1), Request(claims, services: badges));
+
+        await EntityCluster.FailsAsync(EntityFailure.InvalidRequest, () => Wallet.AskAsync(new Add(1), Request("badge=a iss=x")));
+        await EntityCluster.FailsAsync(EntityFailure.InvalidRequest, () => AddAsync("sub=1"));
+        Assert.Equal((1, 2, 1), (await AddAsync("badge=a sub=1"), await AddAsync("badge=b sub=1"), await AddAsync("badge=a sub=2")));
+        Assert.Equal(3, await Wallet.AskAsync(new Add(1), Request("badge=a", hasKey: false)));
+    }
+
+    [Theory]
+    [InlineData("sub=1 iss=a", "1\n")]
+    [InlineData("client_id=a", "")]
+    [InlineData("", "")]
+    public async Task A_repeat_counts_once_between_this_build_and_the_keys_of_the_last_release(string claims, string formerPrefix)
+    {
+        EntityRef other = Entities.Get<Wallet>(_id + "b");
+        await Wallet.AskAsync(new Add(1), formerPrefix + _id, CancellationToken.None);
+        await other.AskAsync(new Add(1), Request(claims));
+
+        Assert.Equal(1, await Wallet.AskAsync(new Add(1), Request(claims)));
+        Assert.Equal(1, await other.AskAsync(new Add(1), formerPrefix + _id, CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task Every_call_of_a_request_counts_once_and_a_repeat_makes_those_that_are_left()
+    {
+        Task<long[]> AddAsync(HttpContext http, params long[] amounts) => Task.WhenAll(amounts.Select(each => Wallet.AskAsync(new Add(each), http)));
+
+        Assert.Equal([1, 2], (await AddAsync(Request(), 1, 1)).AsEnumerable());
+        await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => AddAsync(Request(), 5, 1, 1));
+        Assert.Equal([1, 2, 7], (await AddAsync(Request(), 1, 1, 5)).AsEnumerable());
+        foreach (HttpContext http in (HttpContext[])[Request(), Request()])
+        {
+            Assert.Equal((8, 9), (await AddInTransactionAsync(http, cents => cents), await AddInTransactionAsync(http, cents => cents)));
+        }
+    }
+
+    [Fact]
+    public async Task A_call_that_the_endpoint_tries_again_keeps_its_key()
+    {
+        bool fails = true;
+        Run run = Tests.Entities.Wallet.Hook(() => Assert.False(fails));
+        HttpContext http = Request();
+        await EntityCluster.FailsAsync(EntityFailure.HandlerFailed, () => Wallet.AskAsync(run, http));
+        fails = false;
+        await Wallet.AskAsync(run with { }, http);
+        await Wallet.AskAsync(run, Request());
+
+        Assert.Single((await Entities.States<WalletState>().GetAsync(_id, CancellationToken.None))!.Notes);
+    }
+
+    [Theory]
+    [InlineData(true, 1, true)]
+    [InlineData(false, 1, true)]
+    [InlineData(true, 0, false)]
+    [InlineData(false, 0, false)]
+    public async Task A_problem_says_whether_an_earlier_call_changed_something(bool hasKey, long first, bool mayHaveTakenEffect)
+    {
+        IApplicationBuilder app = new ApplicationBuilder(Services).UseEntityProblemDetails();
+        app.Run(async http =>
+        {
+            await Wallet.AskAsync(new Add(first), http);
+            await Wallet.AskAsync(new Add(-5), http);
+        });
+        HttpContext request = Request(hasKey: hasKey);
+        await app.Build()(request);
+
+        Assert.Equal(409, request.Response.StatusCode);
+        Assert.Equal(mayHaveTakenEffect, JsonElement.Parse(BodyOf(request)).GetProperty("mayHaveTakenEffect").GetBoolean());
+    }
+
+    [Fact]
+    public async Task A_transaction_may_return_a_response_and_its_repeat_gets_the_same()
+    {
+        await AssertRepeatsAsync("""201 /w {"cents":1}""", cents => Results.Created("/w", new { cents }));
+        await AssertRepeatsAsync("""201 /w {"cents":2}""", cents => TypedResults.Created("/w", new { cents }));
+        await AssertRepeatsAsync<Results<Ok<long>, NotFound>>("200  3", cents => TypedResults.Ok(cents));
+        await AssertRepeatsAsync("204  ", _ => TypedResults.NoContent());
+        await AssertRepeatsAsync<object>("""200  {"cents":5}""", cents => new { cents });
+        await AssertRepeatsAsync("""200  {"cents":6}""", cents => new OkObjectResult(new { cents }));
+        await AssertRepeatsAsync<IActionResult>("409  7", cents => new ConflictObjectResult(cents));
+        await AssertRepeatsAsync<ActionResult<long>>("200  8", cents => cents);
+        await AssertRepeatsAsync("200  file", _ => Results.Stream(new MemoryStream("file"u8.ToArray())));
+        await AssertRepeatsAsync("""200  {"cents":10}""", cents => new { cents });
+        await AssertRepeatsAsync("200  [12]", cents => new[] { cents }.Select(each => each + 1));
+    }
+
+    [Fact]
+    public async Task A_key_asks_nothing_more_of_a_transaction()
+    {
+        Task<long> AddAsync(HttpContext http, char letter) =>
+            Entities.TransactAsync(http, new string(letter, 300_000), transaction => transaction.Get<Wallet>(_id).AskAsync(new Add(1), http));
+
+        Assert.Equal((1, 1), (await AddAsync(Request(), 'a'), await AddAsync(Request(), 'a')));
+        await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => AddAsync(Request(), 'b'));
+    }
+
+    [Fact]
+    public void A_repeatable_id_is_the_same_only_in_a_repeat()
+    {
+        HttpContext unkeyed = Request(hasKey: false);
+        HttpContext otherKey = Request();
+        otherKey.Request.Headers["Idempotency-Key"] = "other";
+        HttpContext[] different = [Request(), Request("sub=1"), Request("sub=2"), otherKey, unkeyed, Request(hasKey: false)];
+
+        Assert.Equal(Request("sub=1").RepeatableId(), Request("sub=1").RepeatableId());
+        Assert.Equal(unkeyed.RepeatableId(), unkeyed.RepeatableId());
+        Assert.Distinct(different.SelectMany(http => new[] { http.RepeatableId(), http.RepeatableId("second") }));
+    }
+
+    private static string BodyOf(HttpContext http) => Encoding.UTF8.GetString(((MemoryStream)http.Response.Body).ToArray());
+
+    private static Task RespondAsync(object? result, HttpContext http) => result switch
+    {
+        IResult minimal => minimal.ExecuteAsync(http),
+        IActionResult action => action.ExecuteResultAsync(new ActionContext(http, new(), new())),
+        IConvertToActionResult either => RespondAsync(either.Convert(), http),
+        _ => http.Response.WriteAsJsonAsync(result, http.RequestAborted),
+    };
+
+    private async Task AssertRepeatsAsync<T>(string expected, Func<long, T> respond)
+    {
+        foreach (HttpContext http in (HttpContext[])[Request(), Request()])
+        {
+            http.Request.Headers["Idempotency-Key"] = _id + expected;
+            await RespondAsync(await AddInTransactionAsync(http, respond), http);
+            await http.Response.CompleteAsync();
+            Assert.Equal(expected, $"{http.Response.StatusCode} {http.Response.Headers.Location} {BodyOf(http)}");
+        }
+    }
+
+    private Task<T> AddInTransactionAsync<T>(HttpContext http, Func<long, T> respond) => Entities.TransactAsync(
+        http, "", async transaction => respond(await transaction.Get<Wallet>(_id).AskAsync(new Add(1), cancellation: http.RequestAborted)));
+
+    /// <param name="claims">Each is TYPE=VALUE or TYPE=VALUE=ISSUER. Empty for an anonymous caller.</param>
+    private DefaultHttpContext Request(string claims = "", bool hasKey = true, IServiceProvider? services = null)
+    {
+        IEnumerable<Claim> parsed = claims.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(claim => claim.Split('='))
+            .Select(parts => new Claim(parts[0], parts[1], valueType: null, parts.ElementAtOrDefault(2)));
+        var http = new DefaultHttpContext { RequestServices = services ?? Services, Response = { Body = new MemoryStream() } };
+        http.User = new ClaimsPrincipal(new ClaimsIdentity(parsed, claims.Length == 0 ? null : "Bearer"));
+        http.Request.Headers["Idempotency-Key"] = hasKey ? _id : null;
+        return http;
+    }
+
+    public sealed class OneNode : IAsyncLifetime
+    {
+        internal HostCluster Cluster { get; } = EntityCluster.New(Host.Standalone, nodes: 1);
+
+        public Task InitializeAsync() => Cluster.StartAsync();
+
+        public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    }
+}
