@@ -10,6 +10,9 @@ namespace ActorPhysics.Entities.Flows;
 /// <param name="entity">The key of the handler's entity; null for a transaction's body.</param>
 internal sealed class Flow(FlowHost host, ByteString? entity)
 {
+    // The open work from the moment when none was left. Work that begins later cannot bring it back to zero.
+    private const int Closed = int.MinValue / 2;
+
     private static readonly AsyncLocal<Flow?> Ambient = new(OnThreadChangedFlow);
 
     private readonly TaskCompletionSource _ended = new();
@@ -36,7 +39,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
 
     public ByteString? Entity => entity;
 
-    public bool HasEnded => Volatile.Read(ref _hasEnded);
+    public bool HasEnded => Volatile.Read(ref _hasEnded) || Volatile.Read(ref _openWork) < 0;
 
     /// <summary>Whether its code runs or blocks on some thread. An <c>await</c> occupies none.</summary>
     public bool OccupiesThread => Volatile.Read(ref _threads) > 0;
@@ -113,7 +116,7 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
 
     public void EndWork()
     {
-        bool isLast = Interlocked.Decrement(ref _openWork) == 0;
+        bool isLast = Interlocked.Decrement(ref _openWork) == 0 && Interlocked.CompareExchange(ref _openWork, Closed, comparand: 0) == 0;
         Exception? fault = Volatile.Read(ref _fault);
         if (isLast || (_hasReturned && fault is not null))
         {
