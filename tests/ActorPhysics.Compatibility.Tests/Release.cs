@@ -11,7 +11,8 @@ public static class Release
 
     /// <summary>Each case for each release from the given one on.</summary>
     public static IEnumerable<object[]> Since(string first, IEnumerable<string> cases) =>
-        Versions.Where(version => Version.Parse(version) >= Version.Parse(first)).SelectMany(_ => cases, (version, each) => new object[] { version, each });
+        Versions.Where(version => Version.Parse(version) >= Version.Parse(first))
+            .SelectMany(_ => cases, (version, each) => new object[] { version, each });
 
     public static string PathOf(string version, string file) => Path.Combine(Root, version, file);
 }

@@ -44,5 +44,6 @@ internal static class TaskObservation
     }
 
     private static object? Read(object? owner, string field) => owner is null ? null
-        : TypeShape.Lineage(owner.GetType()).Select(type => type.GetField(field, TypeShape.Declared)).OfType<FieldInfo>().FirstOrDefault()?.GetValue(owner);
+        : TypeShape.Lineage(owner.GetType()).Select(type => type.GetField(field, TypeShape.Declared))
+            .OfType<FieldInfo>().FirstOrDefault()?.GetValue(owner);
 }

@@ -21,7 +21,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
     {
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
         using ITimer? limit = TimeLimit.Finite(entities.Timeout) > HandlerRun.Limit
-            ? entities.Caller.Clock.CreateTimer(_ => body.Abandon(Failed(HandlerRun.TimedOut())), state: null, HandlerRun.Limit, Timeout.InfiniteTimeSpan)
+            ? entities.Caller.Clock.CreateTimer(_ => AbandonBody(), state: null, HandlerRun.Limit, Timeout.InfiniteTimeSpan)
             : null;
 
         // An earlier attempt may have been given up a moment ago, with a handler that is merely slow.
@@ -68,6 +68,8 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
             Host.Blocked.Abandon(flow, message, Ended());
         }
     }
+
+    private void AbandonBody() => body.Abandon(Failed(HandlerRun.TimedOut()));
 
     private static EntityException Failed(Exception fault) => new(EntityFailure.HandlerFailed, Outcomes.ReplyOf(fault).Reason, fault);
 }

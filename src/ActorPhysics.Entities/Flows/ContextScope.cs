@@ -11,7 +11,7 @@ internal readonly ref struct ContextScope : IDisposable
         SynchronizationContext.SetSynchronizationContext(context);
     }
 
-    /// <summary>For our own locks and continuations. A <see cref="FlowContext"/> would intercept the former, and send the latter to the thread pool.</summary>
+    /// <summary>For our own locks and continuations. A <see cref="FlowContext"/> would intercept the former, and send the latter away.</summary>
     public static ContextScope None() => new(context: null);
 
     public void Dispose() => SynchronizationContext.SetSynchronizationContext(_outer);

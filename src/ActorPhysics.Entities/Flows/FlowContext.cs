@@ -15,7 +15,7 @@ internal enum FlowLane
     Detached,
 }
 
-/// <summary>Receives from .NET the continuations, the <c>async void</c> methods with their exceptions, and the blocking waits of a <see cref="Flow"/>.</summary>
+/// <summary>Receives the continuations, the <c>async void</c> methods with their exceptions, and the blocking waits of a flow.</summary>
 internal sealed class FlowContext : SynchronizationContext
 {
     // A wait for a lock keeps the turn for so long. After that, the lock's owner may be waiting for the turn.

@@ -71,7 +71,8 @@ internal sealed partial class FlowHost(ILogger? logger)
 
     private static bool DeclaresAsyncVoid(Assembly assembly)
     {
-        const BindingFlags All = BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
+        const BindingFlags All =
+            BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
         return assembly.GetTypes().SelectMany(type => type.GetMethods(All))
             .Any(method => method.IsDefined(typeof(AsyncStateMachineAttribute)) && method.ReturnType == typeof(void));
     }

@@ -65,7 +65,7 @@ internal sealed class Turn(FlowHost host)
         host.Run(RunSteps);
     }
 
-    /// <summary>Ends the taking of turns. Work that outlives its flow may belong to a shared service, and must not wait for a blocked handler.</summary>
+    /// <summary>Lets everybody run. Work that outlives its flow may belong to a shared service, and must not wait for a blocked handler.</summary>
     public void Open()
     {
         using var scope = ContextScope.None();

@@ -6,7 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace ActorPhysics.Entities.Types;
 
 /// <summary>Creates an entity, runs one handler on it in a <see cref="Flow"/>, and disposes of it.</summary>
-internal sealed class HandlerRun(ObjectFactory create, bool needsServices, Handler handler, object request, HandlerContext context, HandlerServices services)
+internal sealed class HandlerRun(
+    ObjectFactory create, bool needsServices, Handler handler, object request, HandlerContext context, HandlerServices services)
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
@@ -41,7 +42,8 @@ internal sealed class HandlerRun(ObjectFactory create, bool needsServices, Handl
     {
         try
         {
-            ExceptionHandling.SetUnhandledExceptionHandler(static fault => fault.GetBaseException() is InvalidOperationException { Message: OutsideHandler });
+            ExceptionHandling.SetUnhandledExceptionHandler(
+                static fault => fault.GetBaseException() is InvalidOperationException { Message: OutsideHandler });
             return true;
         }
         catch (InvalidOperationException)

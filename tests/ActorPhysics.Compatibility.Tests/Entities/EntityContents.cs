@@ -36,11 +36,12 @@ internal static class EntityContents
         }
     }
 
-    public static Task<long> TransferAsync(EntityClient entities) => entities.TransactAsync("transfer", new { Cents = 30, To = "payee" }, async transaction =>
-    {
-        await transaction.Get<Office>("payee").AskAsync(new Book(30));
-        return await transaction.Get<Office>("till").AskAsync(new Book(-30));
-    });
+    public static Task<long> TransferAsync(EntityClient entities) =>
+        entities.TransactAsync("transfer", new { Cents = 30, To = "payee" }, async transaction =>
+        {
+            await transaction.Get<Office>("payee").AskAsync(new Book(30));
+            return await transaction.Get<Office>("till").AskAsync(new Book(-30));
+        });
 
     public static async Task WriteAsync(EntityClient entities, CardService cards, string folder)
     {

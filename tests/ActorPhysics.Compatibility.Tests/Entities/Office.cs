@@ -33,7 +33,8 @@ internal sealed class Office : Entity<OfficeState>
 
     public void Handle(Expire expire) => ExpireAfter(expire.Delay);
 
-    public void Handle(Pay pay) => Call(CardService.Destination, new Charge(pay.Card, DayOfWeek.Friday, pay.Card == "gift" ? Coupon.Of("GIFT") : null));
+    public void Handle(Pay pay) =>
+        Call(CardService.Destination, new Charge(pay.Card, DayOfWeek.Friday, pay.Card == "gift" ? Coupon.Of("GIFT") : null));
 
     public void Handle(Letter letter)
     {

@@ -179,7 +179,8 @@ internal sealed class FieldState : SerialState
     }
 
     public override string Describe() =>
-        $"{Serial} {Level} {List(Lines)} {Cents} {Friends.Single().Name} {ReferenceEquals(_favourite, Friends[0])} {Amount} {Nick} {Coupon?.Code} {Hidden}";
+        $"{Serial} {Level} {List(Lines)} {Cents} {Friends.Single().Name} {ReferenceEquals(_favourite, Friends[0])} "
+        + $"{Amount} {Nick} {Coupon?.Code} {Hidden}";
 }
 
 internal sealed class Coupon

@@ -9,7 +9,7 @@ using ActorPhysics.Hosting.Nodes;
 
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
-/// <summary>The entities of a <see cref="LoadedNode"/>. It makes the calls that <c>EntityLoad</c> asks for. Compiles against the release too.</summary>
+/// <summary>Makes the calls that <c>EntityLoad</c> asks of a <see cref="LoadedNode"/>. Compiles against the release too.</summary>
 internal static class EntityNode
 {
     public static void Register(StateMachineRegistry machines) => EntityContents.Register(machines.AddEntity<Counter>("counter"));

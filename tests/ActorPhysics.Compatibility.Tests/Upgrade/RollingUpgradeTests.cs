@@ -15,7 +15,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     [ReleaseTheory]
     [InlineData("standalone")]
     [InlineData("akka")]
-    public Task The_released_runtime_its_machine_and_its_entities_are_upgraded_under_load(string host) => RollAsync(host, Released!, ReleaseHasEntities);
+    public Task The_released_runtime_its_machine_and_its_entities_are_upgraded_under_load(string host) =>
+        RollAsync(host, Released!, ReleaseHasEntities);
 
     private async Task RollAsync(string host, string oldProgram, bool hasEntities)
     {

@@ -11,7 +11,8 @@ public sealed class AsyncHandlerTests
     private readonly TaskCompletionSource<string> _logged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EntityTester<Scripted, WalletState> _tester;
 
-    public AsyncHandlerTests() => _tester = new("anna", new ServiceCollection().AddSingleton<ILoggerFactory>(new Log(_logged)).BuildServiceProvider());
+    public AsyncHandlerTests() =>
+        _tester = new("anna", new ServiceCollection().AddSingleton<ILoggerFactory>(new Log(_logged)).BuildServiceProvider());
 
     [Fact]
     public async Task An_async_void_method_that_uses_the_entity_too_late_fails_the_handler()
@@ -140,7 +141,8 @@ public sealed class AsyncHandlerTests
 
         IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
-        void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        void ILogger.Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
             first.TrySetResult(formatter(state, exception));
 
         public void Dispose() => first.TrySetCanceled();

@@ -82,7 +82,8 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
     [Fact]
     public async Task The_timeout_ends_a_body_that_never_returns()
     {
-        await Assert.ThrowsAsync<RequestTimedOutException>(() => Entities.WithTimeout(TimeSpan.FromMilliseconds(200)).TransactAsync(async transaction =>
+        EntityClient impatient = Entities.WithTimeout(TimeSpan.FromMilliseconds(200));
+        await Assert.ThrowsAsync<RequestTimedOutException>(() => impatient.TransactAsync(async transaction =>
         {
             await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
             await new TaskCompletionSource().Task;
