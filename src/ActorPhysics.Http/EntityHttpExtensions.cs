@@ -22,7 +22,8 @@ public static partial class EntityHttpExtensions
         KeyedRequest.Of(http)?.AskAsync<object?>(entity, request) ?? entity.AskAsync(request, cancellation: http.RequestAborted);
 
     /// <summary>Runs a transaction under the request's <c>Idempotency-Key</c>, if it has one. Another URL or <paramref name="request"/> under the same key is refused.</summary>
-    public static Task<T> TransactAsync<TRequest, T>(this EntityClient entities, HttpContext http, TRequest request, Func<EntityTransaction, Task<T>> body)
+    public static Task<T> TransactAsync<TRequest, T>(
+        this EntityClient entities, HttpContext http, TRequest request, Func<EntityTransaction, Task<T>> body)
     {
         ArgumentNullException.ThrowIfNull(body);
         return KeyedRequest.Of(http)?.TransactAsync(entities, request, body) ?? entities.TransactAsync(body, http.RequestAborted);
@@ -84,7 +85,8 @@ public static partial class EntityHttpExtensions
 
             http.Response.Headers.RetryAfter = status == StatusCodes.Status503ServiceUnavailable ? "1" : null;
             http.Response.Headers[EffectHeaders.KeyReused] = failure is EntityException { Failure: EntityFailure.KeyReused } ? "true" : null;
-            await TypedResults.Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)]).ExecuteAsync(http).ConfigureAwait(false);
+            await TypedResults.Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)])
+                .ExecuteAsync(http).ConfigureAwait(false);
         }
     });
 
@@ -96,7 +98,7 @@ public static partial class EntityHttpExtensions
         EntityException { Failure: EntityFailure.TooLarge } => (StatusCodes.Status413PayloadTooLarge, failure.Message),
         EntityException { Failure: EntityFailure.KeyReused } => (StatusCodes.Status422UnprocessableEntity, failure.Message),
         EntityException { Failure: EntityFailure.HandlerFailed or EntityFailure.NotStorable } =>
-            (StatusCodes.Status500InternalServerError, mayHaveTakenEffect ? "The request failed midway." : "The request failed, and changed nothing."),
+            (StatusCodes.Status500InternalServerError, "The request failed" + (mayHaveTakenEffect ? " midway." : ", and changed nothing.")),
         _ when mayHaveTakenEffect =>
             (StatusCodes.Status504GatewayTimeout, "The request may have taken effect. It is safe to repeat only under the same Idempotency-Key."),
         _ => (StatusCodes.Status503ServiceUnavailable, "The request cannot be served now, and changed nothing."),

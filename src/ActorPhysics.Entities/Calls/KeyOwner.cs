@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Calls;
 
 /// <summary>
-/// Keeps the hash of a caller's identity with the receipt of an idempotency key, so that nobody else gets the reply. It travels in fields that a keyed
-/// call does not otherwise use, because replicas of release 0.3.0 refuse new ones. See docs/design/http-keys.md.
+/// Keeps the hash of a caller's identity with the receipt of an idempotency key, so that nobody else gets the reply. It travels in fields that a
+/// keyed call does not otherwise use, because replicas of release 0.3.0 refuse new ones. See docs/design/http-keys.md.
 /// </summary>
 internal static class KeyOwner
 {

@@ -72,7 +72,8 @@ internal static class ServiceRequests
     {
         try
         {
-            return codec.Encode(codec.Decode(ordinary.Span)) == stored;
+            // A member that the JSON lacks may equal its initial value today, and differ from it tomorrow.
+            return IsPartOf(JsonElement.Parse(stored.Span), JsonElement.Parse(ordinary.Span)) && codec.Encode(codec.Decode(ordinary.Span)) == stored;
         }
         catch (EntityException)
         {

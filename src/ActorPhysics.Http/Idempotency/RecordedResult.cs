@@ -7,7 +7,8 @@ using Microsoft.Extensions.Primitives;
 namespace ActorPhysics.Http.Idempotency;
 
 /// <summary>The response that a result of a minimal API or a controller writes, as data.</summary>
-internal sealed class RecordedResult(int? statusCode, Dictionary<string, string?[]> headers, byte[] body) : ActionResult, IResult, IStatusCodeHttpResult
+internal sealed class RecordedResult(int? statusCode, Dictionary<string, string?[]> headers, byte[] body)
+    : ActionResult, IResult, IStatusCodeHttpResult
 {
     public int? StatusCode => statusCode;
     public Dictionary<string, string?[]> Headers => headers;

@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http.Idempotency;
 
-/// <summary>A request's <c>Idempotency-Key</c> with its caller, and the keys under which their calls are stored. See docs/design/http-keys.md.</summary>
+/// <summary>A request's <c>Idempotency-Key</c> with its caller, and the stored keys of its calls. See docs/design/http-keys.md.</summary>
 internal sealed class RequestKey
 {
     private readonly string _header;
