@@ -43,6 +43,9 @@ public sealed record LineOptions
     /// <summary>Per append message.</summary>
     public int MaximumBatchBytes { get; init; } = 1024 * 1024;
 
+    /// <summary>A replica with an empty log stands only with the pre-vote of every voter, and a voter with entries never gives it.</summary>
+    internal bool NeedsAllFounders { get; init; }
+
     /// <summary>A peer with an empty log gets the newest snapshot even if the whole log is kept, since today's code may not be able to replay it.</summary>
     internal bool SeedsFromSnapshot { get; init; }
     public int MaximumBatchEntries { get; init; } = 256;

@@ -25,6 +25,9 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
 
     private bool RetriesRefusals => justLostLeader && _refused != MemberSet.Empty && State.Now < _due;
 
+    private bool LacksFounder =>
+        State.Options.NeedsAllFounders && State.Log.End == LogIndex.Zero && _granted.Count < State.Configuration.Quorums.Members.Length;
+
     public override void Enter()
     {
         _prospective = State.Epoch.Next;
@@ -100,7 +103,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
         }
 
         // A refusal is never final: promises expire and logs catch up.
-        if (State.Configuration.Quorums.IsElectionQuorum(_granted))
+        if (State.Configuration.Quorums.IsElectionQuorum(_granted) && !LacksFounder)
         {
             Roles.StandForElection(leadershipTransfer: false, "the pre-vote was won");
         }
