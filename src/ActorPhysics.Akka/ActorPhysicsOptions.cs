@@ -36,6 +36,12 @@ public sealed class ActorPhysicsOptions
     /// <summary>Nodes 1 to this number found the groups. It is the same on all nodes and never changes. By default the number of <see cref="Nodes"/>, at most three.</summary>
     public int? Founders { get; set; }
 
+    /// <summary>True if the first start needs every founder, so that lost disks cannot lead to an empty cluster. Off by default.</summary>
+    public bool? NeedsAllFounders { get; set; }
+
+    /// <summary>The ids that a node logs when it stops for an older cluster of its name. With them it serves again, without the older data.</summary>
+    public string? KeepFounding { get; set; }
+
     /// <summary>False for a system that only uses the groups of others.</summary>
     public bool? TakesReplicas { get; set; }
 

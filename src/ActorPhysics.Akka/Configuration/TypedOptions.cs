@@ -33,6 +33,8 @@ internal static class TypedOptions
         [
             ("cluster.id", Text(restore?.ClusterId ?? options.ClusterId)),
             ("cluster.restore-from", Text(restore?.Folder)),
+            ("cluster.needs-all-founders", Switch(options.NeedsAllFounders)),
+            ("cluster.keep-founding", Text(options.KeepFounding)),
             ("cluster.discovery", Text(options.DiscoveryService)),
             ("cluster.nodes", List(nodes, node => $"id = {node.Id}, address = {Quote(node.Address)}")),
             ("node.id", options.NodeId is null ? null : $"{self}"),

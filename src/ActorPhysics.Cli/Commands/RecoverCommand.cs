@@ -6,6 +6,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Bft;
 using ActorPhysics.Wire.Requests;
@@ -17,7 +18,8 @@ internal static class RecoverCommand
 {
     public static Command Create()
     {
-        var group = new Argument<ulong>("group") { Description = "The group's number." };
+        var group = new Argument<ulong?>("group") { Description = "The group's number.", Arity = ArgumentArity.ZeroOrOne };
+        var all = new Option<bool>("--all") { Description = "Recover every group that has no leader and of which a node that answers holds data." };
         var acceptLoss = new Option<bool>("--accept-loss")
         {
             Description = "Accept that commits missing from the survivor's log are lost permanently, and that unreachable members can never rejoin.",
@@ -26,56 +28,124 @@ internal static class RecoverCommand
         var json = new Option<bool>("--json") { Description = "Print JSON." };
         var access = new ClusterAccess();
         var command = new Command(
-            "recover", "Recover a group that lost its quorum from its most up-to-date replica. Example: actorphysics recover 1 --dry-run, then --accept-loss") { group, acceptLoss, dryRun, json };
+            "recover",
+            "Recover a group that lost its quorum from its most up-to-date replica. Example: actorphysics recover 1 --dry-run, then --accept-loss")
+        {
+            group, all, acceptLoss, dryRun, json,
+        };
         access.AddTo(command, withGroup: false);
+        command.Validators.Add(result =>
+        {
+            bool namesGroup = result.GetResult(group) is { Tokens.Count: > 0 };
+            if (namesGroup == result.GetValue(all))
+            {
+                result.AddError("Give either a group's number or --all.");
+            }
+        });
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-            var recovery = new RecoveryClient(client, new GroupId(parsed.GetValue(group)));
-            RecoverySurvey survey = await recovery.SurveyAsync(cancellation).ConfigureAwait(false);
             bool isJson = parsed.GetValue(json);
-            if (!isJson)
+            var run = new Run(client, IsAccepted: parsed.GetValue(acceptLoss) && !parsed.GetValue(dryRun), isJson, cancellation);
+            bool isDone;
+            if (parsed.GetValue(group) is { } only)
             {
-                PrintSurvey(survey);
+                JsonObject? result = await RecoverAsync(run, new GroupId(only)).ConfigureAwait(false);
+                isDone = result is not null;
+                if (isJson && result is not null)
+                {
+                    JsonText.Print(result);
+                }
+            }
+            else
+            {
+                isDone = await RecoverAllAsync(run).ConfigureAwait(false);
             }
 
-            if (ObjectionTo(survey) is { } objection)
+            if (isDone && !parsed.GetValue(dryRun) && !run.IsAccepted)
             {
-                Console.Error.WriteLine(objection);
+                Console.Error.WriteLine("nothing was changed: pass --accept-loss if the group's quorum is permanently lost");
                 return ExitCodes.Failed;
             }
 
-            Survivor best = survey.Best!;
-            RecoveryPlan plan = await recovery.PlanAsync(survey, best, cancellation).ConfigureAwait(false);
-            if (!isJson)
-            {
-                PrintRisk(survey, best, plan);
-            }
-
-            bool isAccepted = parsed.GetValue(acceptLoss);
-            if (!parsed.GetValue(dryRun) && isAccepted)
-            {
-                plan = await recovery.RecoverAcceptingLossAsync(survey, best, cancellation).ConfigureAwait(false);
-                if (!isJson)
-                {
-                    PrintDone(best, plan);
-                }
-            }
-
-            if (isJson)
-            {
-                JsonText.Print(ToJson(survey, best, plan));
-            }
-
-            if (parsed.GetValue(dryRun) || isAccepted)
-            {
-                return ExitCodes.Done;
-            }
-
-            Console.Error.WriteLine("nothing was changed: pass --accept-loss if the group's quorum is permanently lost");
-            return ExitCodes.Failed;
+            return isDone ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
+    }
+
+    /// <summary>The config group comes first, because primary-backup groups need it. One refusal does not hold the other groups up.</summary>
+    private static async Task<bool> RecoverAllAsync(Run run)
+    {
+        NodeStatus[] answers = HealthCommand.AnswersIn(await run.Client.StatusAsync(cancellation: run.Cancellation).ConfigureAwait(false));
+        FoundingStatus[] foundings = [.. answers.SelectMany(status => status.Foundings)];
+        GroupId[] groups =
+        [
+            .. GroupView.AllOf(answers).Where(view => view.Leader is null && view.Replicas.Any(replica => replica.Status.Appended > LogIndex.Zero))
+                .OrderBy(view => (view.Id != view.Newest.Node.ConfigGroup, view.Id)).Select(view => view.Id),
+        ];
+        if (groups is [])
+        {
+            Console.Error.WriteLine(FoundingConflict.Describe(foundings) ?? "no node that answers holds data of a group without a leader");
+            return false;
+        }
+
+        List<JsonNode> results = [];
+        foreach (GroupId group in groups)
+        {
+            try
+            {
+                if (await RecoverAsync(run, group).ConfigureAwait(false) is { } result)
+                {
+                    results.Add(result);
+                }
+            }
+            catch (RequestRefusedException refusal) when (refusal.Outcome != ResponseOutcome.NotAuthorized)
+            {
+                Console.Error.WriteLine($"group {group.Value}: {refusal.Message}");
+            }
+        }
+
+        if (run.IsJson)
+        {
+            JsonText.Print(new JsonObject { ["groups"] = new JsonArray([.. results]) });
+        }
+
+        return results.Count == groups.Length;
+    }
+
+    /// <returns>Null if the group cannot be recovered, which is printed.</returns>
+    private static async Task<JsonObject?> RecoverAsync(Run run, GroupId group)
+    {
+        var recovery = new RecoveryClient(run.Client, group);
+        RecoverySurvey survey = await recovery.SurveyAsync(run.Cancellation).ConfigureAwait(false);
+        if (!run.IsJson)
+        {
+            PrintSurvey(survey);
+        }
+
+        if ((survey.Conflict ?? ObjectionTo(survey)) is { } objection)
+        {
+            Console.Error.WriteLine(objection);
+            return null;
+        }
+
+        Survivor best = survey.Best!;
+        RecoveryPlan plan = await recovery.PlanAsync(survey, best, run.Cancellation).ConfigureAwait(false);
+        if (!run.IsJson)
+        {
+            PrintRisk(survey, best, plan);
+        }
+
+        if (run.IsAccepted)
+        {
+            plan = await recovery.RecoverAcceptingLossAsync(survey, best, run.Cancellation).ConfigureAwait(false);
+            if (!run.IsJson)
+            {
+                PrintDone(best, plan);
+            }
+        }
+
+        return ToJson(survey, best, plan);
     }
 
     private static string? ObjectionTo(RecoverySurvey survey) =>
@@ -93,6 +163,10 @@ internal static class RecoverCommand
             Console.WriteLine(
                 $"  {survivor.Replica.Replica} on {survivor.NodeName}: {survivor.Replica.Role.ToString().ToLowerInvariant()}, log through {Show(survivor.Tail)}, "
                 + $"durable through {survivor.Replica.Durable.Value}, known to be committed through {survivor.Replica.Committed.Value}");
+            if (survivor.Replica.Role == ReplicaRole.Stopped)
+            {
+                Console.WriteLine($"    {survivor.Replica.StoppedBecause}");
+            }
         }
 
         foreach (NodeReport silent in survey.Silent)
@@ -117,7 +191,10 @@ internal static class RecoverCommand
     private static void PrintDone(Survivor best, RecoveryPlan plan)
     {
         Console.WriteLine($"done: {plan.Done}");
-        Console.WriteLine($"{best.NodeName} is the only member now, as {plan.Done!.Configuration.Members[0].Replica}. Add others at once: actorphysics members {plan.Done.Group.Value} add NODE");
+        string next = best.Group.Ownership is null
+            ? $"Add others at once: actorphysics members {best.Group.Group.Value} add NODE"
+            : "The config group adds others as soon as it has nodes for them";
+        Console.WriteLine($"{best.NodeName} is the only member now, as {plan.Done!.Configuration.Members[0].Replica}. {next}");
     }
 
     private static string ShowRuns(ImmutableArray<CoordinateRun> runs) => runs.IsEmpty ? "none" : string.Join(", ", runs);
@@ -153,4 +230,6 @@ internal static class RecoverCommand
             ? new JsonObject { ["incarnation"] = done.Configuration.Incarnation.ToString(), ["configEpoch"] = done.Configuration.Epoch.Value, ["replica"] = done.Configuration.Members[0].Replica.Value }
             : null,
     };
+
+    private sealed record Run(ActorPhysicsClient Client, bool IsAccepted, bool IsJson, CancellationToken Cancellation);
 }

@@ -62,6 +62,12 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     {
         List<NodeReport> reports = await client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false);
         reports.FindAll(report => report.Status is null).ForEach(report => _troubles.Enqueue(report.Trouble));
+        if (FoundingConflict.DescribeRunning(reports.SelectMany(report => report.Status?.Foundings ?? [])) is { } conflict)
+        {
+            _troubles.Enqueue($"{conflict}.");
+            return false;
+        }
+
         _nodes = [.. reports.Where(report => report.Status is not null).Select(report => report.Address)];
         HasPaused = await CoversAllGroupsAsync(new BackupRequest(BackupStep.Describe, _id), "no leader answers for").ConfigureAwait(false);
         return HasPaused

@@ -109,6 +109,11 @@ public sealed class RecoveryClient(ActorPhysicsClient client, GroupId group)
     {
         ArgumentNullException.ThrowIfNull(survey);
         ArgumentNullException.ThrowIfNull(survivor);
+        if (survey.Conflict is { } conflict)
+        {
+            throw new RequestRefusedException(ResponseOutcome.Refused, conflict);
+        }
+
         var order = new RecoverGroupOperation(
             survivor.Group.Incarnation, survivor.Replica.Replica, survivor.Tail, survey.HighestConfigEpoch, isDryRun, AcceptsLoss: !isDryRun);
         ReadOnlyMemory<byte> result;

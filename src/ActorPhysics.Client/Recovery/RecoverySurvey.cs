@@ -30,6 +30,9 @@ public sealed record RecoverySurvey(GroupId Group, ImmutableArray<Survivor> Surv
     /// <summary>No higher commit frontier was seen.</summary>
     public LogIndex HighestCommitted => Survivors.IsEmpty ? default : Survivors.MaxBy(survivor => survivor.Replica.Committed)!.Replica.Committed;
 
+    /// <summary>Set if two foundings run, so that the longest log may belong to the wrong one.</summary>
+    internal string? Conflict { get; private init; }
+
     internal static RecoverySurvey Of(GroupId group, IReadOnlyList<NodeReport> reports)
     {
         var survivors = new List<Survivor>();
@@ -47,6 +50,9 @@ public sealed record RecoverySurvey(GroupId Group, ImmutableArray<Survivor> Surv
         return new RecoverySurvey(
             group,
             [.. survivors.OrderByDescending(survivor => survivor.IsUsable).ThenByDescending(survivor => survivor.Tail).ThenByDescending(survivor => survivor.Replica.Committed)],
-            [.. reports.Where(report => report.Status is null)]);
+            [.. reports.Where(report => report.Status is null)])
+        {
+            Conflict = FoundingConflict.DescribeRunning(reports.SelectMany(report => report.Status?.Foundings ?? [])),
+        };
     }
 }

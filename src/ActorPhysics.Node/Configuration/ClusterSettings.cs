@@ -27,6 +27,12 @@ public sealed record ClusterSettings
 
     /// <summary>The folder that <c>actorphysics restore</c> unpacked, from which founding replicas take their first state; null for none.</summary>
     public string? RestoreFrom { get; init; }
+
+    /// <summary>Whether a configured group is founded only when all its founders run on empty storage. Otherwise a quorum of them suffices.</summary>
+    public bool NeedsAllFounders { get; init; }
+
+    /// <summary>The ids, separated by commas, of foundings that serve although a node holds an older one. A stopped node logs them.</summary>
+    public string? KeepFounding { get; init; }
 }
 
 /// <summary>One process of the cluster.</summary>

@@ -69,6 +69,9 @@ public sealed record NodeOptions
     /// <summary>Takes the place of what <see cref="Config"/> and <see cref="Spaces"/> give. The simulator draws policies that no setting names.</summary>
     internal ConfigPolicy? ConfigPolicy { get; init; }
 
+    /// <summary>One of <see cref="Spaces"/> that this node uses if it exists, and does not create.</summary>
+    internal (string Name, string Reason)? RefusedSpace { get; init; }
+
     /// <summary>The entry of this node in the cluster's list.</summary>
     public ClusterNodeSettings OwnNode => Cluster.Nodes.First(node => node.Id == Node.Id);
 

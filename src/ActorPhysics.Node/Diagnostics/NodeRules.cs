@@ -30,12 +30,14 @@ internal static class NodeRules
                     + "in a Byzantine group, 'actorphysics keys replace'.").AtOnce(),
             ProblemKind.SilentGroup => As("Quorum lost", "Start the group's nodes. If all their data is gone, restore a backup.").IfLasting(),
             ProblemKind.Starting => As("Node starting", "Wait for its recovery. If the count stands still, read its log.").IfLasting(problem.Node),
+            ProblemKind.Stopped when HasStoppedFounding(problem.Node, survey) => null,
             ProblemKind.Stopped => As("Replica stopped", "Remove the cause that it names, then restart the node. See docs/operations/halted-replicas.md.").AtOnce(),
             ProblemKind.Repairing => As("Damaged log", "The replica fetches what it lost from the leader, and does not vote until then. Check its disk.").IfLasting(problem.Node),
             ProblemKind.FullDisk => As("Disk full", "Free space or enlarge the volume; the node resumes by itself. Never delete files of its journal.").AtOnce(),
             ProblemKind.Quota => As("Quota reached", "Delete data, split the shard or raise the quota. See docs/operations/capacity.md.").AtOnce(),
             ProblemKind.Warning => As("Mistake in the application", "Do what it says, and deploy. See docs/operations/diagnosis.md.").AtOnce(),
             ProblemKind.ClusterSplit => As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/akka-cluster.md.").AtOnce(),
+            ProblemKind.FoundedTwice => As("Founded twice", "Copy the storage of all nodes, then do what it says. A restart does not help.").AtOnce(),
             ProblemKind.NotServing => As("Not serving", "Read the node's log. A new space waits until enough nodes run a build that has it.").IfLasting(problem.Node),
             ProblemKind.OutOfSync => As("Backup out of sync", "Bring it back; it rejoins when it has caught up. Until then, stop no in-sync member.").IfLasting(),
             ProblemKind.BelowMinInSync => As("Below min-in-sync", "Bring the other members back, or replace them with 'actorphysics members'. Commands commit again when they have enough copies.").AtOnce(),
@@ -44,6 +46,9 @@ internal static class NodeRules
             _ => null,
         };
     }
+
+    private static bool HasStoppedFounding(NodeId node, Survey survey) =>
+        survey.Answers.Any(status => status.Node == node && status.Foundings.Any(founding => founding.IsStopped));
 
     private static bool IsLinked(NodeId node, Survey survey) =>
         survey.Answers.Any(status => status.Evidence?.Unlinked.Contains(node) == false && status.Nodes.Any(known => known.Node == node));

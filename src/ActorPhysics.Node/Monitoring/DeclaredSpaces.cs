@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
@@ -33,9 +34,15 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
     private MonotonicTime? _waitsUntil;
     private int _turn;
 
-    public IEnumerable<NodeProblem> Problems => _unseen.Where(space => !_resident.Contains(space.Name)).Select(space => new NodeProblem(
-        $"{node.Id} waits for the space '{space.Name}', which needs the config group and {NodesFor(space)} node(s) that declare it",
-        BlocksReadiness: _waitsUntil is not { } end || node.Loop.Now < end));
+    public IEnumerable<NodeProblem> Problems => _unseen.Where(space => !_resident.Contains(space.Name)).Select(ProblemOf);
+
+    /// <summary>The spaces that this node creates, if they are missing while it leads the config group.</summary>
+    public IEnumerable<SpaceSetting> ToCreate => node.Options.Spaces.Where(space => space.Name != node.Options.RefusedSpace?.Name);
+
+    public bool HasSeenNone => _resident.Count == 0 && _unseen.Count == node.Options.Spaces.Length;
+
+    /// <summary>Called once for each space, with the settings that it was created with.</summary>
+    public Action<SpaceSettings>? Seen { get; set; }
 
     public void Start()
     {
@@ -62,6 +69,18 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
 
     private static int NodesFor(SpaceSetting space) => space.Replicas + space.Witnesses;
 
+    private NodeProblem ProblemOf(SpaceSetting space)
+    {
+        if (node.Options.RefusedSpace is var (name, reason) && name == space.Name)
+        {
+            return new NodeProblem($"{node.Id} does not create the space '{name}': {reason}", BlocksReadiness: true);
+        }
+
+        return new NodeProblem(
+            $"{node.Id} waits for the space '{space.Name}', which needs the config group and {NodesFor(space)} node(s) that declare it",
+            BlocksReadiness: _waitsUntil is not { } end || node.Loop.Now < end);
+    }
+
     private void OnSpaces(SpacesAnswer answer)
     {
         foreach (SpaceSummary stored in answer.Spaces.Where(space => space.Stage == SpaceStage.Serving))
@@ -69,6 +88,7 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
             if (_unseen.Find(space => space.Name == stored.Settings.Name) is { } declared)
             {
                 _unseen.Remove(declared);
+                Seen?.Invoke(stored.Settings);
                 if (IgnoredSpaceSettings.Describe(declared.ToSpaceSettings(), stored) is { } ignored)
                 {
                     LogIgnored(node.Logger, ignored);

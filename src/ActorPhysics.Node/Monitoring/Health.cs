@@ -44,6 +44,7 @@ internal enum ProblemKind
     Warning,
     ClusterSplit,
     NotServing,
+    FoundedTwice,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -69,6 +70,7 @@ public sealed class Health
         bool isAnyFit = replicas.Any(replica => replica.Outage is null || replica.Group.Fitness == ReplicaFitness.Poisoned);
         return new Health(
         [
+            .. FoundingConflicts(status),
             .. Starting(status, HealthLevel.Unhealthy),
             .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
             .. Behind(replicas),
@@ -101,6 +103,7 @@ public sealed class Health
         IEnumerable<ClusterNodeStatus> silent = answers.SelectMany(status => status.Nodes).ExceptBy(answers.Select(status => status.Node), node => node.Node);
         return new Health(
         [
+            .. FoundingConflicts(answers, isServing: groups.All(group => group.Leader is not null)),
             .. missing.Select(group => new HealthProblem(HealthLevel.Unhealthy, $"group {group} has no quorum: none of its replicas answers") { Kind = ProblemKind.SilentGroup, Group = group }),
             .. silent.Select(node => new HealthProblem(HealthLevel.Degraded, $"node {node.Name}{At(node.Address)} does not answer") { Kind = ProblemKind.SilentNode, Node = node.Node }),
             .. BrokenLinks(groups),
@@ -189,8 +192,25 @@ public sealed class Health
     private static IEnumerable<HealthProblem> Splits(NodeStatus status) =>
         status.ClusterSplit.Length > 0 ? [new(HealthLevel.Degraded, status.ClusterSplit) { Kind = ProblemKind.ClusterSplit, Node = status.Node }] : [];
 
-    private static IEnumerable<HealthProblem> NodeProblems(NodeStatus status, HealthLevel blocking) => status.Problems.Select(problem =>
-        new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description) { Kind = ProblemKind.NotServing, Node = status.Node });
+    private static IEnumerable<HealthProblem> NodeProblems(NodeStatus status, HealthLevel blocking) => status.Problems
+        .Where(problem => !problem.IsFoundingConflict).Select(problem =>
+            new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description)
+            {
+                Kind = ProblemKind.NotServing,
+                Node = status.Node,
+            });
+
+    private static IEnumerable<HealthProblem> FoundingConflicts(NodeStatus status) => status.Problems
+        .Where(problem => problem.IsFoundingConflict).Select(problem => FoundedTwice(problem.Description, isServing: !problem.BlocksReadiness));
+
+    /// <summary>A node may know of a founding whose nodes did not answer.</summary>
+    private static IEnumerable<HealthProblem> FoundingConflicts(IReadOnlyCollection<NodeStatus> answers, bool isServing) =>
+        FoundingConflict.Describe([.. answers.SelectMany(status => status.Foundings)]) is { } conflict
+            ? [FoundedTwice(conflict, isServing)]
+            : answers.SelectMany(FoundingConflicts).Take(1);
+
+    private static HealthProblem FoundedTwice(string conflict, bool isServing) =>
+        new(isServing ? HealthLevel.Degraded : HealthLevel.Unhealthy, conflict) { Kind = ProblemKind.FoundedTwice };
 
     private static string At(string address) => address.Length > 0 ? $" at {address}" : "";
 

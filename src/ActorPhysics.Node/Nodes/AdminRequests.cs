@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Handoffs;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Founding;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Membership;
@@ -69,6 +70,12 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         if (!reply.IsNode && NodeReportCodec.TryDecode(request.Operation, out var report, out _) && reply.MaySpeakFor(report.Node) && node.Directory.IsDuplicate(report.Node, report.Address))
         {
             reply.Answer(ResponseOutcome.Refused, $"duplicate node id: {report.Node} runs at {node.Directory.TextOf(report.Node)}");
+            return;
+        }
+
+        if (ReportGuard.ObjectionTo(node, request.Operation) is { } objection)
+        {
+            reply.Answer(ResponseOutcome.Refused, objection);
             return;
         }
 

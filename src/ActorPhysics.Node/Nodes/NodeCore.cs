@@ -16,6 +16,7 @@ using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Causal;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Hosting.Founding;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Transport;
@@ -52,6 +53,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Capacity = new CapacityMonitor(options, ports.DataFolder, ports.Resources, ports.Logger);
         Directory = new NodeDirectory(this);
         Replicas = new ReplicaManager(this);
+        Foundings = new LocalFoundings(this);
+        FoundingWatch = new FoundingWatch(this);
         Causal = new CausalSpaces(this);
         Byzantine = new BftGroups(this);
         Startup = new StagedStart(this);
@@ -88,9 +91,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
         {
             Reporter = NewReporter(config);
+            ConfigPolicy policy = options.ConfigPolicy ?? options.Config.ToPolicy(DeclaredSpaces.ToCreate);
             Control = new ControlDesk(
                 config.Id,
-                (options.ConfigPolicy ?? options.Config.ToPolicy(options.Spaces)) with { HasBackup = options.Cluster.RestoreFrom is not null },
+                policy with { HasBackup = options.Cluster.RestoreFrom is not null },
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
                 new ConfigHost(Id, Requests, Directory, Clock)
@@ -136,6 +140,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public NodeDirectory Directory { get; }
 
     public ReplicaManager Replicas { get; }
+
+    public LocalFoundings Foundings { get; }
+
+    public FoundingWatch FoundingWatch { get; }
 
     public CausalSpaces Causal { get; }
 
@@ -227,6 +235,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         PoisonedPeers.Start();
         DeclaredSpaces.Start();
         ExpectedShards.Start();
+        FoundingWatch.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))
@@ -289,7 +298,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         new ReportingNode(Id, Options.OwnNode.Name, Options.OwnNode.Address.ToString(), new ZoneName(Options.Node.Zone), Options.Node.Weight),
         Options.Config.ReportInterval,
         Directory,
-        this,
+        new ReportGuard(this, this),
         [.. config.Founding.Members.Select(member => member.Node)],
         () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
     {

@@ -34,6 +34,9 @@ internal static class RegistryCodec
 
         /// <summary>Completes a causal item of the same record.</summary>
         CausalCopy = 2,
+
+        /// <summary>Written last, because release 0.3.0 stops reading at it.</summary>
+        Founding = 3,
     }
 
     public static byte[] Encode(IReadOnlyCollection<RegistryItem> items)
@@ -42,10 +45,14 @@ internal static class RegistryCodec
         using (var writer = new BinaryWriter(bytes, Encoding.UTF8))
         {
             writer.Write(Version);
-            RegistryItem[] counted = [.. items.Where(item => item is not BirthItem)];
+            RegistryItem[] counted = [.. items.Where(item => item is not (BirthItem or FoundingItem))];
             writer.Write(counted.Length);
             Array.ForEach(counted, item => Write(writer, item));
             WriteAdditions(writer, counted, items.OfType<BirthItem>());
+            foreach (FoundingItem item in items.OfType<FoundingItem>())
+            {
+                WriteFounding(writer, item.Founding);
+            }
         }
 
         return bytes.ToArray();
@@ -89,6 +96,7 @@ internal static class RegistryCodec
         page.Entries.Sum(entry => ReplicaBytes + entry.Reason.Length)
         + (page.Charter is { } charter ? 64 + charter.Name.Length + charter.Machine.Length + (8 * charter.Founding.Members.Length) : 0)
         + (page.Recovery is null ? 0 : 96)
+        + (page.Founding is null ? 0 : 48)
         + (page.Birth is null ? 0 : ReplicaBytes)
         + (page.End is { } end ? ReplicaBytes + end.Reason.Length : 0);
 
@@ -114,6 +122,22 @@ internal static class RegistryCodec
         }
     }
 
+    private static void WriteFounding(BinaryWriter writer, FoundingStatus founding)
+    {
+        writer.Write((byte)Addition.Founding);
+        writer.Write(founding.Node.Value);
+        writer.Write(founding.Group.Value);
+        writer.Write(founding.Incarnation.Value);
+        writer.Write(founding.Lineage);
+        writer.Write(founding.Survivor.Value);
+    }
+
+    private static FoundingStatus ReadFounding(BinaryReader reader) =>
+        new(new NodeId(reader.ReadUInt64()), new GroupId(reader.ReadUInt64()), new GroupIncarnation(reader.ReadUInt64()), reader.ReadUInt64())
+        {
+            Survivor = new NodeId(reader.ReadUInt64()),
+        };
+
     /// <summary>Stops at the first addition of a later release.</summary>
     private static void ReadAdditions(BinaryReader reader, ImmutableArray<RegistryItem>.Builder items)
     {
@@ -123,6 +147,9 @@ internal static class RegistryCodec
             {
                 case Addition.Birth:
                     items.Add(new BirthItem(new JournalStreamId(new GroupId(reader.ReadUInt64()), new ReplicaId(reader.ReadUInt64()))));
+                    break;
+                case Addition.Founding:
+                    items.Add(new FoundingItem(ReadFounding(reader)));
                     break;
                 case Addition.CausalCopy:
                     int index = reader.ReadInt32();

@@ -40,6 +40,9 @@ internal sealed record GroupEnd(GroupId Group, GroupIncarnation Incarnation, str
 /// <summary>The group lost its quorum and was recovered by force. Its earlier incarnation has ended.</summary>
 internal sealed record RecoveryItem(GroupRecovery Recovery) : RegistryItem(Recovery.Group);
 
+/// <summary>A founding that has stopped for an older one, or that of the config group on a node without a replica of it.</summary>
+internal sealed record FoundingItem(FoundingStatus Founding) : RegistryItem(Founding.Group);
+
 /// <summary>A node of the cluster, as the config group last said.</summary>
 internal sealed record NodeItem(ClusterNodeStatus Node) : RegistryItem(default(GroupId))
 {
@@ -65,6 +68,9 @@ internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupChar
     /// <summary>Of the group's last replica that began here.</summary>
     public BirthItem? Birth { get; init; }
 
+    /// <inheritdoc cref="FoundingItem"/>
+    public FoundingStatus? Founding { get; init; }
+
     /// <summary>The replica that was ordered here and lives; null when none does.</summary>
     public HostingEntry? Resident => Entries.FirstOrDefault(entry => entry.State == HostingState.Hosted);
 
@@ -77,6 +83,7 @@ internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupChar
             Entries = [.. Entries.Where(known => known.Replica != entry.Replica).Append(entry).OrderBy(known => known.Replica.Replica)],
         }).WithoutLeftovers(),
         BirthItem birth => (this with { Birth = birth }).WithoutLeftovers(),
+        FoundingItem founding => this with { Founding = founding.Founding },
         CharterItem charter => this with { Charter = charter.Charter },
         RecoveryItem recovery => this with { Recovery = recovery.Recovery },
         GroupEnd end => (this with { End = end }).WithoutLeftovers(),
@@ -104,6 +111,11 @@ internal sealed record GroupPage(ImmutableArray<HostingEntry> Entries, GroupChar
         if (Birth is not null)
         {
             yield return Birth;
+        }
+
+        if (Founding is not null)
+        {
+            yield return new FoundingItem(Founding);
         }
 
         if (End is not null)

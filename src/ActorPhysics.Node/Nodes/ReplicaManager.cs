@@ -38,8 +38,8 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     public SortedSet<GroupId> WithTransactions { get; } = [];
 
     /// <summary>The replicas that the host must create, load and add when the node starts.</summary>
-    public IEnumerable<(GroupOrigin Group, ReplicaId Replica)> Residents =>
-        node.Origins.All.Select(group => (Group: group, Replica: ResidentOf(group))).Where(resident => !resident.Replica.IsNone);
+    public IEnumerable<(GroupOrigin Group, ReplicaId Replica)> Residents => node.Origins.All.Where(group => !node.Foundings.IsStopped(group.Id))
+        .Select(group => (Group: group, Replica: ResidentOf(group))).Where(resident => !resident.Replica.IsNone);
 
     private ReplicaRegistry Registry => node.Registry;
 
@@ -57,12 +57,16 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
 
     /// <summary>Callable from any thread.</summary>
     /// <exception cref="NodeStartException">The group cannot run with this node's settings and machines.</exception>
-    public HostedGroup Create(GroupOrigin group, ReplicaId replica) =>
-        node.Ports.Replicas.Create(node, group, GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Catalog, replica) with
+    public HostedGroup Create(GroupOrigin group, ReplicaId replica)
+    {
+        ReplicaSettings settings = GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Catalog, replica);
+        return node.Ports.Replicas.Create(node, group, settings with
         {
+            Options = settings.Options with { NeedsAllFounders = NeedsAllFounders(group) },
             Capacity = node.Capacity,
             LogCache = node.LogCache,
         });
+    }
 
     /// <summary>Adds a loaded replica, without starting it.</summary>
     public void Add(HostedGroup group)
@@ -79,7 +83,15 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     public void LeaveOut(GroupId group, ReplicaId replica, string reason) => _leftOut[group] = (replica, reason);
 
     /// <summary>The replica that was left out, for as long as the node holds it.</summary>
-    public (ReplicaId Replica, string Reason)? LeftOutOf(GroupOrigin group) => _leftOut.TryGetValue(group.Id, out var left) && ResidentOf(group) == left.Replica ? left : null;
+    public (ReplicaId Replica, string Reason)? LeftOutOf(GroupOrigin group)
+    {
+        if (node.Foundings.IsStopped(group.Id) && ResidentOf(group) is { IsNone: false } resident)
+        {
+            return (resident, "another node holds the data of an older cluster of this name");
+        }
+
+        return _leftOut.TryGetValue(group.Id, out var left) && ResidentOf(group) == left.Replica ? left : null;
+    }
 
     /// <summary>Starts a loaded replica in place of the group's present one.</summary>
     public void Replace(HostedGroup group)
@@ -87,6 +99,13 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
         group.RejoinsUntil = Remove(group.Id)?.RejoinsUntil;
         Add(group);
         NodeLog.Hosted(node.Logger, group.Name, group.Replica.ToString());
+        if (node.Foundings.IsStopped(group.Id))
+        {
+            // The node stopped while the replica was being loaded.
+            Remove(group.Id);
+            return;
+        }
+
         group.Start();
     }
 
@@ -208,6 +227,13 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
                 NodeLog.RetirementNotNoted(node.Logger, replica.ToString(), fault.Message);
             }
         });
+
+    /// <summary>A group that is added to a running cluster cannot wait for a founder that was removed.</summary>
+    private bool NeedsAllFounders(GroupOrigin group) =>
+        node.Options.Cluster.NeedsAllFounders && group.Charter is null && !group.Founding.Members.Any(founder => IsRemoved(founder.Node));
+
+    private bool IsRemoved(NodeId founder) =>
+        Registry.Nodes.TryGetValue(founder, out ClusterNodeStatus known) && NodeTombstone.IsAddress(known.Address);
 
     /// <summary>The replica that was ordered last, or else the founder that the settings place here, unless it is retired.</summary>
     private ReplicaId ResidentOf(GroupOrigin group)

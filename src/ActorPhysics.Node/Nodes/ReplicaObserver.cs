@@ -6,6 +6,7 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using Microsoft.Extensions.Logging;
@@ -65,7 +66,14 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
         UpdateLeaderTasks();
     }
 
-    void IReplicaObserver.PeerRejected(NodeId peer, string reason) => NodeLog.PeerRejected(node.Logger, group.Name, peer.ToString(), reason);
+    void IReplicaObserver.PeerRejected(NodeId peer, string reason)
+    {
+        NodeLog.PeerRejected(node.Logger, group.Name, peer.ToString(), reason);
+        if (reason == LineageRules.FoundedSeparately)
+        {
+            node.FoundingWatch.OnRejected(group.Id, peer);
+        }
+    }
 
     void IReplicaObserver.HandoffRefused(string reason) => NodeLog.HandoffRefused(node.Logger, group.Name, reason);
 

@@ -108,7 +108,13 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
         node.Loops?.Pause();
         RequestRow row = RequestTable.Of(request.Kind);
-        if (!row.ServesByzantine && node.Byzantine.Contains(request.Group))
+        if (node.Foundings.ObjectionTo(request) is { } objection)
+        {
+            // A refused report makes its sender compare its own founding.
+            ResponseOutcome outcome = request.Kind == RequestKind.NodeReport ? ResponseOutcome.Refused : ResponseOutcome.Unavailable;
+            Refuse(token, new RequestRefusal(outcome, objection));
+        }
+        else if (!row.ServesByzantine && node.Byzantine.Contains(request.Group))
         {
             node.Byzantine.RefuseUnsigned(requester, request, token);
         }

@@ -52,8 +52,11 @@ internal sealed class StagedStart(NodeCore node) : ITimerTarget
         while (_starting.Count < options.Node.StartBatch && _started < _groups.Length)
         {
             HostedGroup group = _groups[_started++];
-            group.Start(_since);
-            _starting.Add((group, now));
+            if (!node.Foundings.IsStopped(group.Id))
+            {
+                group.Start(_since);
+                _starting.Add((group, now));
+            }
         }
 
         if (_started < _groups.Length && now.Since(_loggedAt) >= LogInterval)

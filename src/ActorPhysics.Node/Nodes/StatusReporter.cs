@@ -51,6 +51,7 @@ internal sealed class StatusReporter(NodeCore node)
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
             ConfiguredGroups = only == default ? [.. node.Options.Groups.Select(group => group.Id)] : [],
             Problems = only == default ? [.. Problems()] : [],
+            Foundings = [.. FoundingsOf(only)],
             Unlinked = [.. node.Directory.Unlinked],
             GroupsStarted = node.Startup.Progress.Started,
             GroupsToStart = node.Startup.Progress.Total,
@@ -67,6 +68,16 @@ internal sealed class StatusReporter(NodeCore node)
     public static GroupStatus Inactive(GroupOrigin origin, params ImmutableArray<ReplicaStatus> replicas) =>
         new(origin.Id, origin.Founding.Incarnation, origin.Name, default, default, ReplicaId.None, default, "", replicas);
 
+    private IEnumerable<FoundingStatus> FoundingsOf(GroupId only)
+    {
+        if (only == default)
+        {
+            return node.Foundings.All;
+        }
+
+        return only == node.Options.Config.Group && node.Foundings.Of(only) is { } founding ? [founding] : [];
+    }
+
     private IEnumerable<NodeProblem> Problems()
     {
         // Only the config group knows of a space whose replicas no node has accepted.
@@ -75,6 +86,7 @@ internal sealed class StatusReporter(NodeCore node)
             : [];
         return spaces.Where(space => space.Stage == SpaceStage.Founding)
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
+            .Concat(node.FoundingWatch.Problems)
             .Concat(node.DeclaredSpaces.Problems)
             .Concat(node.ExpectedShards.Problems)
             .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);

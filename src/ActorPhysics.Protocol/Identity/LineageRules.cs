@@ -7,6 +7,9 @@ namespace ActorPhysics.Protocol.Identity;
 /// <summary>How a group agrees on its <see cref="Lineage"/> and recognizes replicas of another founding. docs/design/identity.md has the argument.</summary>
 internal static class LineageRules
 {
+    public const string FoundedSeparately =
+        "it belongs to a group of this name that was founded separately. Check that every node uses its own data; the two histories cannot be merged";
+
     /// <summary>Why the sender belongs to another group of the same name, or null.</summary>
     public static string? Mismatch(ReplicaState state, in SenderStamp theirs, bool isFromLeader)
     {
@@ -24,10 +27,7 @@ internal static class LineageRules
 
         // A follower may still hold the proposal of a first leader that never committed; a leader that holds one cannot be ours.
         bool isBinding = theirs.Lineage.IsConfirmed || (isFromLeader && theirs.Lineage.Stage == LineageStage.Founding);
-        return isBinding && IsFixed(state) && theirs.Lineage.Id != state.Lineage.Id
-            ? "it belongs to a group of this name that was founded separately. Check that every node uses its own data; "
-                + "the two histories cannot be merged"
-            : null;
+        return isBinding && IsFixed(state) && theirs.Lineage.Id != state.Lineage.Id ? FoundedSeparately : null;
     }
 
     /// <summary>Call before the message is handled, so that the lineage is recorded ahead of the entries that come with it.</summary>

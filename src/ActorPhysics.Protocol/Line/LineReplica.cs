@@ -128,6 +128,9 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Whether a command that comes behind these would be refused, because too much is uncommitted: who asks first need not take it in.</summary>
     public bool IsOverloadedBehind(int waitingCommands, long waitingBytes) => _role?.IsOverloadedBehind(waitingCommands, waitingBytes) ?? false;
 
+    /// <summary>Whether this run or an earlier one has admitted a message of the member.</summary>
+    internal bool HasHeard(ReplicaId peer) => _gateway.HasHeard(peer);
+
     /// <summary>Handles one input; what it asks of the world is appended to <paramref name="effects"/>, in order.</summary>
     /// <exception cref="InvariantViolationException">The replica must be stopped; its journal tells what happened.</exception>
     public void Step(LineInput input, List<LineEffect> effects)

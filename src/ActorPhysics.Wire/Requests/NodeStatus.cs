@@ -36,6 +36,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
 
     internal ImmutableArray<NodeProblem> Problems { get; init; } = [];
 
+    /// <summary>Empty from release 0.3.0 and earlier.</summary>
+    internal ImmutableArray<FoundingStatus> Foundings { get; init; } = [];
+
     /// <summary>The replicas of spaces without a leader. They are apart from <see cref="Groups"/>, where clients look for leaders.</summary>
     internal ImmutableArray<GroupStatus> Leaderless { get; init; } = [];
 
@@ -158,7 +161,10 @@ public sealed record GroupStatus(
 }
 
 /// <summary>Trouble that the status of no replica shows.</summary>
-internal sealed record NodeProblem(string Description, bool BlocksReadiness);
+internal sealed record NodeProblem(string Description, bool BlocksReadiness)
+{
+    public bool IsFoundingConflict { get; init; }
+}
 
 /// <summary>A transaction that is not over.</summary>
 /// <param name="Id">The part that the group has of it.</param>
@@ -226,7 +232,8 @@ internal static class StatusMapping
             ConfigGroup = status.ConfigGroup.Value,
             DiskShortage = status.DiskShortage,
             ClusterSplit = status.ClusterSplit,
-            Problems = { status.Problems.Select(problem => new Protos.NodeProblem { Description = problem.Description, BlocksReadiness = problem.BlocksReadiness }) },
+            Problems = { status.Problems.Select(ToMessage) },
+            Foundings = { status.Foundings.Select(founding => founding.ToMessage()) },
             Leaderless = { status.Leaderless.Select(ToMessage) },
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             Evidence = status.Evidence?.ToMessage(),
@@ -253,7 +260,8 @@ internal static class StatusMapping
         ConfigGroup = new GroupId(message.ConfigGroup),
         DiskShortage = message.DiskShortage,
         ClusterSplit = message.ClusterSplit,
-        Problems = message.Problems.Count == 0 ? [] : [.. message.Problems.Select(problem => new NodeProblem(problem.Description, problem.BlocksReadiness))],
+        Problems = message.Problems.Count == 0 ? [] : [.. message.Problems.Select(FromMessage)],
+        Foundings = message.Foundings.Count == 0 ? [] : [.. message.Foundings.Select(FoundingStatus.FromMessage)],
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
@@ -264,6 +272,12 @@ internal static class StatusMapping
         GroupsToStart = (int)Math.Min(message.GroupsToStart, int.MaxValue),
         GroupsSilent = (int)Math.Min(message.GroupsSilent, int.MaxValue),
     };
+
+    private static Protos.NodeProblem ToMessage(NodeProblem problem) =>
+        new() { Description = problem.Description, BlocksReadiness = problem.BlocksReadiness, FoundingConflict = problem.IsFoundingConflict };
+
+    private static NodeProblem FromMessage(Protos.NodeProblem message) =>
+        new(message.Description, message.BlocksReadiness) { IsFoundingConflict = message.FoundingConflict };
 
     private static Protos.GroupStatus ToMessage(GroupStatus status)
     {

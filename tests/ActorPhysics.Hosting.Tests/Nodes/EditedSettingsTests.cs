@@ -126,8 +126,7 @@ public sealed class EditedSettingsTests
         ActorPhysicsClient second = await cluster.ConnectAsync(2, 3);
         await second.PutAsync("key", "second");
         await cluster.StartAsync(1);
-        await LoggedAsync(cluster, "founded separately");
-        await second.PutAsync("key", "third");
+        await LoggedAsync(cluster, "n1 holds the data of an older cluster");
 
         await Task.WhenAll(cluster.KillAsync(2), cluster.KillAsync(3));
         await cluster.StartAsync(2);

@@ -40,6 +40,8 @@ internal sealed class Gateway(ReplicaState state)
         return IsOfThisFounding(message) && (message is RollbackSuspected || IsFromWaitingReplica(message, state.Configuration) || IsFromNewestRun(envelope)) && !IsForAnotherRun(message);
     }
 
+    public bool HasHeard(ReplicaId peer) => MarkOf(peer) != default;
+
     /// <summary>Whether the sender hears no leader, and so may have been removed without knowing it.</summary>
     public static bool SeeksMembers(LineMessage message) => message is PreVoteRequest or VoteRequest or MembershipInquiry;
 
