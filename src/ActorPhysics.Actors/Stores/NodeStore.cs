@@ -27,6 +27,9 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     /// <summary>Why this process cannot keep state on disk; null if it can.</summary>
     public static string? Obstacle => Installed.Value is { } engine ? engine.Obstacle : "the application does not reference the package ActorPhysics.RocksDb";
 
+    /// <summary>Whether the application has the engine's package, whose native library may still fail to load.</summary>
+    public static bool IsReferenced => Installed.Value is not null;
+
     public static IStoreEngine Engine => Installed.Value ?? throw new NotSupportedException(Obstacle);
 
     public string Folder { get; } = Path.GetFullPath(folder);

@@ -287,6 +287,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             Entities = _entities.Attach,
         };
         _core = new NodeCore(_entities.Prepare(options, ports.StoreFolder), NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);
+        _entities.AnnounceStorage(_core);
 
         // Before the replicas: they fence an earlier system of this node, which must go on if the port is its own.
         if (options.Node.ClientAddress is { } address)

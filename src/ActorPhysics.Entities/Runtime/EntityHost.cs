@@ -1,12 +1,11 @@
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Stores;
 using ActorPhysics.Client;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Runtime;
 
@@ -19,6 +18,7 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
     private const int MaxReplicas = 3;
 
     private readonly Lazy<EntityClient> _client = new(() => new EntityClient(connect(), EntityTypes.Of(machines), services));
+    private EntityStorage? _storage;
 
     public EntityClient Client => _client.Value;
 
@@ -40,23 +40,21 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
         }
 
         SpaceSetting? declared = options.Spaces.FirstOrDefault(space => space.Name == EntityRequests.Name);
-        string? problem = !options.Config.IsOn
-            ? "entities need a config group. Add { id = 1000, name = config, machine = config, members = [1, 2, 3] } to actorphysics.groups, name the members of every group, and set actorphysics.config.group = 1000"
-            : declared is { Machine: not EntityRequests.Name } ? $"the space '{EntityRequests.Name}' holds the entities, so it needs machine = {EntityRequests.Name}"
-            : services?.GetService<IServiceProviderIsService>() is { } registered ? types.Select(type => type.MissingService(registered)).FirstOrDefault(each => each is not null)
-            : null;
-        if (problem is not null)
+        Check(options, declared, types);
+        _storage = new EntityStorage(isDeclared: declared is not null, hasFolder: (options.Store.Dir ?? storeFolder) is not null);
+        if (declared is not null || options.Groups.FirstOrDefault(group => group.Id == options.Config.Group) is not { } config)
         {
-            throw new NodeStartException(problem);
+            return options;
         }
 
-        return declared is not null || options.Groups.FirstOrDefault(group => group.Id == options.Config.Group) is not { } config ? options : options with
+        return options with
         {
+            RefusedSpace = _storage.Refusal is { } refusal ? (EntityRequests.Name, refusal) : null,
             Spaces = options.Spaces.Add(new SpaceSetting
             {
                 Name = EntityRequests.Name,
                 Machine = EntityRequests.Name,
-                Storage = NodeStore.Obstacle is null && (options.Store.Dir ?? storeFolder) is not null ? StateStorage.Disk : StateStorage.Memory,
+                Storage = _storage.Default,
                 Sharding = SpaceSharding.Hash,
                 Shards = InitialShards,
                 SplitKeys = [],
@@ -68,5 +66,31 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
         };
     }
 
+    /// <summary>Logs where the entities lie. Call it after <see cref="Prepare"/>, before the node starts.</summary>
+    /// <exception cref="NodeStartException">Their space cannot be created.</exception>
+    public void AnnounceStorage(NodeCore node) =>
+        _storage?.Announce(node, services?.GetService<ILoggerFactory>()?.CreateLogger("ActorPhysics.Entities.Storage") ?? node.Logger);
+
     public ValueTask CloseAsync() => _client.IsValueCreated ? Client.Caller.Client.GetCore().DisposeAsync() : default;
+
+    private void Check(NodeOptions options, SpaceSetting? declared, IReadOnlyList<EntityType> types)
+    {
+        if (!options.Config.IsOn)
+        {
+            throw new NodeStartException(
+                "entities need a config group. Add { id = 1000, name = config, machine = config, members = [1, 2, 3] } to actorphysics.groups, "
+                + "name the members of every group, and set actorphysics.config.group = 1000");
+        }
+
+        if (declared is { Machine: not EntityRequests.Name })
+        {
+            throw new NodeStartException($"the space '{EntityRequests.Name}' holds the entities, so it needs machine = {EntityRequests.Name}");
+        }
+
+        if (services?.GetService<IServiceProviderIsService>() is { } registered
+            && types.Select(type => type.MissingService(registered)).FirstOrDefault(each => each is not null) is { } missing)
+        {
+            throw new NodeStartException(missing);
+        }
+    }
 }

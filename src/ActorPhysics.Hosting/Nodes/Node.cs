@@ -210,6 +210,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         };
         _core = new NodeCore(withEntities, local, _machines, _effects, _options.Effects.ToDeliverers(_logger, _time), ports);
         network.DeliverTo(_core);
+        _entities.AnnounceStorage(_core);
 
         ManifestFile manifest = _storage.ManifestFor(_options);
         manifest.Check();

@@ -39,6 +39,8 @@ internal sealed partial class TemplateService : IAsyncDisposable
         }
     }
 
+    public static string ProgramPath => Program.Value;
+
     public string Folder => _certificates.Folder;
 
     public string Logs => string.Join('\n', _nodes.Select(node => $"node {node.Key}:\n{node.Value.Text}"));
