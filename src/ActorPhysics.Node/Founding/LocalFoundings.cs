@@ -147,7 +147,7 @@ internal sealed partial class LocalFoundings
     {
         bool lacksSpaces = !_node.Options.Spaces.IsEmpty && _node.DeclaredSpaces.HasSeenNone
             && _node.Replicas.Find(ConfigGroup)?.Leading is { } leader && ConfigStateOf(leader) is { Spaces.Count: 0 };
-        NodeId[] absent = lacksSpaces && Of(ConfigGroup) is { } own ? [.. own.Founders.Except(own.Heard).Except(own.Registered)] : [];
+        NodeId[] absent = lacksSpaces && Of(ConfigGroup) is { } own ? [.. own.AbsentFounders] : [];
         return absent is [] ? null : $"the cluster has no space yet, and was founded without {string.Join(", ", absent)}, which may hold older data";
     }
 

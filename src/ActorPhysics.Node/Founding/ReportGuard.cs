@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Founding;
@@ -25,7 +26,17 @@ internal sealed class ReportGuard(NodeCore node, IReportRoad road) : IReportRoad
     /// <summary>Why a node does not take an encoded report, or null.</summary>
     public static string? ObjectionTo(NodeCore node, ReadOnlySpan<byte> report)
     {
-        if (node.Foundings.Of(node.Options.Config.Group) is not { } own || FoundingStatus.InReport(report) is not { } theirs)
+        if (node.Foundings.Of(node.Options.Config.Group) is not { } own)
+        {
+            return null;
+        }
+
+        if (FoundingStatus.InReport(report) is not { } theirs)
+        {
+            return ObjectionToEarlierRelease(node, own, report);
+        }
+
+        if (theirs.IsSameAs(FoundingStatus.None))
         {
             return null;
         }
@@ -49,7 +60,7 @@ internal sealed class ReportGuard(NodeCore node, IReportRoad road) : IReportRoad
             return false;
         }
 
-        return road.TrySend(target, address, own?.AddToReport(report) ?? report, patience, reply =>
+        return road.TrySend(target, address, (own ?? FoundingStatus.None).AddToReport(report), patience, reply =>
         {
             if (reply.IsDone)
             {
@@ -65,6 +76,17 @@ internal sealed class ReportGuard(NodeCore node, IReportRoad road) : IReportRoad
     }
 
     void IReportRoad.Trouble(string detail) => road.Trouble(detail);
+
+    /// <summary>Such a founder does not say what data it has, so it registers only after the leader has admitted its replica.</summary>
+    private static string? ObjectionToEarlierRelease(NodeCore node, FoundingStatus own, ReadOnlySpan<byte> report)
+    {
+        if (node.Replicas.Find(own.Group)?.Leading is null || !NodeReportCodec.TryDecode(report, out var decoded, out _))
+        {
+            return null;
+        }
+
+        return own.AbsentFounders.Contains(decoded.Node) ? "the reporting founder's replica has not joined the config group yet" : null;
+    }
 
     /// <summary>A node with shards and without a replica of the config group belongs to the founding that took its report.</summary>
     private void LearnFoundingFrom(NodeId leader)

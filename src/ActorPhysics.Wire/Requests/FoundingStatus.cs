@@ -10,6 +10,9 @@ namespace ActorPhysics.Wire.Requests;
 /// <param name="Lineage">0 stands for the lineage of a node whose release does not report it, and which is known to differ.</param>
 internal sealed record FoundingStatus(NodeId Node, GroupId Group, GroupIncarnation Incarnation, ulong Lineage)
 {
+    /// <summary>What a node without data names in its reports.</summary>
+    public static FoundingStatus None { get; } = new(default, default, default, Lineage: 0);
+
     /// <summary>Empty, like the other lists, on a node that runs no replica of the group.</summary>
     public ImmutableArray<NodeId> Founders { get; init; } = [];
 
@@ -24,6 +27,9 @@ internal sealed record FoundingStatus(NodeId Node, GroupId Group, GroupIncarnati
 
     public bool IsStopped => Survivor != default;
 
+    /// <summary>The founders that have neither been heard nor registered.</summary>
+    public IEnumerable<NodeId> AbsentFounders => Founders.Except(Heard).Except(Registered);
+
     /// <summary>What operators call the founding.</summary>
     public string Id => Lineage.ToString("x16", CultureInfo.InvariantCulture);
 
@@ -36,7 +42,7 @@ internal sealed record FoundingStatus(NodeId Node, GroupId Group, GroupIncarnati
             Survivor = new NodeId(message.Survivor),
         };
 
-    /// <summary>The founding that an encoded report to the config group names, if any.</summary>
+    /// <summary>The founding that an encoded report to the config group names; null from release 0.3.0 and earlier.</summary>
     public static FoundingStatus? InReport(ReadOnlySpan<byte> report) =>
         GeneratedMessages.TryParse(Protos.NodeReport.Parser, report, out Protos.NodeReport? message) && message.Founding is { } founding
             ? FromMessage(founding)
