@@ -43,7 +43,8 @@ internal sealed class FieldShape
         bool isRemoved = owner.Kind == ShapeKind.Object && backed?.GetMethod?.IsPublic == true
             && !owner.Info!.Properties.Any(each => (each.AttributeProvider as MemberInfo)?.Name == backed.Name);
         bool isOptedOut = isRemoved || OptsOut(field) || OptsOut(Member) || (Property is null && namesake is not null && OptsOut(namesake));
-        IsIgnored = isOptedOut || (!IsRestored && field.IsDefined(typeof(NonSerializedAttribute))) || (!IsVisible && (IsService(field.FieldType) || IsHashCode(field)));
+        IsOptedOut = isOptedOut || (!IsRestored && field.IsDefined(typeof(NonSerializedAttribute)));
+        IsIgnored = IsOptedOut || (!IsVisible && (IsService(field.FieldType) || IsHashCode(field)));
     }
 
     public FieldInfo Field { get; }
@@ -61,6 +62,9 @@ internal sealed class FieldShape
     public bool IsRestored { get; }
     public bool IsConverted { get; }
     public bool IsIgnored { get; }
+
+    /// <summary>Whether it is ignored because the user says so.</summary>
+    public bool IsOptedOut { get; }
 
     /// <summary>Whether no user code runs when it is read or set.</summary>
     public bool IsAutomatic { get; }

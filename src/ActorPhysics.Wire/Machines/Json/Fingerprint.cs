@@ -2,6 +2,7 @@ using System.Collections;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace ActorPhysics.Wire.Machines.Json;
 
@@ -25,6 +26,9 @@ internal enum ValueRole
 /// </summary>
 internal sealed class Fingerprint
 {
+    public const string ClosesCycle =
+        "It closes a cycle. Refer to the object by its key, or mark the member [JsonIgnore] and set it again after reading.";
+
     // Far beyond what a document can hold: whatever is lost below this depth is lost above it too.
     private const int MaxDepth = 200;
     private const string TooDeep = "It is nested too deeply. Keep the nodes in a list and refer to them by index.";
@@ -39,6 +43,9 @@ internal sealed class Fingerprint
     private readonly int _depthLimit;
     private int _depth;
     private int _nesting;
+
+    // How many of the enclosing members plain JSON does not restore.
+    private int _unrestoredDepth;
     private long _payloadBytes;
     private bool _hasCycle;
 
@@ -72,6 +79,14 @@ internal sealed class Fingerprint
     /// <summary>The likely reason if the value cannot be written or read at all; null if none was seen.</summary>
     public string? Suspect => _members.Values.FirstOrDefault(member => member.Note is not null)?.Describe();
 
+    public static string UndeclaredSubtype(TypeShape declared, Type actual)
+    {
+        string held = TypeShape.NameOf(actual);
+        string named = TypeShape.NameOf(declared.Type);
+        return $"It is declared as {named} and holds a {held}. Declare it as {held}"
+            + (declared.Kind == ShapeKind.Object ? $", or add [JsonDerivedType(typeof({held}), \"name\")] to {named}." : ".");
+    }
+
     /// <summary>0 unless the object is shared.</summary>
     public int IdOf(object value) => _shared.GetValueOrDefault(value);
 
@@ -81,6 +96,16 @@ internal sealed class Fingerprint
     /// <summary>For each member that differs in the copy, outermost first: its name and the remedy.</summary>
     public List<string> LossesIn(Fingerprint copy, string remedy = TypeRules.Remedy) =>
         [.. _members.Where(each => copy._members.GetValueOrDefault(each.Key)?.Hash != each.Value.Hash).Select(each => each.Value.Describe(remedy))];
+
+    /// <summary>The first field that differs in the copy, and then the fields that enclose it.</summary>
+    public IEnumerable<FieldShape> FirstLossIn(Fingerprint copy)
+    {
+        MemberHash? lost = _members.FirstOrDefault(each => copy._members.GetValueOrDefault(each.Key)?.Hash != each.Value.Hash).Value;
+        for (; lost?.Field is { } field; lost = lost.Parent)
+        {
+            yield return field;
+        }
+    }
 
     private void Walk(object? value, TypeShape declared, MemberHash member)
     {
@@ -116,7 +141,7 @@ internal sealed class Fingerprint
                 member.Add(ScalarConverters.TextOf(shape.Type, value));
                 break;
             case ShapeKind.Converted:
-                IsPartial = true;
+                AddConverted(value, shape.Info!, member);
                 break;
             case ShapeKind.Unsupported or ShapeKind.Box:
                 MayNeedFields = true;
@@ -125,6 +150,17 @@ internal sealed class Fingerprint
             default:
                 WalkContainer(value, shape, member);
                 break;
+        }
+    }
+
+    /// <summary>What a converter keeps is its author's choice. But plain JSON loses a member without a setter, and that must show.</summary>
+    private void AddConverted(object? value, JsonTypeInfo converter, MemberHash member)
+    {
+        IsPartial = true;
+        if (_unrestoredDepth > 0 && !_rules.WritesAllFields)
+        {
+            // A value that the converter rejects, such as an unset id, differs from every value that it accepts.
+            _ = RoundTrip.Attempt(() => member.Add(JsonSerializer.SerializeToUtf8Bytes(value, converter)));
         }
     }
 
@@ -155,9 +191,7 @@ internal sealed class Fingerprint
         MayNeedFields |= declared.Kind == ShapeKind.Box;
         if (member.Note is null && declared.Info?.PolymorphismOptions?.DerivedTypes.Any(each => each.DerivedType == actual && each.TypeDiscriminator is not null) != true)
         {
-            (string held, string named) = (TypeShape.NameOf(actual), TypeShape.NameOf(declared.Type));
-            member.Note = $"It is declared as {named} and holds a {held}. Declare it as {held}"
-                + (declared.Kind == ShapeKind.Object ? $", or add [JsonDerivedType(typeof({held}), \"name\")] to {named}." : ".");
+            member.Note = UndeclaredSubtype(declared, actual);
         }
 
         return _contract.ShapeOf(actual);
@@ -169,7 +203,7 @@ internal sealed class Fingerprint
         if (isReference && !_path.Add(value))
         {
             (_hasCycle, MayNeedFields) = (true, true);
-            member.Note = "It closes a cycle. Refer to the object by its key, or mark the member [JsonIgnore] and set it again after reading.";
+            member.Note = ClosesCycle;
             member.Add(-1);
             return;
         }
@@ -232,7 +266,7 @@ internal sealed class Fingerprint
             }
         }
 
-        foreach (Func<object, object?> getter in shape.CacheFillers)
+        foreach (Func<object, object?> getter in _rules.SkipsGetters ? [] : shape.CacheFillers)
         {
             FillCache(getter, value);
         }
@@ -241,19 +275,21 @@ internal sealed class Fingerprint
         {
             if (!_members.TryGetValue(field, out MemberHash? member))
             {
-                _members.Add(field, member = new MemberHash(field.Label, parent) { IsUnrestored = !field.IsRestored });
+                _members.Add(field, member = new MemberHash(field.Label, parent) { Field = field });
                 member.Note = shape.Kind == ShapeKind.Object ? null : "Only the items of a collection are stored. Make the collection a member of the class.";
                 MayNeedFields |= !field.IsRestored || field.Property is not { ShouldSerialize: null, ObjectCreationHandling: null }
                     || shape.Info!.PreferredPropertyObjectCreationHandling is not null;
             }
 
-            if (field.IsConverted && field.IsRestored)
+            if (field.IsConverted && (field.IsRestored || _rules.WritesAllFields))
             {
-                IsPartial = true;
+                AddConverted(value, shape.Info!, member);
                 continue;
             }
 
+            _unrestoredDepth += field.IsRestored ? 0 : 1;
             Walk(field.Field.GetValue(value), field.ValueShape(_contract), member);
+            _unrestoredDepth -= field.IsRestored ? 0 : 1;
         }
     }
 
@@ -364,7 +400,20 @@ internal sealed class Fingerprint
                 member.Add((time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks);
                 member.Add((long)time.Kind);
                 break;
-            case bool or char or byte or sbyte or short or ushort or int or uint or float or Half or decimal or ulong or Guid or Enum:
+            case ulong number:
+                member.Add(unchecked((long)number));
+                break;
+            case Guid id:
+                member.Add(MemoryMarshal.AsBytes(new ReadOnlySpan<Guid>(in id)));
+                break;
+            case decimal number:
+                member.Add(number.GetHashCode());
+                member.Add((long)(number % long.MaxValue));
+                break;
+            case Enum wide when wide.GetTypeCode() is TypeCode.Int64 or TypeCode.UInt64:
+                member.Add(wide.ToString("D"));
+                break;
+            case bool or char or byte or sbyte or short or ushort or int or uint or float or Half or Enum:
                 member.Add(value.GetHashCode());
                 break;
             case JsonElement { ValueKind: JsonValueKind.Undefined }:
@@ -380,7 +429,11 @@ internal sealed class Fingerprint
     {
         public string Label => label;
         public ulong Hash { get; private set; }
-        public bool IsUnrestored { get; init; }
+        public MemberHash? Parent => parent;
+
+        /// <summary>Null for the value itself.</summary>
+        public FieldShape? Field { get; init; }
+        public bool IsUnrestored => Field is { IsRestored: false };
 
         /// <summary>What is unusual about it, with the remedy.</summary>
         public string? Note { get; set; }

@@ -91,7 +91,7 @@ internal static class ObjectContracts
     }
 
     /// <param name="accessors">Properties with handwritten accessors. A field that one of them stores is not written a second time.</param>
-    private static JsonPropertyInfo PropertyFor(FieldShape field, JsonTypeInfo info, JsonPropertyInfo[] accessors)
+    public static JsonPropertyInfo PropertyFor(FieldShape field, JsonTypeInfo info, JsonPropertyInfo[] accessors)
     {
         string name = field.Property?.Name ?? field.Member.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
             ?? info.Options.PropertyNamingPolicy?.ConvertName(field.Name) ?? field.Name;

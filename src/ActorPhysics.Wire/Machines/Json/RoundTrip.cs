@@ -20,6 +20,12 @@ internal sealed record JsonRules(ValueRole Role)
 
     /// <summary>The caller checks the result, so the value is read back only where that decides the form.</summary>
     public bool IsCheckedLater { get; init; }
+
+    /// <summary>Every field is written, as for entities, so what a converter writes always reaches it again.</summary>
+    public bool WritesAllFields { get; init; }
+
+    /// <summary>Whether the getters that may fill a private cache are left alone.</summary>
+    public bool SkipsGetters { get; init; }
 }
 
 /// <summary>A value as JSON.</summary>

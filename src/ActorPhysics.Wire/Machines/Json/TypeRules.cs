@@ -116,7 +116,7 @@ internal static class TypeRules
     }
 
     /// <summary>Whether the constructor does nothing but store each argument in its own member, as that of a positional record does.</summary>
-    private static bool OnlyAssigns(TypeShape shape)
+    public static bool OnlyAssigns(TypeShape shape)
     {
         const byte This = (byte)ILOpCode.Ldarg_0;
         var constructor = (ConstructorInfo)shape.Info!.ConstructorAttributeProvider!;

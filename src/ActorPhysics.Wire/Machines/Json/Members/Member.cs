@@ -55,6 +55,8 @@ internal sealed class Member
     /// <summary>The JSON of the value that it has when a document lacks it; null if it must be there, or that value is not known.</summary>
     public byte[]? Default => _default.Value;
 
+    public JsonPropertyInfo Contract => _property;
+
     public MemberInfo? Declaration => _property.AttributeProvider as MemberInfo;
 
     public Type Type => _property.PropertyType;

@@ -60,6 +60,18 @@ internal abstract class MemberWalk(ReadOnlySequence<byte> document)
 
     protected static byte[] Label(string name) => [(byte)'"', .. JsonEncodedText.Encode(name).EncodedUtf8Bytes, .. "\":"u8];
 
+    /// <summary>The <see cref="DefaultsNote"/> at the end of an object; null if there is none.</summary>
+    protected JsonElement? NoteOf(ReadOnlySpan<StoredMember> members, long close)
+    {
+        long start = members.IsEmpty ? close : members[^1].End;
+        while (members.IsEmpty && Document.Slice(start - 1, 1).FirstSpan is not [(byte)'{'])
+        {
+            start--;
+        }
+
+        return start == close ? null : DefaultsNote.Read(Document.Slice(start, close - start).ToArray());
+    }
+
     private void Value(ref Utf8JsonReader reader, Layout? layout)
     {
         if (reader.TokenType == JsonTokenType.StartObject && layout?.Info is not null)

@@ -57,7 +57,7 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
             hasMembers |= !stored.IsDropped;
         }
 
-        ReadNote(layout, members.IsEmpty ? SpaceBefore(close) : members[^1].End, close);
+        ReadNote(layout, members, close);
         foreach (Member member in layout.Members)
         {
             byte[]? value = _noted.GetValueOrDefault(member);
@@ -130,20 +130,9 @@ internal sealed class ReadingWalk(ReadOnlySequence<byte> document) : MemberWalk(
         _unread[(path, layout)] = unread with { Checksum = checksum };
     }
 
-    /// <summary>The offset after the opening brace of an empty object.</summary>
-    private long SpaceBefore(long close)
+    private void ReadNote(Layout layout, ReadOnlySpan<StoredMember> members, long close)
     {
-        while (Document.Slice(close - 1, 1).FirstSpan is not [(byte)'{'])
-        {
-            close--;
-        }
-
-        return close;
-    }
-
-    private void ReadNote(Layout layout, long start, long close)
-    {
-        if (start == close || SkipsNotes || DefaultsNote.Read(Document.Slice(start, close - start).ToArray()) is not { } note)
+        if (SkipsNotes || NoteOf(members, close) is not { } note)
         {
             return;
         }
