@@ -23,6 +23,7 @@ public sealed class EntityMachineTests
     private const string High = "t/z";
 
     private EntityMachine _machine = new(new StateStore());
+    private int _machineVersion = 1;
     private ulong _nowMs = 1_700_000_000_000;
     private ulong _version;
 
@@ -153,6 +154,51 @@ public sealed class EntityMachineTests
     }
 
     [Fact]
+    public void Stamps_are_counted_from_version_2_on_and_move_with_their_states()
+    {
+        const string One = "{}\r       \t\r", Two = "{}\r      \t \r";
+        ScanPage List() => Query(new EntityRequest { Scan = new Scan { Prefix = Bytes("t/"), Limit = 1 } }, ScanPage.Parser);
+        string[] Counts() => [.. List().Stamps.Select(row => $"{Convert.ToHexString(row.Stamp.Span)}:{row.States}").Order(StringComparer.Ordinal)];
+        Apply(Low, State("{}"));
+        Apply(High, State(One));
+        Assert.Empty(_machine.Tables.Catalog.Rows[0].Indexes);
+
+        _machineVersion = 2;
+        Apply("t/b", State(One));
+        Apply(High, State(Two));
+        Assert.False(List().HasAllStamps);
+        _machine.OnTime(new LogTime(_nowMs));
+        _machine.OnTime(new LogTime(_nowMs));
+        Assert.True(List().HasAllStamps);
+        Assert.Equal(["01:1", "02:1", ":1"], Counts());
+
+        Apply("t/b", new Outcome { Deleted = true });
+        Apply(Low, State(Two));
+        Assert.Equal(["02:2"], Counts());
+        EntityMachine giver = _machine;
+        MoveHighTo(new EntityMachine(new StateStore()));
+        Assert.Equal(["02:1"], Counts());
+        MoveHighTo(giver);
+        Assert.Equal(["02:2"], Counts());
+    }
+
+    [Fact]
+    public void A_rewrite_needs_version_2_and_is_hidden_from_watchers()
+    {
+        Apply(High, State("[1]"));
+        EntityRequest rewrite = Commit(High, new Outcome { State = Bytes("[2]"), IsRewrite = true });
+        Assert.Equal(2, _machine.VersionOfCommand(rewrite.ToByteArray()));
+        Assert.Equal(MachineOutcome.Refused, _machine.Apply(default, rewrite.ToByteArray(), new ArrayBufferWriter<byte>()));
+
+        _machineVersion = 2;
+
+        Assert.Equal(Verdict.Done, Apply(rewrite));
+        Assert.Equal(Verdict.Conflict, Apply(rewrite));
+        Assert.Equal(Bytes("[2]"), _machine.Tables.RowOf(Bytes(High).Span).State);
+        Assert.Equal(Bytes("[1]"), Assert.Single(Feed(High, afterClock: 0)).Event.Data);
+    }
+
+    [Fact]
     public void Under_a_quota_an_entity_may_shrink_or_be_deleted()
     {
         Apply(High, State("[1]"));
@@ -214,7 +260,8 @@ public sealed class EntityMachineTests
     private Verdict Apply(EntityRequest command)
     {
         var result = new ArrayBufferWriter<byte>();
-        Assert.Equal(MachineOutcome.Done, _machine.Apply(new ApplyContext(default, default, new LogTime(_nowMs)), command.ToByteArray(), result));
+        var context = new ApplyContext(default, default, new LogTime(_nowMs)) { MachineVersion = _machineVersion };
+        Assert.Equal(MachineOutcome.Done, _machine.Apply(context, command.ToByteArray(), result));
         return (Verdict)result.WrittenSpan[0];
     }
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -46,6 +47,11 @@ internal static class EntityCommands
         for (int i = 0; i < commit.Indexes.Count; i++)
         {
             IndexRows.Declare(tables, entity, commit.Indexes[i]);
+        }
+
+        if (context.MachineVersion >= StateStamp.MachineVersion && StampRows.AreWantedBy(commit))
+        {
+            IndexRows.Declare(tables, entity, StateStamp.IndexName);
         }
 
         ByteString before = row.State;
@@ -95,7 +101,7 @@ internal static class EntityCommands
         if (outcome.HasState || (outcome.Deleted && row.Version != 0 && (outcome.Reply is not null || !commit.Outcomes.Skip(place).Any(static later => later.HasState))))
         {
             (row.State, row.Version) = (outcome.State, outcome.Deleted ? 0 : commit.Version);
-            row.ChangedAt = ChangeFeed.Add(tables, context, entity, row.State.Span);
+            row.ChangedAt = outcome.IsRewrite ? row.ChangedAt : ChangeFeed.Add(tables, context, entity, row.State.Span);
         }
 
         if (outcome.Deleted)

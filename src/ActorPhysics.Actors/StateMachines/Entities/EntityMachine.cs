@@ -10,14 +10,16 @@ namespace ActorPhysics.Actors.StateMachines.Entities;
 
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store)
-    : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState
+    : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>
 {
     private const int TimersPerEntry = 256;
 
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
 
-    public static StateMachineDefinition Definition { get; } = StateMachineDefinition.OnStore(EntityRequests.Name, version: 1, store => new EntityMachine(store));
+    public static StateMachineDefinition Definition { get; } =
+        StateMachineDefinition.OnStore(EntityRequests.Name, StateStamp.MachineVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store);
 
@@ -26,8 +28,11 @@ internal sealed class EntityMachine(StateStore store)
     public LogTime NextDue => IndexRows.NextToBuild(Tables) is null ? new LogTime(Tables.DueTimers.Earliest) : default;
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
-        !EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) ? Refused(result)
+        !EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) || IsTooNew(request, context) ? Refused(result)
         : Done(request.Commit is { } commit ? EntityCommands.Commit(Tables, context, request.Key, commit) : EntityCommands.Answer(Tables, context, request.Key, request.Answer), result);
+
+    public int VersionOfCommand(ReadOnlySpan<byte> command) =>
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && IsRewrite(request) ? StateStamp.MachineVersion : 1;
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
     {
@@ -134,6 +139,11 @@ internal sealed class EntityMachine(StateStore store)
 
         return null;
     }
+
+    private static bool IsRewrite(EntityRequest request) => request.Commit?.Outcomes.Any(static outcome => outcome.IsRewrite) == true;
+
+    private static bool IsTooNew(EntityRequest request, in ApplyContext context) =>
+        context.MachineVersion < StateStamp.MachineVersion && IsRewrite(request);
 
     private static MachineOutcome Done(Verdict verdict, IBufferWriter<byte> output)
     {

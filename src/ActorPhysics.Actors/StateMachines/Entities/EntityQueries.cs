@@ -27,11 +27,12 @@ internal static class EntityQueries
     private static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) =>
         new() { Version = row.Version, State = row.State, ChangedAt = row.ChangedAt, Key = ByteString.CopyFrom(key) };
 
-    private static ScanPage Scan(EntityTables tables, Scan scan)
+    public static ScanPage Scan(EntityTables tables, Scan scan)
     {
-        var page = new ScanPage();
+        TypeRow? type = tables.FindType(scan.Prefix.Span);
+        var page = new ScanPage { HasAllStamps = StampRows.AreComplete(type), Stamps = { type?.Stamps ?? [] } };
         bool isIndexed = scan.Index.Length > 0;
-        if (isIndexed && tables.FindType(scan.Prefix.Span) is { Entities: > 0 } type && IndexRows.Find(type, scan.Index) is var index and not { BuildFrom.IsEmpty: true })
+        if (isIndexed && type is { Entities: > 0 } && IndexRows.Find(type, scan.Index) is var index and not { BuildFrom.IsEmpty: true })
         {
             page.IsIndexIncomplete = true;
             page.DeclareAt = index is null ? Scan(tables, new Scan { Prefix = IndexRows.PrefixOf(type), Limit = 1 }).Rows[0].Key : ByteString.Empty;

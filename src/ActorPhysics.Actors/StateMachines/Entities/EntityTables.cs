@@ -124,13 +124,15 @@ internal sealed class EntityTables
         foreach (TypeRow type in Catalog.Rows)
         {
             (type.Entities, type.Timers, type.FiredTimers) = (0, 0, 0);
+            type.Stamps.Clear();
         }
 
         for (StoreCursor row = Scan(EntityTable.Entities); row.MoveNext();)
         {
-            if (EntityRow.Parser.ParseFrom(row.Value).Version != 0)
+            if (EntityRow.Parser.ParseFrom(row.Value) is { Version: not 0 } entity)
             {
                 ChangeType(EntityKeys.EntityOf(row.Key)).Entities++;
+                StampRows.Recount(this, EntityKeys.EntityOf(row.Key), entity.State.Span);
             }
         }
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -118,6 +119,12 @@ internal static class IndexRows
 
     private static void Update(EntityTables tables, IndexRow index, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
+        if (index.Member == StateStamp.IndexName)
+        {
+            StampRows.Update(tables, entity, before, after);
+            return;
+        }
+
         byte[] member = Encoding.UTF8.GetBytes(index.Member);
         (List<byte[]> old, List<byte[]> current) = (ValuesIn(before, member), ValuesIn(after, member));
         if (old.Count == current.Count && old.Zip(current).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second)))
