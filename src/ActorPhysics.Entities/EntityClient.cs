@@ -3,7 +3,6 @@ using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities;
 
@@ -14,7 +13,7 @@ public sealed class EntityClient
     /// <param name="register">Calls <see cref="EntityRegistration.AddEntity{TEntity}"/> as the nodes do.</param>
     /// <param name="services">For the constructors of entities, whose handlers run here in a transaction.</param>
     public EntityClient(ActorPhysicsClient client, Action<StateMachineRegistry> register, IServiceProvider? services = null)
-        : this(client ?? throw new ArgumentNullException(nameof(client)), TypesOf(register), services)
+        : this(client ?? throw new ArgumentNullException(nameof(client)), EntityTypes.RegisteredBy(register), services)
     {
     }
 
@@ -72,9 +71,8 @@ public sealed class EntityClient
 
         // The name of an anonymous type changes from build to build.
         Type type = request.GetType();
-        Origin? keyed = idempotencyKey is null ? null
-            : Outcomes.OriginOf(idempotencyKey, new Message { Name = type.Name.StartsWith('<') ? "" : type.Name, Json = ValueCodec.Of(type, JsonRole.Request).Encode(request) });
-        return await new TransactionRunner<T>(this, body, keyed, cancellation).RunAsync().ConfigureAwait(false);
+        RequestFingerprint? keyed = idempotencyKey is null ? null : new(idempotencyKey, type.Name.StartsWith('<') ? "" : type.Name, request);
+        return await new TransactionRunner<T>(this, body, keyed?.NewOrigin(), cancellation) { Fingerprint = keyed }.RunAsync().ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="TransactAsync{T}(string, object, Func{EntityTransaction, Task{T}}, CancellationToken)"/>
@@ -88,13 +86,5 @@ public sealed class EntityClient
             await body(transaction).ConfigureAwait(true);
             return true;
         }
-    }
-
-    private static EntityTypes TypesOf(Action<StateMachineRegistry> register)
-    {
-        ArgumentNullException.ThrowIfNull(register);
-        var registry = new StateMachineRegistry();
-        register(registry);
-        return EntityTypes.Of(registry);
     }
 }

@@ -1,4 +1,5 @@
 using ActorPhysics.Client;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -50,7 +51,9 @@ public sealed class EntityRef
         if (_transaction is null)
         {
             RepeatableCode.RequireOutside();
-            call = _entities.Caller.CallAsync(_key, message, idempotencyKey is null ? new Origin() : Outcomes.OriginOf(idempotencyKey, message), _entities.Timeout, cancellation);
+            call = idempotencyKey is null
+                ? _entities.Caller.CallAsync(_key, message, new Origin(), _entities.Timeout, cancellation)
+                : CallUnderKeyAsync(message, new RequestFingerprint(idempotencyKey, message.Name, request), cancellation);
         }
         else
         {
@@ -59,5 +62,15 @@ public sealed class EntityRef
         }
 
         return (TReply)(await call.ConfigureAwait(false)).Unwrap(handler.Reply)!;
+    }
+
+    private async ValueTask<CallReply> CallUnderKeyAsync(Message message, RequestFingerprint fingerprint, CancellationToken cancellation)
+    {
+        CallReply reply = await AttemptAsync(fingerprint.NewOrigin()).ConfigureAwait(false);
+        return reply is { Kind: ReplyKind.Failed, Failure: (uint)EntityFailure.KeyReused } && fingerprint.EarlierOrigin() is { } earlier
+            ? await AttemptAsync(earlier).ConfigureAwait(false)
+            : reply;
+
+        ValueTask<CallReply> AttemptAsync(Origin origin) => _entities.Caller.CallAsync(_key, message, origin, _entities.Timeout, cancellation);
     }
 }

@@ -2,8 +2,6 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
-using System.Text;
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
@@ -31,14 +29,33 @@ public sealed class EntityStates<TState>
 {
     private readonly EntityClient _entities;
     private readonly EntityType _type;
+    private readonly Action<UnreadableEntity>? _onUnreadable;
 
-    internal EntityStates(EntityClient entities, EntityType type) => (_entities, _type) = (entities, type);
+    internal EntityStates(EntityClient entities, EntityType type, Action<UnreadableEntity>? onUnreadable = null)
+    {
+        _entities = entities;
+        _type = type;
+        _onUnreadable = onUnreadable;
+    }
+
+    /// <summary>Returns a view whose lists, searches and watches go on past a state that this build cannot read, instead of throwing.</summary>
+    /// <param name="onUnreadable">Is told of each state that is left out.</param>
+    public EntityStates<TState> SkipUnreadable(Action<UnreadableEntity> onUnreadable) =>
+        new(_entities, _type, onUnreadable ?? throw new ArgumentNullException(nameof(onUnreadable)));
+
+    /// <summary>Counts the states that the background sweep has yet to rewrite for this build's migration steps and indexes.</summary>
+    public async Task<long> CountOutdatedAsync(CancellationToken cancellation = default)
+    {
+        await _entities.Caller.MapAsync(_entities.Timeout, cancellation).ConfigureAwait(false);
+        EntityCounts[] types = await EntityCounts.ReadAsync(_entities.Caller, [_type.Schema], _entities.Timeout, cancellation).ConfigureAwait(false);
+        return types.Sum(each => each.Outdated);
+    }
 
     /// <summary>A linearizable read. Returns null if the entity does not exist.</summary>
     public async Task<TState?> GetAsync(string id, CancellationToken cancellation = default)
     {
         Reply<ReadOnlyMemory<byte>> row = await _entities.Caller.AskShardAsync(new EntityRequest { Key = _type.KeyOf(id), Load = true }, _entities.Timeout, cancellation).ConfigureAwait(false);
-        return Decode(EntityRow.Parser.ParseFrom(row.Result.Span).State);
+        return EntityRow.Parser.ParseFrom(row.Result.Span).State is { IsEmpty: false } stored ? (TState)_type.Read(id, stored) : null;
     }
 
     /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>
@@ -46,7 +63,7 @@ public sealed class EntityStates<TState>
     /// <param name="limit">From 1 to 1,000.</param>
     /// <param name="asOfOneMoment">Reads all shards and pages at the first page's moment, which shows each transaction whole or not at all. It is kept for ten seconds.</param>
     public Task<EntityPage<TState>> ListAsync(string prefix = "", string? page = null, int limit = 100, bool asOfOneMoment = false, CancellationToken cancellation = default) =>
-        ReadAsync([new Scan { Prefix = PrefixOf(prefix) }], page, limit, asOfOneMoment, cancellation);
+        ReadAsync(new Scan { Prefix = PrefixOf(prefix) }, search: null, page, limit, asOfOneMoment, cancellation);
 
     /// <summary>Finds the entities whose indexed member is, or contains, a value. It waits while a new index is built.</summary>
     /// <param name="member">A member with <see cref="IndexedAttribute"/>, as in <c>seat => seat.Holder</c>.</param>
@@ -59,12 +76,8 @@ public sealed class EntityStates<TState>
         Expression body = member.Body is UnaryExpression { NodeType: ExpressionType.Convert } boxed ? boxed.Operand : member.Body;
         StateIndex index = Array.Find(_type.Indexes, each => body is MemberExpression { Expression: ParameterExpression } access && access.Member.Name == each.Name)
             ?? throw new ArgumentException($"{body} is no member of {typeof(TState).Name} with [Indexed].", nameof(member));
-
-        // A state that is older than the member has its initial value. Those come first, so that one which is rewritten meanwhile is not missed.
-        byte[] wanted = index.Encode(value);
-        bool isInitial = IndexRows.ValuesIn(new LoadedState(_type, ByteString.Empty).AsLoaded.Span, Encoding.UTF8.GetBytes(index.StoredName)).Exists(each => each.AsSpan().SequenceEqual(wanted));
-        byte[][] values = isInitial ? [IndexRows.Absent, wanted] : [wanted];
-        return ReadAsync(Array.ConvertAll(values, each => new Scan { Prefix = PrefixOf(""), Index = index.StoredName, Value = ByteString.CopyFrom(each) }), page, limit, asOfOneMoment, cancellation);
+        var search = new IndexSearch(index, value);
+        return ReadAsync(search.ScanOf(_type.Prefix), search, page, limit, asOfOneMoment, cancellation);
     }
 
     /// <summary>Yields the entity's present state, if it exists, and then each committed change. It outlasts failovers and splits.</summary>
@@ -78,30 +91,54 @@ public sealed class EntityStates<TState>
     public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
         FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after), cancellation);
 
-    private ByteString PrefixOf(string prefix) => prefix == "" ? ByteString.CopyFromUtf8($"{_type.Name}/") : _type.KeyOf(prefix);
+    private static byte[] ParseToken(string page, ByteString prefix)
+    {
+        byte[] token = Base64Url.IsValid(page) ? Base64Url.DecodeFromChars(page) : [];
+        return token.Length > sizeof(ulong) && token.AsSpan(sizeof(ulong)).StartsWith(prefix.Span)
+            ? token
+            : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this list.");
+    }
 
-    private TState? Decode(ByteString state) => state.IsEmpty ? null : (TState)new LoadedState(_type, state).Value;
+    private ByteString PrefixOf(string prefix) => prefix == "" ? _type.Prefix : _type.KeyOf(prefix);
+
+    /// <summary>Null if the state is unreadable, and the caller has asked to skip it.</summary>
+    private TState? TryRead(ByteString key, ByteString stored)
+    {
+        try
+        {
+            return (TState)_type.Read(_type.IdOf(key), stored);
+        }
+        catch (EntityException fault) when (_onUnreadable is not null)
+        {
+            _onUnreadable(UnreadableEntity.Of(key, "state", fault, stored));
+            return null;
+        }
+    }
 
     private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(EntityWatch watch, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await foreach ((ByteString key, ByteString state, string token) in watch.ReadAsync(cancellation).ConfigureAwait(false))
         {
-            yield return new EntityChange<TState>(_type.IdOf(key), Decode(state), token);
+            TState? value = state.IsEmpty ? null : TryRead(key, state);
+            if (value is not null || state.IsEmpty)
+            {
+                yield return new EntityChange<TState>(_type.IdOf(key), value, token);
+            }
         }
     }
 
     /// <summary>A page's token holds its moment, or zero, and the key before it.</summary>
-    private async Task<EntityPage<TState>> ReadAsync(Scan[] scans, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
+    private async Task<EntityPage<TState>> ReadAsync(
+        Scan first, IndexSearch? search, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
     {
         if (limit is < 1 or > EntityRequests.MaxPageRows)
         {
             throw new EntityException(EntityFailure.InvalidRequest, $"A page has from 1 to {EntityRequests.MaxPageRows} entities, not {limit}.");
         }
 
-        byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)]
-            : Base64Url.IsValid(page) && Base64Url.DecodeFromChars(page) is { Length: > sizeof(ulong) } bytes && bytes.AsSpan(sizeof(ulong)).StartsWith(scans[0].Prefix.Span) ? bytes
-            : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this list.");
-        Array.ForEach(scans, each => (each.Limit, each.After) = (limit, ByteString.CopyFrom(token.AsSpan(sizeof(ulong)))));
+        byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)] : ParseToken(page, first.Prefix);
+        first.Limit = limit;
+        first.After = ByteString.CopyFrom(token.AsSpan(sizeof(ulong)));
         var scan = new EntityScan(_entities.Caller, _entities.Timeout);
         var moment = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
         try
@@ -116,17 +153,52 @@ public sealed class EntityStates<TState>
         async Task<EntityPage<TState>> ReadAtNewMomentAsync()
         {
             // The space and the index must be older than the moment.
-            await scan.ReadShardsAsync(new Scan(scans[0]) { Limit = 1, PassesLocks = true }, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            await scan.ReadShardsAsync(new Scan(first) { Limit = 1, PassesLocks = true }, ReadLevel.Strong, cancellation).ConfigureAwait(false);
             var now = new LogTime((ulong)_entities.Caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
             return await _entities.Caller.Client.ReadSnapshotAsync(ReadAtAsync, now, _entities.Timeout, cancellation).ConfigureAwait(false);
         }
 
         async Task<EntityPage<TState>> ReadAtAsync(ReadLevel level)
         {
-            (List<EntityRow> rows, ByteString? next) = await scan.ReadAsync(scans, level, cancellation).ConfigureAwait(false);
+            var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
+            ByteString? next = first.After;
+            do
+            {
+                var rest = new Scan(first) { After = next };
+                (List<EntityRow> rows, next) = search is null
+                    ? await scan.ReadAsync(rest, level, cancellation).ConfigureAwait(false)
+                    : await search.ReadAsync(scan, rest, level, cancellation).ConfigureAwait(false);
+                next = Fill(items, rows, search, limit) ?? next;
+            }
+            while (next is not null && items.Count < limit && search is { ReadsOutdated: true });
+
             BinaryPrimitives.WriteUInt64BigEndian(token, level.Moment.UnixMilliseconds);
-            var items = new OrderedDictionary<string, TState>(rows.Select(row => KeyValuePair.Create(_type.IdOf(row.Key), Decode(row.State)!)), StringComparer.Ordinal);
             return new EntityPage<TState>(items, next is null ? null : Base64Url.EncodeToString([.. token.AsSpan(0, sizeof(ulong)), .. next.Span]));
         }
+    }
+
+    /// <summary>Returns the last key that was looked at if the page is full before the rows end; otherwise null.</summary>
+    private ByteString? Fill(OrderedDictionary<string, TState> items, List<EntityRow> rows, IndexSearch? search, int limit)
+    {
+        for (int i = 0; i < rows.Count; i++)
+        {
+            EntityRow row = rows[i];
+            if (search?.MayMatch(row.State) == false)
+            {
+                continue;
+            }
+
+            if (items.Count == limit)
+            {
+                return rows[i - 1].Key;
+            }
+
+            if (TryRead(row.Key, row.State) is { } state && search?.Matches(state) != false)
+            {
+                items.Add(_type.IdOf(row.Key), state);
+            }
+        }
+
+        return null;
     }
 }

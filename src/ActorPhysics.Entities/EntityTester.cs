@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -28,12 +29,12 @@ public sealed class EntityTester<TEntity, TState>
     public DateTimeOffset Now { get; private set; }
 
     /// <summary>A copy of the stored state; null if the entity does not exist.</summary>
-    public TState? State => _stored.IsEmpty ? null : (TState)new LoadedState(_type, _stored).Value;
+    public TState? State => _stored.IsEmpty ? null : (TState)_type.Read(_id, _stored);
 
     /// <summary>The stored state. Set it to test that this build reads what another one stored.</summary>
     public string? Json
     {
-        get => _stored.IsEmpty ? null : _stored.ToStringUtf8();
+        get => _stored.IsEmpty ? null : ByteString.CopyFrom(StateStamp.Remove(_stored.Span)).ToStringUtf8();
         set => _stored = ByteString.CopyFromUtf8(value ?? "");
     }
 

@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Spaces;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
@@ -39,9 +37,8 @@ internal static class EntitiesCommand
             EntityCounts[] types = await CountAsync(caller, cancellation);
             if (parsed.GetValue(type) is not { } name)
             {
-                Array.ForEach(types, each => Console.WriteLine(parsed.GetValue(json)
-                    ? new JsonObject { ["type"] = each.Type, ["entities"] = each.Entities, ["timers"] = each.Timers, ["overdueTimers"] = each.OverdueTimers }.ToJsonString()
-                    : $"{each.Type}: {each.Entities} entities, {each.Timers} timers, {each.OverdueTimers} overdue"));
+                types = await WithOutdatedAsync(caller, cancellation) ?? types;
+                Array.ForEach(types, each => Console.WriteLine(parsed.GetValue(json) ? JsonOf(each) : TextOf(each)));
                 return ExitCodes.Done;
             }
 
@@ -63,7 +60,7 @@ internal static class EntitiesCommand
             Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Load = true }), cancellation: cancellation);
             if (EntityRow.Parser.ParseFrom(loaded.Result.Span) is { Version: not 0 } row)
             {
-                Console.WriteLine(row.State.ToStringUtf8().TrimEnd());
+                Console.WriteLine(row.State.ToStringUtf8().Trim());
                 return ExitCodes.Done;
             }
 
@@ -84,12 +81,14 @@ internal static class EntitiesCommand
         while (next is not null && left > 0)
         {
             var scan = new Scan { Prefix = start, After = next, Limit = (int)Math.Min(left, EntityRequests.MaxPageRows), PassesLocks = true };
-            (List<EntityRow> rows, next) = await new EntityScan(caller, caller.Client.Options.RequestTimeout).ReadAsync([scan], ReadLevel.Strong, cancellation);
+            var shards = new EntityScan(caller, caller.Client.Options.RequestTimeout);
+            (List<EntityRow> rows, next) = await shards.ReadAsync(scan, ReadLevel.Strong, cancellation);
             left -= rows.Count;
             foreach (EntityRow row in rows)
             {
                 string id = row.Key.ToStringUtf8()[(type.Length + 1)..];
-                Console.WriteLine(isJson ? new JsonObject { ["id"] = id, ["state"] = JsonNode.Parse(row.State.Span) }.ToJsonString() : $"{id}  {row.State.ToStringUtf8().TrimEnd()}");
+                string state = row.State.ToStringUtf8().Trim();
+                Console.WriteLine(isJson ? new JsonObject { ["id"] = id, ["state"] = JsonNode.Parse(state) }.ToJsonString() : $"{id}  {state}");
             }
         }
 
@@ -101,10 +100,42 @@ internal static class EntitiesCommand
         return ExitCodes.Done;
     }
 
-    private static async Task<EntityCounts[]> CountAsync(EntityCaller caller, CancellationToken cancellation)
+    private static Task<EntityCounts[]> CountAsync(EntityCaller caller, CancellationToken cancellation) =>
+        EntityCounts.ReadAsync(caller, [], caller.Client.Options.RequestTimeout, cancellation);
+
+    /// <summary>Null if the node does not say what its build expects.</summary>
+    private static async Task<EntityCounts[]?> WithOutdatedAsync(EntityCaller caller, CancellationToken cancellation)
     {
-        IReadOnlyList<ShardAnswer> shards = await caller.Space.ReadShardsAsync(KeyRange.All, EntityCounts.Query(caller.Clock), cancellation: cancellation);
-        return EntityCounts.Sum(shards.DistinctBy(each => each.Shard.Group).Select(each => each.Reply.Result));
+        try
+        {
+            Schemas schemas = await caller.ReadSchemasAsync(caller.Client.Options.RequestTimeout, cancellation);
+            return await EntityCounts.ReadAsync(caller, schemas.Rows, caller.Client.Options.RequestTimeout, cancellation);
+        }
+        catch (RequestException fault)
+        {
+            Console.Error.WriteLine($"the states to rewrite are not counted; the node may run an earlier release: {fault.Message}");
+            return null;
+        }
+    }
+
+    private static string TextOf(EntityCounts type) => $"{type.Type}: {type.Entities} entities, {type.Timers} timers, {type.OverdueTimers} overdue"
+        + (type.Outdated > 0 ? $", {type.Outdated} states to rewrite" : "");
+
+    private static string JsonOf(EntityCounts type)
+    {
+        var json = new JsonObject
+        {
+            ["type"] = type.Type,
+            ["entities"] = type.Entities,
+            ["timers"] = type.Timers,
+            ["overdueTimers"] = type.OverdueTimers,
+        };
+        if (type.Outdated > 0)
+        {
+            json["outdatedStates"] = type.Outdated;
+        }
+
+        return json.ToJsonString();
     }
 
     private static bool IsKnown(string type, EntityCounts[] types)

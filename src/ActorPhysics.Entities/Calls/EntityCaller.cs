@@ -86,6 +86,14 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation) =>
         Submit(request is { Commit: null, Answer: null } ? RequestKind.Read : RequestKind.Command, request.Key, request, timeout, cancellation);
 
+    /// <summary>Asks one of the shards' nodes what its build expects of stored states. Release 0.3.0 refuses that.</summary>
+    public async Task<Schemas> ReadSchemasAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);
+        Reply<ReadOnlyMemory<byte>> own = await Submit(RequestKind.EntitySchemas, anyKey, new Schemas(), timeout, cancellation).ConfigureAwait(false);
+        return Schemas.Parser.ParseFrom(own.Result.Span);
+    }
+
     /// <summary>Waits for the space, which a new cluster has yet to create.</summary>
     public Task<ShardMap> MapAsync(TimeSpan timeout, CancellationToken cancellation) => client.MapOfAsync(Space.Route, isFresh: false, timeout, cancellation, isPatient: true);
 

@@ -15,23 +15,27 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
 
     private readonly TimeLimit _deadline = new(caller.Clock, timeout);
 
+    public bool IsOutOfTime => _deadline.Remaining is var left && left != Timeout.InfiniteTimeSpan && left < IndexPause;
+
+    /// <inheritdoc cref="JoinAsync"/>
+    public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(Scan scan, ReadLevel level, CancellationToken cancellation)
+    {
+        (KeyRange Range, ScanPage Page)[] pages = await ReadShardsAsync(scan, level, cancellation).ConfigureAwait(false);
+        (List<EntityRow> rows, ByteString? end) = await JoinAsync(pages, cancellation).ConfigureAwait(false);
+        return rows.Count > scan.Limit ? (rows[..scan.Limit], rows[scan.Limit - 1].Key) : (rows, end);
+    }
+
     /// <summary>Returns the rows, and the key after which the next page begins; null on the last page.</summary>
-    /// <param name="scans">Their rows are joined. They differ only in the value of the index.</param>
-    public async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAsync(Scan[] scans, ReadLevel level, CancellationToken cancellation)
+    public async Task<(List<EntityRow> Rows, ByteString? Next)> JoinAsync(
+        IReadOnlyList<(KeyRange Range, ScanPage Page)> pages, CancellationToken cancellation)
     {
         ShardingKind kind = (await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false)).Kind;
-        List<(KeyRange Range, ScanPage Page)> pages = [];
-        foreach (Scan scan in scans)
-        {
-            pages.AddRange(await ReadShardsAsync(scan, level, cancellation).ConfigureAwait(false));
-        }
 
         // Beyond the first page that was cut short, rows may be missing. After a merge a shard also answers for other ranges.
         ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => each.Page.Rows[^1].Key).Min(KeyOrder);
         List<EntityRow> rows = [.. pages.SelectMany(each => each.Page.Rows.Where(row => each.Range.Contains(kind, row.Key.Span)))
             .Where(row => end is null || KeyOrder.Compare(row.Key, end) <= 0).DistinctBy(row => row.Key).OrderBy(row => row.Key, KeyOrder)];
-        int limit = scans[0].Limit;
-        return rows.Count > limit ? (rows[..limit], rows[limit - 1].Key) : (rows, end);
+        return (rows, end);
     }
 
     /// <summary>Waits until every shard has built the index, and has those begin that no handler has told of it.</summary>
@@ -50,11 +54,13 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
 
             foreach (ByteString key in pages.Select(each => each.Page.DeclareAt).Where(key => !key.IsEmpty))
             {
-                await caller.AskShardAsync(new EntityRequest { Key = key, Commit = new Commit { Indexes = { scan.Index } } }, _deadline.Remaining, cancellation).ConfigureAwait(false);
+                // A shard declares the index on stamps by itself, once all its replicas can keep it.
+                Commit commit = scan.Index == StateStamp.IndexName ? new() : new() { Indexes = { scan.Index } };
+                await caller.AskShardAsync(new EntityRequest { Key = key, Commit = commit }, _deadline.Remaining, cancellation).ConfigureAwait(false);
             }
 
             await caller.Runtime.DelayAsync(IndexPause, caller.Clock, cancellation).ConfigureAwait(false);
-            if (level.IsSnapshot || (_deadline.Remaining is var left && left != Timeout.InfiniteTimeSpan && left < IndexPause))
+            if (level.IsSnapshot || IsOutOfTime)
             {
                 throw new RequestTimedOutException($"The index on '{scan.Index}' is still being built.");
             }

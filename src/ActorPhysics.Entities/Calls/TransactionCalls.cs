@@ -34,7 +34,10 @@ internal sealed class TransactionCalls(Flow body)
     {
         lock (_suspects)
         {
-            _suspects.Find(TaskObservation.HasUnseenFailure)?.GetAwaiter().GetResult();
+            if (_suspects.Find(TaskObservation.HasUnseenFailure) is { } failed)
+            {
+                failed.GetAwaiter().GetResult();
+            }
         }
     }
 

@@ -20,9 +20,11 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
     public async ValueTask<Outcome> RunAsync(EntityType type, ByteString key, ByteString state, Message message)
     {
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
+#pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.
         using ITimer? limit = TimeLimit.Finite(entities.Timeout) > HandlerRun.Limit
             ? entities.Caller.Clock.CreateTimer(_ => AbandonBody(), state: null, HandlerRun.Limit, Timeout.InfiniteTimeSpan)
             : null;
+#pragma warning restore MA0042
 
         // An earlier attempt may have been given up a moment ago, with a handler that is merely slow.
         while (Host.Blocked.HoldsBack(key, message) && !body.HasEnded)

@@ -24,6 +24,9 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
 
     private readonly ByteString _receiptKey = keyed is null ? ByteString.Empty : KeyOwner.TransactionKeyOf(keyed.Receipt);
 
+    /// <summary>Of the request, if the transaction has an idempotency key.</summary>
+    public RequestFingerprint? Fingerprint { get; init; }
+
     private EntityCaller Caller => entities.Caller;
 
     private static ValueCodec Codec => ValueCodec.Of(typeof(T), JsonRole.Reply);
@@ -78,8 +81,10 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
     private async Task<(T?, ExceptionDispatchInfo?)> RunBodyAsync(EntityTransaction attempt, bool isOnCallersThread)
     {
         Flow flow = attempt.Body;
+#pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.
         using ITimer limit = Caller.Clock.CreateTimer(_ => flow.Abandon(TimedOut()), state: null, _deadline.Remaining, Timeout.InfiniteTimeSpan);
         using CancellationTokenRegistration cancelled = cancellation.Register(() => flow.Abandon(new OperationCanceledException(cancellation)));
+#pragma warning restore MA0042
         try
         {
             T? result = default;
@@ -121,7 +126,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
             return Outcomes.KeyReused;
         }
 
-        return receipt.Reply is null || receipt.Fingerprint == keyed.Fingerprint ? receipt.Reply : Outcomes.KeyReused;
+        return receipt.Reply is null || Fingerprint!.Matches(receipt) ? receipt.Reply : Outcomes.KeyReused;
     }
 
     private TransactionStep ReceiptStep(CallReply reply) => TransactionStep.Do(

@@ -4,9 +4,11 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
@@ -49,6 +51,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
         OutboxPolicy policy = node.Options.Effects.ToPolicy();
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller, policy));
         Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), policy with { MostInFlight = policy.MostInFlight + DeliveriesInFlight }, host, node.Random);
+        new StateSweep(node, this).Start();
     }
 
     public OutboxDesk Outboxes { get; }
@@ -84,6 +87,8 @@ internal sealed partial class EntityRuntime : IEntityRuntime
             : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
     }
 
+    public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas { Rows = { Types.All.Select(type => type.Schema) } });
+
     public void Passivate(Activation idle) => _activations.Remove(idle.Key);
 
     /// <summary>Callable from any thread.</summary>
@@ -94,6 +99,23 @@ internal sealed partial class EntityRuntime : IEntityRuntime
 
     /// <summary>Null unless this node believes that it leads the group.</summary>
     public ReplicaActor? ReplicaOf(GroupId group) => _node.Replicas.ActorOf(group) is { Role: LineRole.Leader, KeepsState: true } replica ? replica : null;
+
+    /// <summary>Reads the local replica's store. Null unless this node leads the group and the store works.</summary>
+    public T? ReadShard<T>(GroupId group, Func<EntityTables, T?> read)
+        where T : class
+    {
+        _node.Loops?.Pause();
+        ReplicaActor? replica = ReplicaOf(group);
+        try
+        {
+            return replica is null ? null : read(replica.Machine<EntityMachine>().Tables);
+        }
+        catch (InvariantViolationException storeFailed)
+        {
+            replica!.Break(storeFailed);
+            return null;
+        }
+    }
 
     /// <summary>Sends a commit or a linearizable query to the local replica. A commit needs no session, because its calls have receipts.</summary>
     public void AskShard(GroupId group, EntityRequest request, Action<PeerAnswer> answer)

@@ -1,5 +1,8 @@
 using System.Reflection;
 using System.Text;
+using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Storage;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -17,6 +20,8 @@ internal sealed class EntityType
     private readonly Dictionary<Type, Handler> _byMessage = [];
     private readonly ObjectFactory _create;
     private readonly bool _needsServices;
+    private readonly bool _hasSteps;
+    private readonly byte[] _stamp;
 
     /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
     public EntityType(EntityTypes types, Type entity, string name)
@@ -38,7 +43,13 @@ internal sealed class EntityType
         }
 
         StateCodec = ValueCodec.Of(State, JsonRole.State);
-        Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(State, StateCodec);
+        Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(StateCodec);
+        Prefix = ByteString.CopyFromUtf8($"{name}/");
+        int[] steps = [.. StateCodec.Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
+        _hasSteps = steps.Length > 0;
+        Meaning[] meanings = [.. Indexes.Select(index => index.Meaning), .. _hasSteps ? [Meanings.Of(string.Join(',', steps))] : (Meaning[])[]];
+        Schema = new TypeSchema { Name = name, Meanings = { meanings.OrderBy(meaning => meaning.Hashes[0]) } };
+        _stamp = Schema.Stamp();
         _create = ActivatorUtilities.CreateFactory(entity, []);
         _needsServices = entity.GetConstructors().Any(each => each.GetParameters().Length > 0);
         const BindingFlags All = BindingFlags.Instance | BindingFlags.Static | BindingFlags.FlattenHierarchy | BindingFlags.Public | BindingFlags.NonPublic;
@@ -59,6 +70,10 @@ internal sealed class EntityType
     public Type State { get; }
     public ValueCodec StateCodec { get; }
     public StateIndex[] Indexes { get; }
+    public TypeSchema Schema { get; }
+
+    /// <summary>What all its keys begin with.</summary>
+    public ByteString Prefix { get; }
 
     public ByteString KeyOf(string id) => ByteString.CopyFromUtf8($"{Name}/{Names.RequireId(id)}");
 
@@ -73,6 +88,43 @@ internal sealed class EntityType
     public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name);
 
     public Handler HandlerNamed(string name) => _byName.GetValueOrDefault(name) ?? throw NoHandler(name);
+
+    /// <summary>The same failure, with the entity's name. The original is its inner exception.</summary>
+    public EntityException About(string id, EntityException fault) => new(fault.Failure, $"Entity '{Name}/{id}': {fault.Message}", fault);
+
+    /// <exception cref="EntityException">This build cannot read the state.</exception>
+    public object Read(string id, ByteString stored)
+    {
+        try
+        {
+            return StateCodec.Decode(stored.Span)!;
+        }
+        catch (EntityException fault)
+        {
+            throw About(id, fault);
+        }
+    }
+
+    /// <summary>Returns the same state as this build writes it.</summary>
+    /// <param name="mayKeepNested">Whether nested objects may have members that this build does not know.</param>
+    /// <exception cref="EntityException">This build cannot read the state, or not store it again.</exception>
+    public ByteString Rewrite(string id, ByteString stored, bool mayKeepNested)
+    {
+        var state = new LoadedState(this, id, stored);
+        if (!mayKeepNested)
+        {
+            state.RequireChangeable();
+        }
+
+        ByteString json = state.Save(state.Value, evenIfUnchanged: true)!;
+        return json.Length <= MaxOutcomeBytes
+            ? json
+            : throw About(id, new EntityException(EntityFailure.TooLarge, $"The state would grow to {json.Length} bytes."));
+    }
+
+    public ByteString WithStamp(ByteString state) => _stamp is []
+        ? state
+        : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, _stamp, isMigrated: _hasSteps && MigrationSteps.MayBeIn(state.Span)));
 
     public Commit NewCommit(ulong expectedVersion)
     {
@@ -108,7 +160,7 @@ internal sealed class EntityType
 
         Handler handler = HandlerNamed(message.Name);
         object request = handler.Decode(message);
-        var state = new LoadedState(this, stored);
+        var state = new LoadedState(this, id, stored);
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create, _needsServices, handler, request, context, services);
@@ -117,7 +169,7 @@ internal sealed class EntityType
         {
             context.RequireNoChangeAfterDelete();
         }
-        else if ((state.Save(context.State) ?? (stored.IsEmpty && outcome.Timers.Any(timer => timer.Message is not null) ? state.AsLoaded : null)) is { } changed)
+        else if (state.Save(context.State, evenIfUnchanged: stored.IsEmpty && outcome.Timers.Any(timer => timer.Message is not null)) is { } changed)
         {
             outcome.State = changed;
         }

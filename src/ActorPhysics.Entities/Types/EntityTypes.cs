@@ -22,6 +22,14 @@ internal sealed class EntityTypes
 
     public static EntityTypes Of(StateMachineRegistry machines) => ByRegistry.GetOrCreateValue(machines);
 
+    public static EntityTypes RegisteredBy(Action<StateMachineRegistry> register)
+    {
+        ArgumentNullException.ThrowIfNull(register);
+        var registry = new StateMachineRegistry();
+        register(registry);
+        return Of(registry);
+    }
+
     public EntityType Add(Type entity, string name)
     {
         if (name is not { Length: > 0 and <= LongestName } || !name.All(each => char.IsAsciiLetterLower(each) || char.IsAsciiDigit(each) || each is '-' or '.'))

@@ -81,7 +81,8 @@ internal sealed class Handler
         return returned == typeof(Task) || returned == typeof(ValueTask) ? (null, AwaitAsync) : (returned == typeof(void) ? null : returned, ValueTask.FromResult);
     }
 
-    private static async ValueTask<object?> AwaitReplyAsync<T>(object? pending) => await (pending is Task<T> task ? new(task) : (ValueTask<T>)pending!).ConfigureAwait(true);
+    private static async ValueTask<object?> AwaitReplyAsync<T>(object? pending) =>
+        await (pending is Task<T> task ? new(task) : (ValueTask<T>)pending!).ConfigureAwait(true);
 
     private static async ValueTask<object?> AwaitAsync(object? pending)
     {

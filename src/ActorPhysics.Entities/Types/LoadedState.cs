@@ -1,106 +1,130 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Types;
 
-/// <summary>
-/// A stored state as this build reads it. Members that the build does not know are kept. If it also misses members, that may be a rename, and it refuses.
-/// </summary>
+/// <summary>A stored state that may be changed and stored again. Members that this build does not know are kept.</summary>
 internal readonly struct LoadedState
 {
     private readonly EntityType _type;
+    private readonly string _id;
     private readonly ByteString _stored;
-    private readonly UnreadMember[] _unknown;
+
+    // Null for an entity that does not exist.
+    private readonly ReadContext? _reading;
+
+    // This build's JSON of the state before any handler ran.
+    private readonly ByteString _asLoaded;
 
     /// <param name="stored">Empty for an entity that does not exist.</param>
     /// <exception cref="EntityException">The state cannot be read without a loss.</exception>
-    public LoadedState(EntityType type, ByteString stored)
+    public LoadedState(EntityType type, string id, ByteString stored)
     {
-        (_type, _stored) = (type, stored);
-        (Value, AsLoaded) = Load(type, stored);
-        _unknown = stored.IsEmpty || AsLoaded == stored ? [] : UnknownMembers(_type.StateCodec, stored, AsLoaded);
+        _type = type;
+        _id = id;
+        _stored = stored;
+        _asLoaded = ByteString.Empty;
+        try
+        {
+            Value = Load(out _reading);
+            _asLoaded = Write(Value).Json;
+        }
+        catch (EntityException fault)
+        {
+            throw type.About(id, fault);
+        }
     }
 
-    public object Value { get; }
+    public object Value { get; } = null!;
 
-    /// <summary>This build's JSON of the state before any handler ran.</summary>
-    public ByteString AsLoaded { get; }
+    private UnknownMember[] Unknown => _reading?.Unknown ?? [];
+
+    private UnknownMember? Nested => Array.Find(Unknown, each => each.Holder is not null);
 
     /// <summary>Returns what to store, or null if the state has not changed.</summary>
+    /// <param name="evenIfUnchanged">For a new entity that has only set a timer, and for the sweep.</param>
     /// <exception cref="EntityException">The state cannot be stored.</exception>
-    public ByteString? Save(object state)
+    public ByteString? Save(object state, bool evenIfUnchanged)
     {
-        ByteString changed = _type.StateCodec.Encode(state, Math.Max(AsLoaded.Length, EntityRequests.MaxValueBytes));
-
-        // An initial value such as Guid.NewGuid() must be stored once a handler has seen it.
-        bool isUnchanged = changed == AsLoaded && (changed == _stored || changed == Load(_type, _stored).Json);
-        return isUnchanged ? null : _unknown is [] ? changed : WithUnknownMembers(changed);
-    }
-
-    private static (object Value, ByteString Json) Load(EntityType type, ByteString stored)
-    {
-        object value = stored.IsEmpty ? Activator.CreateInstance(type.State)! : type.StateCodec.Decode(stored.Span)!;
-        return (value, type.StateCodec.Encode(value, maxBytes: int.MaxValue));
-    }
-
-    private static UnreadMember[] UnknownMembers(ValueCodec codec, ByteString stored, ByteString asLoaded)
-    {
-        // A member without a setter is not lost if it has the same value again.
-        IReadOnlyList<UnreadMember> rebuilt = UnreadIn(codec, asLoaded);
-        UnreadMember[] unread = [.. UnreadIn(codec, stored).Where(each => !rebuilt.Any(same => same.Path == each.Path && same.Checksum == each.Checksum))];
-        var missing = new MissingMemberWalk(new(stored.Memory));
-        missing.Run(codec.LayoutOf(JsonTrailer.Of(stored.Span).Form));
-        if (unread is [var lost, ..] && missing.First is { } absent)
+        try
         {
-            throw new EntityException(
-                EntityFailure.IncompatibleState,
-                $"The stored state has '{lost.Path}', which this build does not read, and lacks '{absent}'. "
-                + $"Put [FormerName(\"{lost.Name}\")] on the member if it was renamed, or [RemovedMember(\"{lost.Name}\")] on {lost.Owner.Name} to drop it.");
+            StoredDocument document = Write(state);
+            bool isUnchanged = !evenIfUnchanged && document.Json == _asLoaded && LoadsAlikeAgain();
+
+            // This also finds a change that the JSON does not show.
+            ByteString json = _type.StateCodec.Finish(document, Math.Max(_asLoaded.Length, EntityRequests.MaxValueBytes));
+            return isUnchanged ? null : _type.WithStamp(WithUnknownMembers(json));
         }
-
-        return Array.FindAll(unread, each => each.Namesake is null);
+        catch (EntityException fault)
+        {
+            throw _type.About(_id, fault);
+        }
     }
 
-    private static IReadOnlyList<UnreadMember> UnreadIn(ValueCodec codec, ByteString json)
+    /// <exception cref="EntityException">A nested object has an unknown member, so the member around it can be read but not changed.</exception>
+    public void RequireChangeable()
     {
-        var walk = new ReadingWalk(new(json.Memory));
-        walk.Run(codec.LayoutOf(JsonTrailer.Of(json.Span).Form));
-        return walk.Unread;
+        if (Nested is { } nested)
+        {
+            throw _type.About(_id, WouldDrop(nested));
+        }
     }
 
-    private static EntityException WouldDrop(UnreadMember member) => new(
+    private static EntityException WouldDrop(UnknownMember member) => new(
         EntityFailure.IncompatibleState,
-        $"This change would drop the stored member '{member.Path}', which this build does not know. "
-        + $"Finish the deployment, or put [RemovedMember(\"{member.Name}\")] on {member.Owner.Name}.");
+        $"A change would drop the stored member '{member.Path}', which this build does not know. "
+        + $"Finish the deployment, or put [RemovedMember(\"{member.Name}\")] on {member.Owner}.");
 
-    /// <summary>A nested object has no identity, so its unknown members survive only if the top-level member that holds it is unchanged.</summary>
+    /// <summary>Each document numbers its shared objects in its own way.</summary>
+    private static bool HasSharedObjects(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Array => json.EnumerateArray().Any(HasSharedObjects),
+        JsonValueKind.Object => json.EnumerateObject().Any(each =>
+            each.Name is StoredObject.IdName or "$id" ? each.Value.GetRawText() != "0" : HasSharedObjects(each.Value)),
+        _ => false,
+    };
+
+    private object Load(out ReadContext? reading)
+    {
+        reading = null;
+        return _stored.IsEmpty ? Activator.CreateInstance(_type.State)! : _type.StateCodec.Decode(_stored.Span, out reading)!;
+    }
+
+    /// <summary>The sorted collections among the unknown members may rely on the stored trailer.</summary>
+    private StoredDocument Write(object state) => _type.StateCodec.Write(state, Unknown is [] ? 0 : _reading!.Trailer.StringOrder);
+
+    /// <summary>An initial value such as <c>Guid.NewGuid()</c> must be stored once a handler has seen it.</summary>
+    private bool LoadsAlikeAgain() => StateStamp.Remove(_stored.Span).SequenceEqual(_asLoaded.Span) || Write(Load(out _)).Json == _asLoaded;
+
     private ByteString WithUnknownMembers(ByteString changed)
     {
-        (JsonElement stored, JsonElement before, JsonElement after) = (JsonElement.Parse(_stored.Span), JsonElement.Parse(AsLoaded.Span), JsonElement.Parse(changed.Span));
-        JsonTrailer trailer = JsonTrailer.Of(changed.Span);
-
-        // Shared objects are numbered, and the two documents number them differently.
-        if (after.ValueKind != JsonValueKind.Object || trailer != JsonTrailer.Of(_stored.Span) || _stored.Span.IndexOf("\"#\":"u8) >= 0)
+        if (Unknown is [])
         {
-            throw WouldDrop(_unknown[0]);
+            return changed;
         }
 
-        var members = new OrderedDictionary<string, JsonElement>(after.EnumerateObject().Select(each => KeyValuePair.Create(each.Name, each.Value)), StringComparer.Ordinal);
-        foreach (UnreadMember unknown in _unknown)
+        var after = JsonElement.Parse(changed.Span);
+        if (_type.StateCodec.Root is not StoredObject)
         {
-            bool isTopLevel = unknown.Path == unknown.Name;
-            string name = isTopLevel ? unknown.Name : unknown.Path.Split('.', '[')[0];
-            bool isUntouched = isTopLevel || (before.TryGetProperty(name, out JsonElement old) && after.TryGetProperty(name, out JsonElement current) && old.GetRawText() == current.GetRawText());
-            members[name] = isUntouched && stored.TryGetProperty(name, out JsonElement kept) ? kept : throw WouldDrop(unknown);
+            throw WouldDrop(Unknown[0]);
         }
 
-        var json = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(json))
+        var members = new OrderedDictionary<string, JsonElement>(
+            after.EnumerateObject().Select(each => KeyValuePair.Create(each.Name, each.Value)), StringComparer.Ordinal);
+        foreach (UnknownMember unknown in Unknown)
+        {
+            JsonElement? kept = unknown.Holder is null ? unknown.Value : UnchangedMember(unknown.Holder, after);
+            bool isShared = kept is { } json && !_reading!.IsPlain && HasSharedObjects(json);
+            members[unknown.Holder ?? unknown.Name] = kept is null || isShared ? throw WouldDrop(unknown) : kept.Value;
+        }
+
+        var output = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(output))
         {
             writer.WriteStartObject();
             foreach ((string name, JsonElement value) in members)
@@ -112,22 +136,23 @@ internal readonly struct LoadedState
             writer.WriteEndObject();
         }
 
-        json.Write(trailer.ToBytes());
-        return ByteString.CopyFrom(json.WrittenSpan);
+        output.Write((_reading!.IsPlain ? JsonTrailer.Of(changed.Span) : _reading.Trailer with { Form = JsonForm.Fields }).ToBytes());
+
+        // A member that is kept for the sake of what is inside it must mean the same under the new trailer.
+        bool hasNewForm = JsonTrailer.Of(output.WrittenSpan) != _reading.Trailer;
+        if (hasNewForm && Nested is { } nested && Write(_type.StateCodec.Decode(output.WrittenSpan)!).Json != changed)
+        {
+            throw WouldDrop(nested);
+        }
+
+        return ByteString.CopyFrom(output.WrittenSpan);
     }
 
-    /// <summary>Finds a member of this build that a document is older than.</summary>
-    private sealed class MissingMemberWalk(ReadOnlySequence<byte> document) : MemberWalk(document)
+    /// <summary>A nested object has no identity, so its unknown members survive only if the top-level member that holds it is unchanged.</summary>
+    private JsonElement? UnchangedMember(string name, JsonElement after)
     {
-        public string? First { get; private set; }
-
-        protected override void OnObject(Layout layout, Span<StoredMember> members, long close)
-        {
-            // The form with fields also has the members without a public setter, which a plain document may be older than.
-            string?[] stored = [.. members.ToArray().Select(each => each.Member?.Name)];
-            First ??= layout.WithFields.Members.FirstOrDefault(each => each is { IsRead: true, IsAlwaysWritten: true } && !stored.Contains(each.Name, StringComparer.Ordinal)) is { } absent
-                ? PathOf(absent.Name)
-                : null;
-        }
+        bool isUnchanged = !_reading!.WasMigrated && JsonElement.Parse(_asLoaded.Span).TryGetProperty(name, out JsonElement before)
+            && after.TryGetProperty(name, out JsonElement current) && before.GetRawText() == current.GetRawText();
+        return isUnchanged && JsonElement.Parse(_stored.Span).TryGetProperty(name, out JsonElement stored) ? stored : null;
     }
 }

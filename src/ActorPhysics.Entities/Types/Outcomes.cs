@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -10,7 +8,6 @@ namespace ActorPhysics.Entities.Types;
 internal static class Outcomes
 {
     private const int LongestReason = 2000;
-    private const int FingerprintBytes = 16;
 
     public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
 
@@ -46,20 +43,6 @@ internal static class Outcomes
         {
             throw new UnreadableReplyException(unreadable);
         }
-    }
-
-    public static Origin OriginOf(string idempotencyKey, Message request)
-    {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(Encoding.UTF8.GetBytes(request.Name + "\n"));
-
-        // A note of default values begins with a CR. It is left out, so that a repeat from a build with a new optional member is the same request.
-        foreach (Range part in request.Json.Span.Split((byte)'\r'))
-        {
-            hash.AppendData(request.Json.Span[part].TrimStart(" \t\n"u8));
-        }
-
-        return new Origin { Receipt = ByteString.CopyFromUtf8("k" + Names.Require(idempotencyKey, "idempotency key")), Fingerprint = ByteString.CopyFrom(hash.GetHashAndReset(), 0, FingerprintBytes) };
     }
 
     private sealed class UnreadableReplyException(Exception cause) : RequestException($"The call took effect. {cause.Message}", cause)

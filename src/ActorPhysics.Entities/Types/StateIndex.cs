@@ -1,51 +1,172 @@
+using System.Buffers;
 using System.Reflection;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines.Json;
-using ActorPhysics.Wire.Machines.Json.Members;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Types;
 
 /// <summary>A member of a state with <see cref="IndexedAttribute"/>.</summary>
 internal sealed class StateIndex
 {
-    private readonly Member _member;
+    private readonly StoredProperty _property;
     private readonly Type _value;
-    private readonly bool _isCollection;
+    private readonly StoredType _item;
 
-    private StateIndex(Member member)
+    // Whether the member's own JSON decides its value, with no migration step or other code of the user's on the way.
+    private readonly bool _isDirect;
+
+    private StateIndex(StoredObject state, StoredProperty property)
     {
-        _isCollection = member.Value?.Items.Length == 1;
-        _member = member;
-        _value = _isCollection ? member.Value!.Items[0].Shape.Type : Nullable.GetUnderlyingType(member.Type) ?? member.Type;
+        _property = property;
+        Type? item = property.Member.Value?.Items is [var only] ? only.Shape.Type : null;
+        _value = item ?? Nullable.GetUnderlyingType(property.Member.Type) ?? property.Member.Type;
+        _item = item is null ? property.Value : state.Types.Of(item, StoredTypes.NumbersOf(property.Member, state.Layout));
 
         // Equal decimals and times can have different JSON.
-        if (Type.GetTypeCode(_value) is not (TypeCode.String or >= TypeCode.Boolean and <= TypeCode.UInt64) && _value != typeof(Guid) && _value != typeof(DateOnly))
+        bool isPrimitive = Type.GetTypeCode(_value) is TypeCode.String or >= TypeCode.Boolean and <= TypeCode.UInt64;
+        if (!isPrimitive && _value != typeof(Guid) && _value != typeof(DateOnly))
         {
             throw new NotSupportedException($"{Name} cannot be indexed. Use a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.");
         }
+
+        StoredObject[] classes = [state, .. state.Layout.Subtypes.Select(each => state.Types.Of(each.Layout.Shape.Type)).OfType<StoredObject>()];
+        string code = ConverterCode(state) + string.Concat(classes.Select(OwnerCode));
+        int steps = classes.Sum(each => each.Steps.Latest);
+        _isDirect = code.Length == 0 && steps == 0;
+        string way = $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {steps} {code}";
+        Meaning = Meanings.Of(DescribeValues().Select(values => $"{way} {values}"));
     }
 
-    public string Name => _member.Declaration!.Name;
+    public string Name => _property.Member.Declaration!.Name;
 
-    public string StoredName => _member.WrittenName;
+    public string StoredName => _property.Name;
+
+    public Meaning Meaning { get; }
 
     /// <exception cref="NotSupportedException">A member cannot be indexed.</exception>
-    public static StateIndex[] Of(Type state, ValueCodec codec) =>
+    public static StateIndex[] Of(ValueCodec codec) =>
     [
-        .. state.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).Where(each => each.IsDefined(typeof(IndexedAttribute)))
-            .Select(declared => Array.Find(codec.LayoutOf(JsonForm.Fields).Members, each => each.IsRead && each.Declaration?.Name == declared.Name) is { } member
-                ? new StateIndex(member)
-                : throw new NotSupportedException($"{declared.Name} cannot be indexed, because it is computed or not stored.")),
+        .. codec.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .Where(each => each.IsDefined(typeof(IndexedAttribute)))
+            .Select(declared => Describe(codec, declared)),
     ];
 
-    /// <exception cref="ArgumentException">The value is of another type than the member.</exception>
+    /// <summary>Returns the value as the index holds it.</summary>
+    /// <exception cref="ArgumentException">The value is of another type than the member, or cannot be found by its JSON.</exception>
     public byte[] Encode(object value)
     {
         value = value is int number && _value == typeof(long) ? (long)number : value;
-        return value.GetType() == _value
-            ? IndexRows.ValueOf(_isCollection ? JsonSerializer.SerializeToUtf8Bytes(value, _value, JsonPayload.ForEntities.Lenient) : _member.Serialize(value))
-            : throw new ArgumentException($"{Name} holds {_value.Name}, not {value.GetType().Name}.", nameof(value));
+        if (value.GetType() != _value)
+        {
+            throw new ArgumentException($"{Name} holds {_value.Name}, not {value.GetType().Name}.", nameof(value));
+        }
+
+        return ValuesOf(_item, value) is [var only] && Contains(ValuesOf(_item, value), only)
+            ? only
+            : throw new ArgumentException($"{Name} cannot be searched for this value: it is not always stored as the same text.", nameof(value));
+    }
+
+    /// <summary>What a build stored that had no name for an enum's value yet; null for any other type.</summary>
+    public byte[]? AsNumber(object value) => _isDirect && value is Enum named ? Encoding.UTF8.GetBytes(named.ToString("D")) : null;
+
+    /// <summary>Whether no other JSON than this value's own reads as it, whichever build wrote that.</summary>
+    public bool HasOneSpelling(object value) => _isDirect && _item is not StoredBySerializer && value switch
+    {
+        // Strings escape a plus sign, and times and bytes do not.
+        string text => !text.Contains('+', StringComparison.Ordinal),
+        _ => value is not (Enum or Guid),
+    };
+
+    public bool Matches(object state, byte[] wanted) => Contains(ValuesOf(_property.Value, _property.ValueIn(state)), wanted);
+
+    /// <summary>False if the member alone shows that the state does not match. Then it does not matter whether the rest can be read.</summary>
+    public bool MayMatch(ReadOnlySpan<byte> stored, byte[] wanted)
+    {
+        try
+        {
+            var reader = new Utf8JsonReader(stored);
+            if (!_isDirect || MigrationSteps.MayBeIn(stored) || !reader.Read() || StoredObject.Find(reader, StoredName) is not { } json)
+            {
+                return true;
+            }
+
+            return Contains(ValuesOf(_property.Value, _property.Value.Read(json, new ReadContext(JsonRole.State, JsonTrailer.Of(stored)))), wanted);
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            // Reading the whole state will say what is wrong with it.
+            return true;
+        }
+    }
+
+    private static StateIndex Describe(ValueCodec codec, MemberInfo declared) => codec.Root is StoredObject state
+        && Array.Find(state.Properties, each => each.IsWritten && each.Member.Declaration!.Name == declared.Name) is { } property
+            ? new StateIndex(state, property)
+            : throw new NotSupportedException($"{declared.Name} cannot be indexed, because it is computed or not stored.");
+
+    private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
+
+    /// <summary>What the shard would index for a member with this value.</summary>
+    private static List<byte[]> ValuesOf(StoredType type, object? value)
+    {
+        var json = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(json))
+        {
+            writer.WriteStartObject();
+            writer.WritePropertyName("member"u8);
+            type.Write(writer, value, new WriteContext(JsonRole.State));
+            writer.WriteEndObject();
+        }
+
+        return IndexRows.ValuesIn(json.WrittenSpan, "member"u8);
+    }
+
+    private string ConverterCode(StoredObject state)
+    {
+        MemberInfo[] declarations = [_property.Member.Declaration!, _property.Member.Type, _value];
+        IEnumerable<Type> converters = declarations.SelectMany(each => each.GetCustomAttributes<JsonConverterAttribute>())
+            .Select(attribute => attribute.ConverterType ?? attribute.GetType());
+        bool isOwnCollection = state.Types.Contract.ShapeOf(_property.Member.Type).Kind == ShapeKind.Enumerable;
+        return CodeText.Of(converters.Concat(isOwnCollection ? [_property.Member.Type] : []).SelectMany(CodeText.MethodsOf));
+    }
+
+    /// <summary>Accessors and callbacks may compute the member from any other one, and from the initial value of a new one.</summary>
+    private string OwnerCode(StoredObject state)
+    {
+        IEnumerable<MethodBase> accessors = state.Properties.Where(each => !each.IsWritten || (each.Field is null && _property.Field is null))
+            .SelectMany(each => (each.Member.Declaration as PropertyInfo)?.GetAccessors(nonPublic: true) ?? []);
+        MethodBase[] all = [.. CodeText.MethodsOf(state.Shape.Type)];
+        MethodBase[] code = [.. accessors, .. all.Where(each => each.Name.EndsWith("OnDeserialized", StringComparison.Ordinal))];
+        string members = string.Join(',', state.Properties.Select(each => each.Name));
+        return code is [] ? "" : CodeText.Of([.. code, .. all.OfType<ConstructorInfo>()]) + members;
+    }
+
+    /// <summary>This build's values first. An enum that has only gained values at its end reads what it read before.</summary>
+    private IEnumerable<string> DescribeValues()
+    {
+        if (!_value.IsEnum)
+        {
+            return [_value.Name];
+        }
+
+        Enum[] values = [.. Enum.GetValues(_value).Cast<Enum>()];
+        string[] names = [.. values.Select(each => $"{each:D}={each}={SpellingOf(each)}")];
+        bool isFlags = _value.IsDefined(typeof(FlagsAttribute));
+        int fewest = _isDirect && !isFlags && values.Distinct().Count() == values.Length ? 0 : names.Length;
+        return Enumerable.Range(fewest, names.Length - fewest + 1).Reverse().Select(count => $"{isFlags} {string.Join(',', names.Take(count))}");
+    }
+
+    private string SpellingOf(Enum value)
+    {
+        // A converter may reject a value such as Unknown.
+        string spelling = "";
+        _ = RoundTrip.Attempt(() => spelling = Convert.ToHexString(Encode(value)));
+        return spelling;
     }
 }

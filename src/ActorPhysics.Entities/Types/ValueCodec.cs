@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
-using System.Reflection;
-using System.Text.Json;
+using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Machines.Json.Members;
@@ -17,75 +16,110 @@ internal enum JsonRole
     State,
 }
 
-/// <summary>The checked JSON of docs/serialization.md for a type that is known only at run time.</summary>
-internal abstract class ValueCodec
+/// <summary>Turns a state, message or reply into its stored form, and back. Thread-safe. See docs/design/stored-form.md.</summary>
+internal sealed class ValueCodec
 {
     private static readonly ConcurrentDictionary<(Type, JsonRole), ValueCodec> Known = new();
 
-    [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _scratch;
+    private ValueCodec(Type type, JsonRole role)
+    {
+        Type = type;
+        Role = role;
+        Types = role == JsonRole.Request ? StoredTypes.Strict : StoredTypes.Lenient;
+        JsonPayload.RequireOrdered(type, Types.Options);
+        Layout = Types.Contract.LayoutOf(type, JsonForm.Fields);
+    }
+
+    public Type Type { get; }
+    public JsonRole Role { get; }
+    public StoredTypes Types { get; }
+    public Layout Layout { get; }
+    public StoredType Root => field ??= Types.Of(Type);
 
     /// <summary>The member that cannot round-trip, with the remedy; null if there is none.</summary>
-    public abstract string? Problem { get; }
+    /// <exception cref="NotSupportedException">A migration step is declared wrongly.</exception>
+    public string? Problem => Types.Contract.ProblemOf(Type) ?? Types.Contract.UntypedMemberOf(Type) ?? Layout.Reach
+        .Where(each => MigrationSteps.Of(each.Shape.Type).Latest > 0 && Types.Of(each.Shape.Type) is not StoredObject)
+        .Select(each => $"{each.Name} is not stored member by member, so its migration steps would never run. Put them on the type that holds it.")
+        .FirstOrDefault();
 
-    public static ValueCodec Of(Type type, JsonRole role) => Known.GetOrAdd((type, role), static key => (ValueCodec)Activator.CreateInstance(
-        typeof(Typed<>).MakeGenericType(key.Item1), BindingFlags.Public | BindingFlags.Instance | BindingFlags.DoNotWrapExceptions, binder: null, [key.Item2], culture: null)!);
+    private string Subject => $"The {Role.ToString().ToLowerInvariant()} {TypeShape.NameOf(Type)}";
+
+    /// <exception cref="NotSupportedException">The type cannot be JSON.</exception>
+    public static ValueCodec Of(Type type, JsonRole role) => Known.GetOrAdd((type, role), static key => new ValueCodec(key.Item1, key.Item2));
 
     /// <exception cref="EntityException">The value is too large, or would not come back as it is.</exception>
-    public abstract ByteString Encode(object? value, int maxBytes = EntityRequests.MaxValueBytes);
+    public ByteString Encode(object? value, int maxBytes = EntityRequests.MaxValueBytes) => Finish(Write(value), maxBytes);
+
+    /// <summary>Equal requests have equal bytes, in every process.</summary>
+    public ByteString EncodeCanonically(object request) => WithoutDefaults(Write(request, isCanonical: true).Json);
+
+    /// <summary>Writes a value to compare it. Only <see cref="Finish"/> makes it fit to be stored.</summary>
+    /// <exception cref="EntityException">The value cannot be written.</exception>
+    public StoredDocument Write(object? value, int stringOrder = 0, bool isCanonical = false)
+    {
+        try
+        {
+            return new StoredDocument(this, value, stringOrder, isCanonical);
+        }
+        catch (NotSupportedException fault)
+        {
+            throw NotWritable(fault);
+        }
+    }
+
+    /// <inheritdoc cref="Encode"/>
+    public ByteString Finish(StoredDocument document, int maxBytes)
+    {
+        try
+        {
+            ByteString json = WithoutDefaults(document.Verify());
+            return json.Length <= maxBytes
+                ? json
+                : throw new EntityException(EntityFailure.TooLarge, $"{Subject} has {json.Length} bytes of JSON, and the limit is {maxBytes}.");
+        }
+        catch (NotSupportedException fault)
+        {
+            throw NotWritable(fault);
+        }
+    }
 
     /// <exception cref="EntityException">The bytes are no value of this build's type.</exception>
-    public abstract object? Decode(ReadOnlySpan<byte> json);
+    public object? Decode(ReadOnlySpan<byte> json) => Decode(json, out _);
 
-    public abstract Layout LayoutOf(JsonForm form);
-
-    private sealed class Typed<T> : ValueCodec
+    /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
+    public object? Decode(ReadOnlySpan<byte> json, out ReadContext context)
     {
-        private readonly JsonRole _role;
-        private readonly JsonCommandCodec<T> _json;
-        private readonly bool _hasComputedMembers;
-
-        public Typed(JsonRole role)
+        context = new ReadContext(Role, JsonTrailer.Of(json));
+        try
         {
-            _role = role;
-            _json = role == JsonRole.Request
-                ? new JsonCommandCodec<T>(JsonPayload.ForEntities.Strict).ForRequests()
-                : new JsonCommandCodec<T>(JsonPayload.ForEntities.Lenient) { AllowsNull = role == JsonRole.Reply };
-            if (role == JsonRole.State && Problem is null)
-            {
-                // Looking for shared objects takes a walk over the state, which only nested classes can need.
-                _json.KeepsSharing = LayoutOf(JsonForm.Fields).Reach.SelectMany(each => each.Members.Select(member => member.Value).Concat(each.Items).Concat(each.Subtypes.Select(subtype => subtype.Layout)))
-                    .Any(nested => nested is { Info: not null, Shape.HasIdentity: true });
-                _hasComputedMembers = ComputedMemberWalk.IsNeededFor(LayoutOf(JsonForm.Plain));
-            }
+            bool hasNotes = Role == JsonRole.Request && DefaultsNote.MayBeIn(json);
+            object? value = Root.Read(hasNotes ? new DefaultsWalk(new(json.ToArray())).Run(Layout).ToArray() : json, context);
+            RequireNoRename(context);
+            return value is not null || Role == JsonRole.Reply ? value : throw new MismatchException("It is null.");
         }
-
-        public override string? Problem => _json.Problem ?? _json.UntypedMember;
-
-        private string Subject => $"The {_role.ToString().ToLowerInvariant()} {TypeShape.NameOf(typeof(T))}";
-
-        public override ByteString Encode(object? value, int maxBytes = EntityRequests.MaxValueBytes)
+        catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            ArrayBufferWriter<byte> json = _scratch ?? new();
-            _scratch = null;
-            json.ResetWrittenCount();
-            try
-            {
-                _json.Encode((T)value!, json);
-            }
-            catch (Exception fault) when (fault is NotSupportedException or JsonException)
-            {
-                throw new EntityException(_role == JsonRole.Request ? EntityFailure.InvalidRequest : EntityFailure.NotStorable, $"{Subject} cannot be written: {fault.Message}", fault);
-            }
-
-            _scratch = json.WrittenCount <= maxBytes ? json : throw new EntityException(EntityFailure.TooLarge, $"{Subject} has {json.WrittenCount} bytes of JSON, and the limit is {maxBytes}.");
-            return ByteString.CopyFrom(_hasComputedMembers ? new ComputedMemberWalk(new(json.WrittenMemory)).Run(LayoutOf(JsonTrailer.Of(json.WrittenSpan).Form)).ToArray() : json.WrittenSpan);
+            string member = fault is MismatchException || context.Depth == 0 ? "" : $"The member '{context.Path}' has a wrong value. ";
+            EntityFailure failure = Role == JsonRole.Request ? EntityFailure.UnknownRequest : EntityFailure.IncompatibleState;
+            throw new EntityException(failure, $"{Subject} cannot be read by this build. {member}{fault.Message}", fault);
         }
-
-        public override object? Decode(ReadOnlySpan<byte> json) => _json.TryDecode(json, out T? value, out string? refusal)
-            ? value
-            : throw new EntityException(_role == JsonRole.Request ? EntityFailure.UnknownRequest : EntityFailure.IncompatibleState, $"{Subject} cannot be read by this build. {refusal}");
-
-        public override Layout LayoutOf(JsonForm form) => _json.LayoutOf(form);
     }
+
+    private static void RequireNoRename(ReadContext context)
+    {
+        if (context is { Unknown: [var lost, ..], Missing: { } absent })
+        {
+            throw new MismatchException(
+                $"It has '{lost.Path}', which this build does not read, and lacks '{absent}'. Put [FormerName(\"{lost.Name}\")] on the member "
+                + $"if it was renamed, or [RemovedMember(\"{lost.Name}\")] on {lost.Owner} to drop it.");
+        }
+    }
+
+    /// <summary>An older build then takes a request whose new members are not set.</summary>
+    private ByteString WithoutDefaults(ByteString json) =>
+        Role == JsonRole.Request && Layout.HasOmissions ? ByteString.CopyFrom(new RequestWalk(new(json.Memory)).Run(Layout).ToArray()) : json;
+
+    private EntityException NotWritable(Exception fault) => new(
+        Role == JsonRole.Request ? EntityFailure.InvalidRequest : EntityFailure.NotStorable, $"{Subject} cannot be written: {fault.Message}", fault);
 }

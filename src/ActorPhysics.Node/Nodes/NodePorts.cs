@@ -91,6 +91,9 @@ internal interface IEntityRuntime
     /// <summary>Delivers the timers, messages and effects of those shards.</summary>
     OutboxDesk Outboxes { get; }
 
+    /// <summary>The answer to <see cref="RequestKind.EntitySchemas"/>.</summary>
+    byte[] EncodeSchemas();
+
     /// <inheritdoc cref="ReplicaHandler"/>
     RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token);
 }

@@ -61,9 +61,6 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
 
     internal JsonSerializerOptions Options => _options;
 
-    /// <summary>Whether objects that a value shares stay shared, as a state needs. Payloads travel by value.</summary>
-    internal bool KeepsSharing { get; set; }
-
     private bool DefersRefusal { get; init; }
 
     private bool WritesRequests { get; init; }
@@ -205,13 +202,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         {
             RoundTrip.Serialize(value, _options, output);
         }
-        else if (KeepsSharing && new JsonRules(ValueRole.ImmutableState) is var rules && new Fingerprint(Contract, value, typeof(TValue), rules).HasSharedObjects)
-        {
-            EncodeChecked(value, output, rules);
-        }
         else if (!_isSimple.Value || !TryEncodeSimple(value, output))
         {
-            EncodeChecked(value, output, JsonRules.Payload);
+            EncodeChecked(value, output);
         }
     }
 
@@ -254,9 +247,9 @@ public sealed class JsonCommandCodec<TValue> : ICommandCodec<TValue>
         }
     }
 
-    private void EncodeChecked(TValue value, IBufferWriter<byte> output, JsonRules rules)
+    private void EncodeChecked(TValue value, IBufferWriter<byte> output)
     {
-        WrittenJson written = Contract.Write(value, rules);
+        WrittenJson written = Contract.Write(value, JsonRules.Payload);
         if (written.Loss is not null && !DefersRefusal)
         {
             bool breaksOptions = written is { Bytes.IsEmpty: true, Cause: JsonException, Fingerprint.Suspect: null };

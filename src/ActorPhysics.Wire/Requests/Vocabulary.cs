@@ -44,6 +44,7 @@ public enum RequestKind
     Causal = 50,
     Byzantine = 60,
     Entity = 70,
+    EntitySchemas = 71,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

@@ -50,6 +50,7 @@ public sealed class RequestTableTests
         [RequestKind.Quarantine] = GroupAdmin,
         [RequestKind.ReadPosition] = ClusterAdmin,
         [RequestKind.Entity] = GroupWriter,
+        [RequestKind.EntitySchemas] = AnyReader,
         [RequestKind.WeakWrite] = GroupWriter,
         [RequestKind.WeakWriteQuery] = AnyWriter,
         [RequestKind.ReplaceLostReplica] = Nodes,

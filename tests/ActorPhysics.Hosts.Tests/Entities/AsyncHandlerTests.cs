@@ -109,7 +109,7 @@ public sealed class AsyncHandlerTests
         var two = new ParallelOptions { MaxDegreeOfParallelism = 2 };
         Play play = Scripted.Sync(self => Parallel.For(0, 200, two, _ => Block(ContinueAsync(way, () => self.Data.Cents++))));
 
-        await Task.Run(() => AskAsync(play)).WaitAsync(Patience);
+        await Task.Run(() => AskAsync(play), CancellationToken.None).WaitAsync(Patience, CancellationToken.None);
 
         Assert.Equal(200, _tester.State!.Cents);
     }

@@ -1,0 +1,79 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Text.Json;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>The stored names of a collection's comparer and, behind an interface, of its class. Each is null if a reader assumes it.</summary>
+internal readonly record struct CollectionRules(string? Comparer, string? Class);
+
+/// <summary>The items of a collection that was read. It is built once its owner exists, because only that can supply a custom comparer.</summary>
+/// <param name="id">0 unless the collection is shared.</param>
+internal sealed class CollectionItems(StoredCollection type, List<(object? Key, object? Value)> entries, CollectionRules rules, int id)
+{
+    // A document can name no other class.
+    private static readonly Type[] Classes =
+    [
+        typeof(HashSet<>), typeof(SortedSet<>), typeof(ImmutableHashSet<>), typeof(ImmutableSortedSet<>),
+        typeof(Dictionary<,>), typeof(OrderedDictionary<,>), typeof(SortedDictionary<,>), typeof(SortedList<,>),
+        typeof(ConcurrentDictionary<,>), typeof(ImmutableDictionary<,>), typeof(ImmutableSortedDictionary<,>),
+    ];
+
+    private (object? Collection, CollectionKind? Kind, object? Comparer) _built;
+
+    /// <summary>Returns the same collection again, unless a constructor or setter has changed it since.</summary>
+    /// <param name="initial">What the member holds so far.</param>
+    public object Build(object? initial, ReadContext context)
+    {
+        (CollectionKind kind, object? comparer) = ChooseRules(initial, context);
+        bool isBuilt = _built.Kind == kind && Equals(_built.Comparer, comparer) && kind.EntriesOf(_built.Collection!)!.SequenceEqual(entries);
+        if (!isBuilt)
+        {
+            _built = (Create(kind, comparer, context), kind, comparer);
+        }
+
+        return _built.Collection!;
+    }
+
+    private object Create(CollectionKind kind, object? comparer, ReadContext context)
+    {
+        object collection = kind.Build(entries, comparer);
+        if (collection is IEnumerable items and not IList && items.Cast<object>().Count() != entries.Count)
+        {
+            throw new JsonException("It has items that count as equal, and would lose all but one of them.");
+        }
+
+        return type.IsView && id != 0
+            ? Activator.CreateInstance(kind.Type, context.Share(CollectionKind.Unwrap(collection), id))!
+            : context.Share(collection, id);
+    }
+
+    private (CollectionKind Kind, object? Comparer) ChooseRules(object? initial, ReadContext context)
+    {
+        CollectionKind kind = rules.Class is null ? type.Kind : KindNamed(rules.Class);
+        if (rules.Comparer is { } name)
+        {
+            return (kind.HasComparer ? kind : CollectionKind.Of(kind.Build([], comparer: null).GetType())!, Comparers.Parse(name));
+        }
+
+        object? supplied = initial is null ? null : type.KindOf(initial).ComparerOf(initial);
+        object? implied = kind.SortsStrings ? Comparers.Common[context.Trailer.StringOrder] : null;
+        if (context.LacksFields)
+        {
+            // Release 0.3.0 stored no comparer that the owner's code supplied.
+            return initial is not null && context.Member is { TakesInitialComparer: true } ? (type.KindOf(initial), supplied) : (kind, implied);
+        }
+
+        return (kind, Comparers.IsCustom(supplied) ? supplied : implied);
+    }
+
+    /// <summary>The member may have become a class since, which then decides.</summary>
+    private CollectionKind KindNamed(string name)
+    {
+        Type[] arguments = type.Kind.Type.GenericTypeArguments;
+        Type? named = Array.Find(Classes, each => each.Name == $"{name}`{arguments.Length}")?.MakeGenericType(arguments);
+        return named?.IsAssignableTo(type.Kind.Type) == true ? CollectionKind.Of(named)! : type.Kind;
+    }
+}

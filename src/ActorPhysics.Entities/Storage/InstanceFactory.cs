@@ -1,0 +1,65 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>Creates the instance whose fields are then set. It runs a constructor where it can, for the initial values of absent members.</summary>
+internal sealed class InstanceFactory
+{
+    private readonly StoredObject _type;
+    private readonly ConstructorInvoker? _constructor;
+
+    public InstanceFactory(StoredObject type)
+    {
+        _type = type;
+        ConstructorInfo? constructor = type.Shape.Type.IsAbstract ? null : Choose();
+        _constructor = constructor is null ? null : ConstructorInvoker.Create(constructor);
+        Parameters = [.. constructor?.GetParameters().Select(each => (PropertyOf(each), DefaultOf(each))) ?? []];
+        MayChangeArguments = Parameters.Length > 0 && !(type.Shape.IsConstructible && TypeRules.OnlyAssigns(type.Shape));
+    }
+
+    /// <summary>For each parameter, the index of its property or -1, and the argument if the document lacks that property.</summary>
+    public (int Property, object? Default)[] Parameters { get; }
+
+    public bool MayChangeArguments { get; }
+
+    public bool RunsInitializers => _constructor is not null || _type.Shape.Type.IsValueType;
+
+    /// <param name="isComplete">Whether every field will be set afterwards.</param>
+    public object Create(Span<object?> arguments, bool isComplete)
+    {
+        // The serializer never called such a constructor, so it may not expect stored values.
+        bool avoidsConstructor = isComplete && !_type.Shape.IsConstructible && Parameters.Length > 0;
+        try
+        {
+            return _constructor is null || avoidsConstructor ? Uninitialized() : _constructor.Invoke(arguments);
+        }
+        catch (Exception fault) when (isComplete && fault is not OutOfMemoryException)
+        {
+            // A rule for new objects, such as a date in the future, does not hold for stored ones.
+            return Uninitialized();
+        }
+    }
+
+    private static object? DefaultOf(ParameterInfo parameter)
+    {
+        // Reflection gives the default of a nullable enum as a number.
+        object? value = parameter.HasDefaultValue ? parameter.DefaultValue : null;
+        return value is not null && Nullable.GetUnderlyingType(parameter.ParameterType) is { IsEnum: true } type ? Enum.ToObject(type, value) : value;
+    }
+
+    private object Uninitialized() => _type.Shape.Type.IsAbstract
+        ? throw new NotSupportedException($"{_type.Name} is abstract, and the stored object names no subtype.")
+        : RuntimeHelpers.GetUninitializedObject(_type.Shape.Type);
+
+    private ConstructorInfo? Choose() => _type.Shape.IsConstructible
+        ? _type.Info.ConstructorAttributeProvider as ConstructorInfo
+        : _type.Shape.Type.GetConstructors(TypeShape.Declared)
+            .Where(constructor => constructor.GetParameters().All(each => PropertyOf(each) >= 0))
+            .MinBy(constructor => constructor.GetParameters().Length);
+
+    private int PropertyOf(ParameterInfo parameter) => Array.FindIndex(_type.Properties, each => _type.Shape.IsConstructible
+        ? each.Member.IsParameter && each.Member.Contract.AssociatedParameter!.Position == parameter.Position
+        : StoredProperty.AreAlike(each.DeclaredName, parameter.Name) && each.Member.Type.IsAssignableTo(parameter.ParameterType));
+}

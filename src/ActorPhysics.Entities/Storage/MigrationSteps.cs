@@ -1,0 +1,105 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>The methods of one type that have <see cref="MigrationStepAttribute"/>.</summary>
+internal sealed class MigrationSteps
+{
+    /// <summary>The member that holds the last step which a stored object has passed.</summary>
+    public const string VersionName = "$version";
+
+    private readonly string _type;
+    private readonly (int Number, Action<JsonObject> Run)[] _steps;
+
+    private MigrationSteps(Type type, (int Number, Action<JsonObject> Run)[] steps)
+    {
+        _type = TypeShape.NameOf(type);
+        _steps = steps;
+    }
+
+    /// <summary>0 if there are no steps.</summary>
+    public int Latest => _steps is [.., var last] ? last.Number : 0;
+
+    /// <summary>False if no object in the document has passed a step.</summary>
+    public static bool MayBeIn(ReadOnlySpan<byte> document) => document.IndexOf("\"$version\":"u8) >= 0;
+
+    /// <exception cref="NotSupportedException">A step is declared wrongly.</exception>
+    public static MigrationSteps Of(Type type)
+    {
+        (int Number, Action<JsonObject> Run)[] steps =
+        [
+            .. TypeShape.Lineage(type).Where(each => !TypeShape.IsBaseLibrary(each))
+                .SelectMany(each => each.GetMethods(TypeShape.Declared | BindingFlags.Static))
+                .Where(method => method.IsDefined(typeof(MigrationStepAttribute)))
+                .Select(method => (method.GetCustomAttribute<MigrationStepAttribute>()!.Number, Bind(method)))
+                .OrderBy(step => step.Number),
+        ];
+        if (steps.Where((step, place) => step.Number < 1 || step.Number != steps[0].Number + place).Any())
+        {
+            string numbers = string.Join(", ", steps.Select(step => step.Number));
+            throw new NotSupportedException($"{TypeShape.NameOf(type)} has the migration steps {numbers}. Number them 1, 2, 3 and so on.");
+        }
+
+        return new MigrationSteps(type, steps);
+    }
+
+    /// <summary>Runs the steps after <paramref name="version"/>.</summary>
+    /// <exception cref="MismatchException">A step is missing, or has thrown.</exception>
+    public byte[] Apply(JsonElement stored, int version)
+    {
+        if (version + 1 < _steps[0].Number)
+        {
+            throw new MismatchException($"It needs migration step {version + 1} of {_type}, which this build lacks.");
+        }
+
+        // Steps find "Cents" as well as "cents". Below the top the case counts, because there a name may be the key of a dictionary.
+        var json = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
+        List<(string Name, JsonNode? Value)> defaults = [];
+        foreach (JsonProperty member in stored.EnumerateObject().Where(each => each.Name != VersionName))
+        {
+            JsonNode? value = JsonNode.Parse(JsonMarshal.GetRawUtf8Value(member.Value), new JsonNodeOptions());
+            if (!member.Name.StartsWith(DefaultsWalk.Prefix))
+            {
+                json.Add(member.Name, value);
+            }
+            else if (json.TryAdd(member.Name[1..], value))
+            {
+                defaults.Add((member.Name[1..], value));
+            }
+        }
+
+        foreach ((int number, Action<JsonObject> run) in _steps.Where(step => step.Number > version))
+        {
+            if (RoundTrip.Attempt(() => run(json)) is { } fault)
+            {
+                throw new MismatchException($"Migration step {number} of {_type} threw {fault.GetType().Name}: {fault.Message}", fault);
+            }
+        }
+
+        foreach ((string name, JsonNode? value) in defaults)
+        {
+            if (json[name] == value && json.Remove(name))
+            {
+                json[DefaultsWalk.Prefix + name] = value;
+            }
+        }
+
+        return JsonSerializer.SerializeToUtf8Bytes(json, JsonPayload.ForEntities.Lenient);
+    }
+
+    private static Action<JsonObject> Bind(MethodInfo method)
+    {
+        bool isStep = method is { IsStatic: true, ContainsGenericParameters: false } && method.ReturnType == typeof(void)
+            && method.GetParameters() is [var only] && only.ParameterType == typeof(JsonObject)
+            && !method.IsDefined(typeof(AsyncStateMachineAttribute));
+        return isStep
+            ? method.CreateDelegate<Action<JsonObject>>()
+            : throw new NotSupportedException($"Declare the migration step as 'static void {method.Name}(JsonObject json)'.");
+    }
+}

@@ -1,0 +1,58 @@
+using System.Text.Json;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>A member that a document holds and this build does not know.</summary>
+/// <param name="Owner">The name of the type that lacks it.</param>
+/// <param name="Holder">The stored name of the top-level member around it; null if there is none.</param>
+internal sealed record UnknownMember(string Path, string Name, string Owner, string? Holder, JsonElement Value);
+
+/// <summary>A document does not fit this build. The message names the member.</summary>
+internal sealed class MismatchException(string message, Exception? cause = null) : Exception(message, cause);
+
+/// <summary>The reading of one document, and how the document differs from this build's type.</summary>
+internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : DocumentPosition(role)
+{
+    private Dictionary<int, object>? _shared;
+
+    public JsonTrailer Trailer => trailer;
+
+    public bool IsPlain => trailer.Form == JsonForm.Plain;
+
+    /// <summary>Whether the document's form holds no private fields. See <see cref="PlainDocuments"/>.</summary>
+    public bool LacksFields => trailer.Form is JsonForm.Plain or JsonForm.Values;
+
+    /// <summary>One for each path.</summary>
+    public UnknownMember[] Unknown { get; private set; } = [];
+
+    /// <summary>The path of the first member that the document lacks; null if it has all.</summary>
+    public string? Missing { get; set; }
+
+    public bool WasMigrated { get; set; }
+
+    /// <summary>The type whose <c>OnDeserialized</c> is running, or has thrown.</summary>
+    public TypeShape? InCallbackOf { get; set; }
+
+    public void AddUnknown(string name, StoredObject owner, JsonElement value)
+    {
+        string path = PathOf(name);
+        if (Role == JsonRole.Request)
+        {
+            throw new MismatchException($"{owner.Name} has no member '{path}'.");
+        }
+
+        if (!Array.Exists(Unknown, each => each.Path == path))
+        {
+            Unknown = [.. Unknown, new UnknownMember(path, name, owner.Name, Members.FirstOrDefault()?.Name, value)];
+        }
+    }
+
+    /// <summary>A shared object is written in full wherever it occurs. The first one read stands for all.</summary>
+    public object Share(object value, int id)
+    {
+        bool isCopy = id != 0 && !(_shared ??= []).TryAdd(id, value) && _shared[id].GetType() == value.GetType();
+        return isCopy ? _shared![id] : value;
+    }
+}

@@ -1,0 +1,219 @@
+using System.Buffers;
+using System.Collections;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>One of the base library's collections, in the notation of <see cref="CollectionConverter{TCollection,TKey}"/>.</summary>
+internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) : StoredType
+{
+    private const string ComparerName = "$comparer";
+    private const string ClassName = "$class";
+
+    private readonly bool _hasNamedKeys =
+        kind.ValueType is not null && kind.Type.IsAssignableTo(typeof(IEnumerable)) && CanBeName(kind.KeyType, types.Contract);
+
+    // Through a read-only list only the items show. Through these interfaces a set or a map keeps its own rules.
+    private readonly bool _keepsClass = kind.Type.IsInterface && (kind.Type.Name == "ICollection`1" || JsonPayload.IsHashOrdered(kind.Type));
+
+    private interface IKeyNames
+    {
+        void Write(Utf8JsonWriter writer, object key);
+
+        object? Read(ref Utf8JsonReader reader);
+    }
+
+    public CollectionKind Kind => kind;
+
+    public bool IsView { get; } = kind.Type.Name == "ReadOnlyCollection`1";
+
+    /// <summary>Of a sequence its items, of a map its keys.</summary>
+    public StoredType Keys => field ??= types.Of(kind.KeyType);
+
+    private StoredType? Values => field ??= kind.ValueType is null ? null : types.Of(kind.ValueType);
+
+    private IKeyNames Names => field ??= (IKeyNames)Activator.CreateInstance(typeof(KeyNames<>).MakeGenericType(kind.KeyType), types.Options)!;
+
+    /// <summary>The kind that a copy of this collection must have.</summary>
+    public CollectionKind KindOf(object collection) =>
+        _keepsClass && CollectionKind.Of(collection.GetType()) is { HasComparer: true } actual ? actual : kind;
+
+    public override void Write(Utf8JsonWriter writer, object? value, WriteContext context)
+    {
+        CollectionKind actual = value is null ? kind : KindOf(value);
+        if (value is null || actual.EntriesOf(value) is not { } entries)
+        {
+            context.IsExtended |= value is not null;
+            writer.WriteNullValue();
+            return;
+        }
+
+        CollectionRules rules = RulesOf(value, actual, context);
+        object backing = kind.Type.IsInterface || IsView ? CollectionKind.Unwrap(value) : value;
+        int id = context.IdOf(backing, keepsSharing: context.Member is { IsSettable: false } && IsMutable(backing));
+        bool isWrapped = !context.IsCanonical && (rules != default || id != 0);
+        context.IsExtended |= isWrapped || kind.IsStack || IsView || kind.Type.Namespace == "System.Collections.Frozen";
+        context.NeedsCheck |= actual.HasComparer || value is IEnumerator || (!kind.Type.IsInterface && value.GetType() != kind.Type);
+        if (isWrapped)
+        {
+            writer.WriteStartObject();
+            writer.WriteString(ComparerName, rules.Comparer);
+            if (rules.Class is not null)
+            {
+                writer.WriteString(ClassName, rules.Class);
+            }
+
+            writer.WriteNumber("$id", id);
+            writer.WritePropertyName("$values");
+        }
+
+        bool isSorted = context.IsCanonical && JsonPayload.IsHashOrdered(value.GetType());
+        context.Enter(member: null);
+        WriteEntries(writer, isSorted ? entries.OrderBy(entry => TextOf(entry.Key, context), StringComparer.Ordinal).ToList() : entries, context);
+        context.Leave();
+        if (isWrapped)
+        {
+            writer.WriteEndObject();
+        }
+    }
+
+    public override object? Read(ref Utf8JsonReader reader, ReadContext context) => reader.TokenType == JsonTokenType.Null
+        ? StoredProperty.DefaultOf(kind.Type)
+        : ReadItems(ref reader, context).Build(initial: null, context);
+
+    public CollectionItems ReadItems(ref Utf8JsonReader reader, ReadContext context)
+    {
+        if (context.IsPlain || !IsWrapper(reader))
+        {
+            return new CollectionItems(this, ReadEntries(ref reader, context), rules: default, id: 0);
+        }
+
+        string? className = StoredObject.Find(reader, ClassName)?.GetString();
+        reader.MoveToValueOf(ComparerName);
+        var rules = new CollectionRules(reader.GetString(), className);
+        if (className is not null)
+        {
+            reader.MoveToValueOf(ClassName);
+        }
+
+        reader.MoveToValueOf("$id");
+        int id = reader.GetInt32();
+        reader.MoveToValueOf("$values");
+        var items = new CollectionItems(this, ReadEntries(ref reader, context), rules, id);
+        reader.MoveTo(JsonTokenType.EndObject);
+        return items;
+    }
+
+    private static bool CanBeName(Type key, JsonContract contract) =>
+        ScalarConverters.IsSimple(key) && contract.ShapeOf(key).Kind == ShapeKind.Scalar;
+
+    private static bool IsWrapper(Utf8JsonReader ahead) => ahead.TokenType == JsonTokenType.StartObject
+        && ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName && ahead.ValueTextEquals(ComparerName);
+
+    private bool IsMutable(object collection) => collection is Array array
+        ? array.Length > 0 && !kind.Type.IsInterface
+        : CollectionKind.Of(collection.GetType()) is { IsMutable: true };
+
+    private CollectionRules RulesOf(object collection, CollectionKind actual, WriteContext context)
+    {
+        if (!actual.HasComparer)
+        {
+            return default;
+        }
+
+        object? comparer = actual.ComparerOf(collection);
+        object? implied = actual.SortsStrings ? Comparers.Common[context.StringOrder] : null;
+        string? name = Equals(comparer, implied) ? null : Comparers.NameOf(comparer);
+        context.IsExtended |= comparer is not null;
+        bool namesClass = actual != kind && (comparer is not null || kind.Build([], comparer: null).GetType() != actual.Type);
+        return new CollectionRules(name, namesClass ? actual.Type.Name.Split('`')[0] : null);
+    }
+
+    private string TextOf(object? key, WriteContext context)
+    {
+        var json = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(json))
+        {
+            Keys.Write(writer, key, context);
+        }
+
+        return Encoding.UTF8.GetString(json.WrittenSpan);
+    }
+
+    private void WriteEntries(Utf8JsonWriter writer, IEnumerable<(object? Key, object? Value)> entries, WriteContext context)
+    {
+        StoredType? values = Values;
+        if (_hasNamedKeys && entries.All(static entry => entry.Key is not (null or ComparerName) && !ScalarConverters.NeedsExtension(entry.Key)))
+        {
+            writer.WriteStartObject();
+            foreach ((object? key, object? value) in entries)
+            {
+                Names.Write(writer, key!);
+                values!.Write(writer, value, context);
+            }
+
+            writer.WriteEndObject();
+            return;
+        }
+
+        context.IsExtended |= values is not null;
+        writer.WriteStartArray();
+        foreach ((object? key, object? value) in entries)
+        {
+            WriteContext.RequireRoom(writer);
+            if (values is null)
+            {
+                Keys.Write(writer, key, context);
+                continue;
+            }
+
+            writer.WriteStartArray();
+            Keys.Write(writer, key, context);
+            values.Write(writer, value, context);
+            writer.WriteEndArray();
+        }
+
+        writer.WriteEndArray();
+    }
+
+    private List<(object? Key, object? Value)> ReadEntries(ref Utf8JsonReader reader, ReadContext context)
+    {
+        StoredType? values = Values;
+        bool hasNames = values is not null && reader.TokenType == JsonTokenType.StartObject;
+        bool hasPairs = values is not null && !hasNames;
+        reader.Require(hasNames ? JsonTokenType.StartObject : JsonTokenType.StartArray);
+        List<(object? Key, object? Value)> entries = [];
+        context.Enter(member: null);
+        while (reader.Read() && reader.TokenType is not (JsonTokenType.EndArray or JsonTokenType.EndObject))
+        {
+            if (hasPairs)
+            {
+                reader.Require(JsonTokenType.StartArray);
+                reader.Read();
+            }
+
+            object? key = hasNames ? Names.Read(ref reader) : Keys.Read(ref reader, context);
+            entries.Add((key, values is not null && reader.Read() ? values.Read(ref reader, context) : null));
+            if (hasPairs)
+            {
+                reader.MoveTo(JsonTokenType.EndArray);
+            }
+        }
+
+        context.Leave();
+        return entries;
+    }
+
+    private sealed class KeyNames<TKey>(JsonSerializerOptions options) : IKeyNames
+    {
+        private readonly JsonConverter<TKey> _converter = (JsonConverter<TKey>)options.GetConverter(typeof(TKey));
+
+        public void Write(Utf8JsonWriter writer, object key) => _converter.WriteAsPropertyName(writer, (TKey)key, options);
+
+        public object? Read(ref Utf8JsonReader reader) => _converter.ReadAsPropertyName(ref reader, typeof(TKey), options);
+    }
+}

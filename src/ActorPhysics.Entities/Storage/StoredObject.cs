@@ -1,0 +1,220 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Machines.Json.Members;
+using Microsoft.Extensions.Primitives;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>A class or struct, stored as all its data. <see cref="ObjectReader"/> reads it.</summary>
+internal sealed class StoredObject : StoredType
+{
+    /// <summary>The member that numbers a shared object.</summary>
+    public const string IdName = "#";
+
+    // Private fields of these types are not stored, although they hold values rather than services.
+    private static readonly Type[] Settings = [typeof(CultureInfo), typeof(RegionInfo), typeof(Encoding), typeof(StringValues)];
+
+    private readonly StoredProperty[] _written;
+    private readonly StoredProperty[] _accessors;
+    private readonly FieldShape[] _settings;
+    private readonly bool _isExtended;
+    private readonly bool _needsCheck;
+
+    public StoredObject(StoredTypes types, Layout layout)
+    {
+        Types = types;
+        Layout = layout;
+        Steps = MigrationSteps.Of(Shape.Type);
+        ExtensionData = Info.Properties.FirstOrDefault(each => each.IsExtensionData);
+        IEnumerable<Member> read = layout.Members.Where(each => each is { IsRead: true, Declaration: not null });
+        StoredProperty[] all = [.. read.Select(each => new StoredProperty(types, layout, each))];
+        Properties = Array.FindAll(all, each => !IsRedundant(each, all));
+        _written = Array.FindAll(Properties, each => each.IsWritten);
+        _accessors = Array.FindAll(_written, each => each.Field is null);
+        _settings = Array.FindAll(Shape.Ignored, each => !each.IsOptedOut && !each.Field.IsInitOnly && Settings.Contains(each.Field.FieldType));
+        Factory = new InstanceFactory(this);
+        HasSetters = Properties.Any(each => each.Setter is not null);
+
+        bool storesAllFields = Shape.Fields.All(field => Properties.Any(each => each.Field == field));
+        IsOnlyData = storesAllFields && Shape.Ignored is [];
+        _isExtended = !Shape.IsConstructible || Steps.Latest > 0
+            || Properties.Any(each => !each.IsSettable || (each.TakesInitialComparer && HasItems(each)));
+        _needsCheck = !storesAllFields || HasSetters || Factory.MayChangeArguments || Shape.Singletons.Length > 0 || Info.OnDeserialized is not null;
+    }
+
+    public StoredTypes Types { get; }
+    public Layout Layout { get; }
+    public TypeShape Shape => Layout.Shape;
+    public JsonTypeInfo Info => Shape.Info!;
+    public string Name => Layout.Name;
+    public StoredProperty[] Properties { get; }
+    public JsonPropertyInfo? ExtensionData { get; }
+    public MigrationSteps Steps { get; }
+    public InstanceFactory Factory { get; }
+    public bool HasSetters { get; }
+
+    /// <summary>Whether the stored members are all that an instance has, so that its constructor and setters can be done without.</summary>
+    public bool IsOnlyData { get; }
+
+    public override void Write(Utf8JsonWriter writer, object? value, WriteContext context)
+    {
+        if (value is null)
+        {
+            writer.WriteNullValue();
+            return;
+        }
+
+        WriteContext.RequireRoom(writer);
+        context.Open(value);
+        writer.WriteStartObject();
+        StoredObject actual = Info.PolymorphismOptions is null && value.GetType() == Shape.Type ? this : WriteSubtype(writer, value.GetType());
+        actual.WriteMembers(writer, value, context);
+        writer.WriteEndObject();
+        context.Close();
+    }
+
+    public override object? Read(ref Utf8JsonReader reader, ReadContext context)
+    {
+        if (reader.TokenType == JsonTokenType.Null && !Shape.Type.IsValueType)
+        {
+            return null;
+        }
+
+        reader.Require(JsonTokenType.StartObject);
+        string? discriminator = Info.PolymorphismOptions?.TypeDiscriminatorPropertyName;
+        StoredObject actual = discriminator is null ? this : SubtypeOf(Find(reader, discriminator), context);
+        if (actual.Steps.Latest > 0 && (Find(reader, MigrationSteps.VersionName)?.GetInt32() ?? 0) is var version && version < actual.Steps.Latest)
+        {
+            context.WasMigrated = true;
+            var migrated = new Utf8JsonReader(actual.Steps.Apply(JsonElement.ParseValue(ref reader), version));
+            migrated.Read();
+            return new ObjectReader(actual, discriminator, context).Read(ref migrated);
+        }
+
+        return new ObjectReader(actual, discriminator, context).Read(ref reader);
+    }
+
+    /// <summary>Whether a property with accessors stores the very object that a field holds.</summary>
+    public bool IsStoredByAccessor(StoredProperty property, object owner)
+    {
+        foreach (StoredProperty accessor in property.IsSettable ? [] : _accessors)
+        {
+            if (property.ValueIn(owner) is not (null or string) and var value && ReferenceEquals(accessor.ValueIn(owner), value))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Looks ahead from the start of an object. Null if it has no such member.</summary>
+    public static JsonElement? Find(Utf8JsonReader ahead, string name)
+    {
+        for (; ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName; ahead.Skip())
+        {
+            if (ahead.ValueTextEquals(name))
+            {
+                return JsonElement.ParseValue(ref ahead);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>A field is stored once: by the settable property in front of it, if there is one.</summary>
+    private static bool IsRedundant(StoredProperty property, StoredProperty[] all) =>
+        !property.IsSettable && (!property.IsWritten || all.Any(other => other.IsSettable && other.Field == property.Field));
+
+    private static bool HasItems(StoredProperty property) => CollectionKind.Of(property.Member.Type) is not null;
+
+    private StoredObject WriteSubtype(Utf8JsonWriter writer, Type type)
+    {
+        object? discriminator = Array.Find(Layout.Subtypes, each => each.Layout.Shape.Type == type).Discriminator;
+        if (discriminator is not null && Types.Of(type) is StoredObject subtype)
+        {
+            writer.WritePropertyName(Info.PolymorphismOptions!.TypeDiscriminatorPropertyName);
+            JsonSerializer.Serialize(writer, discriminator, Types.Options);
+            return subtype;
+        }
+
+        return type == Shape.Type ? this : throw new NotSupportedException(Fingerprint.UndeclaredSubtype(Shape, type));
+    }
+
+    private StoredObject SubtypeOf(JsonElement? discriminator, ReadContext context)
+    {
+        if (discriminator is not { } named)
+        {
+            return this;
+        }
+
+        object? wanted = named.ValueKind == JsonValueKind.Number ? named.GetInt32() : named.GetString();
+        return Array.Find(Layout.Subtypes, each => Equals(each.Discriminator, wanted)).Layout is { } subtype
+            ? (StoredObject)Types.Of(subtype.Shape.Type)
+            : throw new MismatchException($"{Name} has no subtype {named.GetRawText()}{(context.Depth > 0 ? $", as '{context.Path}' holds" : "")}.");
+    }
+
+    private void WriteMembers(Utf8JsonWriter writer, object owner, WriteContext context)
+    {
+        context.IsExtended |= _isExtended;
+        context.NeedsCheck |= _needsCheck;
+        Info.OnSerializing?.Invoke(owner);
+        RequireInitialSettings(owner);
+        if (Steps.Latest > 0 && !context.IsCanonical)
+        {
+            writer.WriteNumber(MigrationSteps.VersionName, Steps.Latest);
+        }
+
+        foreach (StoredProperty property in _written)
+        {
+            context.Enter(property);
+            if (!context.Omitted.Contains(property.Field) && !IsStoredByAccessor(property, owner))
+            {
+                WriteMember(writer, property, property.ValueIn(owner), context);
+            }
+
+            context.Leave();
+        }
+
+        if (ExtensionData?.Get?.Invoke(owner) is { } others)
+        {
+            foreach (JsonProperty other in JsonSerializer.SerializeToElement(others, Types.Options).EnumerateObject())
+            {
+                other.WriteTo(writer);
+            }
+        }
+
+        if (context.IdOf(owner, keepsSharing: Shape.HasIdentity && context.Role == JsonRole.State && context.Depth > 0) is var id and not 0)
+        {
+            writer.WriteNumber(IdName, id);
+        }
+
+        Info.OnSerialized?.Invoke(owner);
+    }
+
+    private static void WriteMember(Utf8JsonWriter writer, StoredProperty property, object? value, WriteContext context)
+    {
+        if (value is null && context.Role == JsonRole.Request && !property.Member.Contract.IsGetNullable)
+        {
+            throw new JsonException("It is null, and its type is not nullable.");
+        }
+
+        writer.WritePropertyName(property.EncodedName);
+        property.Value.Write(writer, value, context);
+    }
+
+    private void RequireInitialSettings(object owner)
+    {
+        foreach (FieldShape setting in _accessors.Length == 0 && Info.OnDeserialized is null ? _settings : [])
+        {
+            if (Info.CreateObject is { } create && !Equals(setting.Field.GetValue(owner), setting.Field.GetValue(create())))
+            {
+                throw new NotSupportedException($"{setting.Label} has changed, and a {setting.Field.FieldType.Name} is not stored. Use a string.");
+            }
+        }
+    }
+}

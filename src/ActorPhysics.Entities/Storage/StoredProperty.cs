@@ -1,0 +1,101 @@
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using ActorPhysics.Actors.StateMachines.Captures;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Machines.Json.Members;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>A member of a stored object: a field, a property with a backing field, or a property with a getter and a setter of its own.</summary>
+internal sealed class StoredProperty
+{
+    private static readonly OpCode[] DebugPadding = [OpCodes.Nop, OpCodes.Stloc_0, OpCodes.Br_S, OpCodes.Ldloc_0];
+
+    private readonly Lazy<StoredType> _value;
+
+    public StoredProperty(StoredTypes types, Layout owner, Member member)
+    {
+        Member = member;
+        _value = new(() => types.Of(member, owner));
+        IsWritten = member.Contract.Get is not null
+            && member.Declaration!.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.WhenWriting;
+
+        FieldShape? own = Array.Find(owner.Shape.Fields, each => each.Member.HasSameMetadataDefinitionAs(member.Declaration!));
+        EncodedName = JsonEncodedText.Encode(Name);
+        Utf8Name = Encoding.UTF8.GetBytes(Name);
+        DeclaredName = own?.Name ?? member.Declaration!.Name;
+        IsSettable = own is not { IsRestored: false };
+        bool hasAccessors = IsSettable && own is not { IsAutomatic: true };
+        Field = hasAccessors ? FieldBehindGetter(owner.Shape, own) : own;
+
+        JsonPropertyInfo? plain = owner.Shape.Info!.Properties.FirstOrDefault(each => each.Name == member.Name);
+        Setter = hasAccessors ? plain?.Set : null;
+        bool isPopulated = (plain?.ObjectCreationHandling ?? owner.Shape.Info.PreferredPropertyObjectCreationHandling)
+            == JsonObjectCreationHandling.Populate;
+        TakesInitialComparer = hasAccessors || isPopulated || (member.IsParameter && !TypeRules.OnlyAssigns(owner.Shape));
+        FormerNames = [.. member.FormerNames, .. IsSettable ? [] : NamesOnNamesake()];
+    }
+
+    public Member Member { get; }
+
+    /// <summary>The name that is written.</summary>
+    public string Name => Member.WrittenName;
+    public JsonEncodedText EncodedName { get; }
+    public byte[] Utf8Name { get; }
+    public string DeclaredName { get; }
+    public string[] FormerNames { get; }
+    public StoredType Value => _value.Value;
+
+    /// <summary>Where the value lies; null if only the accessors know.</summary>
+    public FieldShape? Field { get; }
+
+    /// <summary>Null unless the user has written the accessors.</summary>
+    public Action<object, object?>? Setter { get; }
+
+    /// <summary>Whether System.Text.Json restores it, by a setter or a constructor.</summary>
+    public bool IsSettable { get; }
+
+    /// <summary>False for a property that only has a setter, to take in an older member.</summary>
+    public bool IsWritten { get; }
+
+    /// <summary>Whether System.Text.Json would leave the comparer of this collection to the owner's code.</summary>
+    public bool TakesInitialComparer { get; }
+
+    /// <summary>Whether two names mean one member, as <c>Cents</c>, <c>cents</c>, <c>_cents</c> and <c>m_cents</c> do.</summary>
+    public static bool AreAlike(ReadOnlySpan<char> one, ReadOnlySpan<char> other) =>
+        Bare(one).Equals(Bare(other), StringComparison.OrdinalIgnoreCase);
+
+    public static object? DefaultOf(Type type) =>
+        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
+
+    public object? ValueIn(object owner) => Field is null ? Member.Contract.Get!(owner) : Field.Field.GetValue(owner);
+
+    private static ReadOnlySpan<char> Bare(ReadOnlySpan<char> name) =>
+        name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_');
+
+    /// <summary>The private field that the getter returns and does nothing else with; otherwise null.</summary>
+    private FieldShape? FieldBehindGetter(TypeShape owner, FieldShape? own)
+    {
+        MethodInfo? getter = IsWritten ? (Member.Declaration as PropertyInfo)?.GetMethod : null;
+        Instruction[] code = getter is null ? [] : [.. MethodCode.InstructionsOf(getter).Where(each => !DebugPadding.Contains(each.Code))];
+        if (code is not [var self, { Member: FieldInfo returned }, _] || self.Code != OpCodes.Ldarg_0 || returned.FieldType != Member.Type)
+        {
+            return null;
+        }
+
+        return Array.Find(owner.Fields, each => each.Field.HasSameMetadataDefinitionAs(returned) && (each == own || !each.IsVisible));
+    }
+
+    /// <summary>When a property becomes a view of a private field, its attributes stay on the property.</summary>
+    private IEnumerable<string> NamesOnNamesake() => Field!.Field.DeclaringType!.GetProperties(TypeShape.Declared)
+        .Where(each => Field.Member is FieldInfo && AreAlike(each.Name, DeclaredName))
+        .SelectMany(each => each.GetCustomAttributes())
+        .Select(each => (each as FormerNameAttribute)?.Name ?? (each as JsonPropertyNameAttribute)?.Name)
+        .OfType<string>();
+}

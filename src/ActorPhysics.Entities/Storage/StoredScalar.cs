@@ -1,0 +1,75 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using ActorPhysics.Wire.Machines.Json;
+
+namespace ActorPhysics.Entities.Storage;
+
+/// <summary>A single value that System.Text.Json knows, such as a number, a string, an enum or a date.</summary>
+internal sealed class StoredScalar<T>(StoredTypes types) : StoredType
+{
+    private readonly JsonConverter<T> _converter = (JsonConverter<T>)types.Options.GetConverter(typeof(T));
+
+    private static bool IsText => typeof(T) == typeof(string) || typeof(T) == typeof(char);
+
+    private static bool IsFloat => typeof(T) == typeof(double) || typeof(T) == typeof(float) || typeof(T) == typeof(Half);
+
+    private JsonSerializerOptions Extended => types.Contract.OptionsOf(JsonForm.Values);
+
+    public override void Write(Utf8JsonWriter writer, object? value, WriteContext context)
+    {
+        if (value is null)
+        {
+            writer.WriteNullValue();
+        }
+        else if ((IsText || IsFloat) && ScalarConverters.NeedsExtension(value))
+        {
+            context.IsExtended = true;
+            using var document = new DocumentContext(new JsonTrailer(JsonForm.Values, 0));
+            JsonSerializer.Serialize(writer, (T)value, Extended);
+        }
+        else
+        {
+            _converter.Write(writer, (T)value, types.Options);
+        }
+    }
+
+    public override object? Read(ref Utf8JsonReader reader, ReadContext context)
+    {
+        if (reader.TokenType == JsonTokenType.Null && !typeof(T).IsValueType)
+        {
+            return null;
+        }
+
+        if ((IsText && reader.TokenType == JsonTokenType.StartArray) || (IsFloat && reader.TokenType == JsonTokenType.String))
+        {
+            // A list of numbers must not pass for a string.
+            using var document = new DocumentContext(new JsonTrailer(JsonForm.Values, 0));
+            object unusual = JsonSerializer.Deserialize<T>(ref reader, Extended)!;
+            return ScalarConverters.NeedsExtension(unusual) ? unusual : throw new JsonException($"It is no {typeof(T).Name}.");
+        }
+
+        object? value = _converter.Read(ref reader, typeof(T), types.Options);
+        if (IsFloat || typeof(T) == typeof(decimal))
+        {
+            RequireAllDigits(reader.ValueSpan, (IUtf8SpanFormattable)value!);
+        }
+
+        return value;
+    }
+
+    /// <summary>The serializer rounds a number that was stored by a wider type.</summary>
+    private static void RequireAllDigits(ReadOnlySpan<byte> stored, IUtf8SpanFormattable value)
+    {
+        Span<byte> text = stackalloc byte[64];
+        value.TryFormat(text, out int length, format: default, CultureInfo.InvariantCulture);
+        if (!stored.SequenceEqual(text[..length]) && SignificantDigits(stored) != SignificantDigits(text[..length]))
+        {
+            throw new JsonException($"A {typeof(T).Name} would round it.");
+        }
+    }
+
+    private static string SignificantDigits(ReadOnlySpan<byte> number) =>
+        Encoding.UTF8.GetString(number).Split('e', 'E')[0].Replace(".", "", StringComparison.Ordinal).Trim('-', '0');
+}
