@@ -7,6 +7,8 @@
 - name: Build
 - { name: Entities, href: entities.md }
 - { name: Async code and time limits, href: entities-handlers.md }
+- { name: Calls to other systems, href: entities-calls.md }
+- { name: Change an entity's code, href: entities-changes.md }
 - { name: Entities behind HTTP, href: entities-http.md }
 - { name: Simulate entities, href: entities-simulation.md }
 - { name: Write a machine, href: writing-a-machine.md }
@@ -106,6 +108,7 @@
     - href: design/space-runtime.md
     - href: design/speed.md
     - href: design/state-checks.md
+    - href: design/stored-form.md
     - href: design/streams.md
     - href: design/transactions.md
     - href: design/wire-and-client.md
