@@ -41,6 +41,26 @@ public sealed class MigrationStepTests
     }
 
     [Fact]
+    public void A_member_that_the_steps_leave_unread_is_refused() =>
+        Assert.Contains("it has '_euros'", Refusal(() => Read<Customer>("""{"name":"A B","balance":0,"_euros":5}""")));
+
+    [Fact]
+    public void A_step_sees_a_dictionary_plainly_and_keeps_its_comparer()
+    {
+        string json = After<Open<Dictionary<string, int>>>(state => state.Value = new(StringComparer.OrdinalIgnoreCase) { ["a"] = 5 });
+
+        Assert.Equal(51, Read<Stock>(json).Value["A"]);
+    }
+
+    [Fact]
+    public void A_step_that_changes_one_occurrence_of_a_shared_object_is_refused()
+    {
+        var shared = new Open<int>();
+
+        Assert.Contains("are one object", Refusal(() => Read<Pair>(After<Open<Open<int>[]>>(state => state.Value = [shared, shared]))));
+    }
+
+    [Fact]
     public void A_step_of_a_message_also_sees_the_members_that_had_their_default()
     {
         ValueCodec codec = ValueCodec.Of(typeof(Order), JsonRole.Request);
@@ -68,7 +88,7 @@ public sealed class MigrationStepTests
         public long Balance { get; set; }
 
         [MigrationStep(2)]
-        internal static void CountCents(JsonObject json) => json["Balance"] = (long)((decimal)json["Balance"]! * 100);
+        internal static void CountCents(JsonObject json) => json["balance"] = (long)((decimal)json["balance"]! * 100);
 
         [MigrationStep(1)]
         internal static void SplitName(JsonObject json)
@@ -78,6 +98,25 @@ public sealed class MigrationStepTests
             json["First"] = words[0];
             json["last"] = words[1];
         }
+    }
+
+    public sealed class Stock
+    {
+        public Dictionary<string, long> Value { get; set; } = [];
+
+        [MigrationStep(1)]
+        internal static void Multiply(JsonObject json) => json["value"]!["a"] = 10 * (int)json["value"]!["a"]!;
+
+        [MigrationStep(2)]
+        internal static void Rebuild(JsonObject json) => json["value"] = new JsonObject { ["a"] = (long)json["value"]!["a"]! + 1 };
+    }
+
+    public sealed class Pair
+    {
+        public Open<int>[] Value { get; set; } = [];
+
+        [MigrationStep(1)]
+        internal static void ChangeSecond(JsonObject json) => json["value"]![1]!["value"] = 500;
     }
 
     public sealed record EarlierOrder(string Item, int Dozens = 2, bool IsGift = false);

@@ -1,3 +1,4 @@
+using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
@@ -29,6 +30,27 @@ public sealed class StoredFormTests
     {
         Assert.Equal(10, Copy<Open<Doubled>>(state => state.Value = new Doubled(5)).Value.Cents);
         Assert.Equal(-1, Read<Open<Doubled>>("""{"value":{"cents":-1}}""").Value.Cents);
+    }
+
+    [Fact]
+    public void A_change_counts_although_its_build_knows_only_the_property_or_only_the_field_behind_it()
+    {
+        string both = After<InEuros>(state => state.Value = 15);
+
+        Assert.Equal(25, Read<InEuros>(After<Open<decimal>>(state => state.Value += 10, both)).Value);
+        Assert.Equal(16, Read<InEuros>(After<InCents>(state => state.Cents += 100, both)).Value);
+    }
+
+    [Fact]
+    public void A_former_name_that_another_member_has_taken_is_refused() =>
+        Assert.Contains("former name of Net", Refusal(() => Read<Reused>("""{"value":5}""")));
+
+    [Fact]
+    public void A_frozen_set_behind_an_interface_keeps_its_comparer()
+    {
+        IReadOnlySet<string> tags = FrozenSet.Create(StringComparer.OrdinalIgnoreCase, "a");
+
+        Assert.True(Copy<Open<IReadOnlySet<string>>>(state => state.Value = tags).Value.Overlaps(["A"]));
     }
 
     [Fact]
@@ -189,6 +211,25 @@ public sealed class StoredFormTests
     public sealed class Doubled(long cents)
     {
         public long Cents { get; } = cents >= 0 ? 2 * cents : throw new ArgumentOutOfRangeException(nameof(cents));
+    }
+
+    public sealed class InEuros
+    {
+        private long _cents;
+
+        public decimal Value { get => _cents / 100m; set => _cents = (long)(value * 100); }
+    }
+
+    public sealed class InCents
+    {
+        public long Cents { get; set; }
+    }
+
+    public sealed class Reused
+    {
+        [FormerName("value")]
+        public int Net { get; set; }
+        public int Value { get; set; }
     }
 
     public sealed class Tagged

@@ -19,6 +19,9 @@ public sealed partial class ReplicatedState
     /// <summary>A restored Byzantine group counts its views anew. Its indexes go on, because versions and sessions are made of them.</summary>
     internal void BeginRestored(LeaderEpoch firstView) => Applied = new Coordinate(Applied.Group, Applied.ConfigEpoch, firstView, Applied.Index);
 
+    /// <summary>The group begins anew after it lost its quorum, with the configuration of this epoch.</summary>
+    public void BeginAnew(ConfigEpoch generation) => _parts.Outbox.BeginAnew(generation);
+
     /// <summary>After a restore or a forced recovery. The former incarnation may have delivered the effects of prepared transactions, so they keep their keys.</summary>
     internal void BeginIncarnation(ConfigEpoch generation, GroupIncarnation former)
     {

@@ -158,9 +158,6 @@ public sealed partial class ReplicatedState
         PassEntry(coordinate);
     }
 
-    /// <summary>The group begins anew after it lost its quorum, with the configuration of this epoch.</summary>
-    public void BeginAnew(ConfigEpoch generation) => _parts.Outbox.BeginAnew(generation);
-
     /// <summary>Applies a committed entry's commands in order and fills <paramref name="results"/>, one outcome per command.</summary>
     /// <param name="at">The entry; the one after <see cref="Applied"/>.</param>
     /// <param name="time">The time that the entry carries; one before <see cref="Time"/> counts as <see cref="Time"/>.</param>

@@ -1,6 +1,8 @@
 using System.Collections;
 using System.Collections.Concurrent;
+using System.Collections.Frozen;
 using System.Collections.Immutable;
+using System.Reflection;
 using System.Text.Json;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -16,9 +18,9 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
     // A document can name no other class.
     private static readonly Type[] Classes =
     [
-        typeof(HashSet<>), typeof(SortedSet<>), typeof(ImmutableHashSet<>), typeof(ImmutableSortedSet<>),
+        typeof(HashSet<>), typeof(SortedSet<>), typeof(ImmutableHashSet<>), typeof(ImmutableSortedSet<>), typeof(FrozenSet<>),
         typeof(Dictionary<,>), typeof(OrderedDictionary<,>), typeof(SortedDictionary<,>), typeof(SortedList<,>),
-        typeof(ConcurrentDictionary<,>), typeof(ImmutableDictionary<,>), typeof(ImmutableSortedDictionary<,>),
+        typeof(ConcurrentDictionary<,>), typeof(ImmutableDictionary<,>), typeof(ImmutableSortedDictionary<,>), typeof(FrozenDictionary<,>),
     ];
 
     private (object? Collection, CollectionKind? Kind, object? Comparer) _built;
@@ -28,6 +30,13 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
     public object Build(object? initial, ReadContext context)
     {
         (CollectionKind kind, object? comparer) = ChooseRules(initial, context);
+        bool isOwnersCopy = id == 0 && initial is not null && initial.GetType() == _built.Collection?.GetType() && kind == _built.Kind;
+        if (isOwnersCopy && Equals(kind.ComparerOf(initial!), comparer) && kind.EntriesOf(initial!)?.SequenceEqual(entries) == true)
+        {
+            // The constructor or setter may have subscribed to the copy that it made.
+            return initial!;
+        }
+
         bool isBuilt = _built.Kind == kind && Equals(_built.Comparer, comparer) && kind.EntriesOf(_built.Collection!)!.SequenceEqual(entries);
         if (!isBuilt)
         {
@@ -35,6 +44,44 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
         }
 
         return _built.Collection!;
+    }
+
+    /// <summary>Whether the object is a view, and has these very items.</summary>
+    public bool AreShownBy(object? view) =>
+        view is not null && CollectionKind.Of(view.GetType()) is null && type.Kind.EntriesOf(view)!.SequenceEqual(entries);
+
+    /// <summary>Gives a collection the items of another one of its class and comparer. False if it cannot be changed so.</summary>
+    public static bool TryRefill(object target, object source)
+    {
+        Type actual = target.GetType();
+        if (actual != source.GetType() || CollectionKind.Of(actual) is not { } kind || actual.GetInterface("ICollection`1") is not { } mutable)
+        {
+            return false;
+        }
+
+        MethodInfo refill = typeof(CollectionItems).GetMethod(nameof(TryCopy), BindingFlags.NonPublic | BindingFlags.Static)!;
+        return target == source || (Equals(kind.ComparerOf(target), kind.ComparerOf(source))
+            && (bool)refill.MakeGenericMethod(mutable.GenericTypeArguments).Invoke(null, [target, source])!);
+    }
+
+    private static bool TryCopy<T>(ICollection<T> target, ICollection<T> source)
+    {
+        if (target.IsReadOnly)
+        {
+            return false;
+        }
+
+        if (target.Count > 0)
+        {
+            target.Clear();
+        }
+
+        foreach (T item in source)
+        {
+            target.Add(item);
+        }
+
+        return true;
     }
 
     private object Create(CollectionKind kind, object? comparer, ReadContext context)

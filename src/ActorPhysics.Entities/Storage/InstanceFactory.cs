@@ -17,6 +17,8 @@ internal sealed class InstanceFactory
         _constructor = constructor is null ? null : ConstructorInvoker.Create(constructor);
         Parameters = [.. constructor?.GetParameters().Select(each => (PropertyOf(each), DefaultOf(each))) ?? []];
         MayChangeArguments = Parameters.Length > 0 && !(type.Shape.IsConstructible && TypeRules.OnlyAssigns(type.Shape));
+        UsesMembers = constructor is not null && Parameters is [] && type.Properties.Any(each => each.IsFixed)
+            && ConstructorCode.UsesMembers(type.Shape.Type);
     }
 
     /// <summary>For each parameter, the index of its property or -1, and the argument if the document lacks that property.</summary>
@@ -24,7 +26,13 @@ internal sealed class InstanceFactory
 
     public bool MayChangeArguments { get; }
 
-    public bool RunsInitializers => _constructor is not null || _type.Shape.Type.IsValueType;
+    /// <summary>Whether the constructor may have tied something to the objects in read-only members, so that they must stay.</summary>
+    public bool UsesMembers { get; }
+
+    /// <summary>Another new instance, if <see cref="UsesMembers"/>. What an instance shares with it is static.</summary>
+    public object Twin => field ??= Create([], isComplete: false);
+
+    public bool RunsInitializers => _constructor is not null;
 
     /// <param name="isComplete">Whether every field will be set afterwards.</param>
     public object Create(Span<object?> arguments, bool isComplete)
@@ -39,6 +47,22 @@ internal sealed class InstanceFactory
         {
             // A rule for new objects, such as a date in the future, does not hold for stored ones.
             return Uninitialized();
+        }
+    }
+
+    /// <summary>Gives a field its initial value, if it has one, in an instance that was made without a constructor.</summary>
+    public void Initialize(FieldInfo field, object instance)
+    {
+        if (ConstructorCode.InitializerOf(field) is { } constructor)
+        {
+            // The body may refuse these arguments, but the initializers have run by then.
+            object scratch = Uninitialized();
+            object?[] arguments = [.. constructor.GetParameters().Select(each => each.ParameterType == typeof(string) ? "a" : null)];
+            Exception? fault = RoundTrip.Attempt(() => constructor.Invoke(scratch, arguments));
+            object? initial = field.GetValue(scratch);
+            bool wasReached = fault is null || !Equals(initial, StoredProperty.DefaultOf(field.FieldType));
+            field.SetValue(instance, wasReached ? initial : throw new MismatchException(
+                $"It lacks '{field.Name.Split('>')[0].TrimStart('<')}', and {_type.Name} needs a parameterless constructor for its initial value."));
         }
     }
 

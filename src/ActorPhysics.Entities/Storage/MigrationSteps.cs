@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Entities.Storage;
@@ -51,46 +50,29 @@ internal sealed class MigrationSteps
 
     /// <summary>Runs the steps after <paramref name="version"/>.</summary>
     /// <exception cref="MismatchException">A step is missing, or has thrown.</exception>
-    public byte[] Apply(JsonElement stored, int version)
+    public ReadOnlySpan<byte> Apply(JsonElement stored, int version)
     {
         if (version + 1 < _steps[0].Number)
         {
             throw new MismatchException($"It needs migration step {version + 1} of {_type}, which this build lacks.");
         }
 
-        // Steps find "Cents" as well as "cents". Below the top the case counts, because there a name may be the key of a dictionary.
-        var json = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
-        List<(string Name, JsonNode? Value)> defaults = [];
-        foreach (JsonProperty member in stored.EnumerateObject().Where(each => each.Name != VersionName))
-        {
-            JsonNode? value = JsonNode.Parse(JsonMarshal.GetRawUtf8Value(member.Value), new JsonNodeOptions());
-            if (!member.Name.StartsWith(DefaultsWalk.Prefix))
-            {
-                json.Add(member.Name, value);
-            }
-            else if (json.TryAdd(member.Name[1..], value))
-            {
-                defaults.Add((member.Name[1..], value));
-            }
-        }
-
         foreach ((int number, Action<JsonObject> run) in _steps.Where(step => step.Number > version))
         {
-            if (RoundTrip.Attempt(() => run(json)) is { } fault)
+            try
+            {
+                // Each step gets parsed JSON, whether the one before ran just now or a year ago.
+                var document = new StepDocument(stored);
+                run(document.Json);
+                stored = document.ToStored();
+            }
+            catch (Exception fault) when (fault is not OutOfMemoryException)
             {
                 throw new MismatchException($"Migration step {number} of {_type} threw {fault.GetType().Name}: {fault.Message}", fault);
             }
         }
 
-        foreach ((string name, JsonNode? value) in defaults)
-        {
-            if (json[name] == value && json.Remove(name))
-            {
-                json[DefaultsWalk.Prefix + name] = value;
-            }
-        }
-
-        return JsonSerializer.SerializeToUtf8Bytes(json, JsonPayload.ForEntities.Lenient);
+        return JsonMarshal.GetRawUtf8Value(stored);
     }
 
     private static Action<JsonObject> Bind(MethodInfo method)

@@ -6,6 +6,9 @@ using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities.Storage;
 
+/// <summary>An object that its owner's constructor has made, and the one that it made for another instance.</summary>
+internal sealed record OwnedObject(object Instance, object Twin);
+
 /// <summary>
 /// Collects the values of one stored object, and makes its instance. The constructor and the setters run first, because they may prepare what is not
 /// stored. Then every field gets its stored value, whatever that code made of it.
@@ -17,13 +20,18 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     // By property. Null if the document lacks it.
     private readonly object?[] _values = new object?[type.Properties.Length];
 
+    // Where the document has each property. Only setters need it.
+    private readonly SortedList<long, int>? _order = type.HasSetters ? [] : null;
+
     /// <summary>Whether the document has every field of the instance.</summary>
-    private bool IsComplete => type.IsOnlyData && Array.TrueForAll(_values, static value => value is not (null or GetOnlyValue));
+    private bool IsComplete => type.IsOnlyData && Array.TrueForAll(_values, static value => value is not (null or UnreadValue { ShownAs: not null }));
 
     public static MismatchException Ambiguous(string path) =>
         new($"'{path}' is a field of a class and of its base class in only one of the builds. Give each field a name of its own.");
 
     public bool Has(int index) => _values[index] is not null;
+
+    public void NoteOffset(int index, long offset) => _order?.Add(offset, index);
 
     public void Read(int index, ref Utf8JsonReader reader)
     {
@@ -49,10 +57,11 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         Read(index, ref reader);
     }
 
-    /// <summary>See <see cref="PlainDocuments"/>.</summary>
-    public void ReadUnlessRebuilt(int index, JsonElement json, JsonPropertyInfo shownAs) => _values[index] = new GetOnlyValue(json, shownAs);
+    /// <summary>For a value that can be read only once the instance exists.</summary>
+    /// <param name="shownAs">Null unless the rule of <see cref="PlainDocuments"/> applies.</param>
+    public void ReadLater(int index, JsonElement json, JsonPropertyInfo? shownAs) => _values[index] = new UnreadValue(json, shownAs);
 
-    public object Build(Dictionary<string, JsonElement>? extensionData)
+    public object Build(Dictionary<string, JsonElement>? extensionData, OwnedObject? target)
     {
         bool isComplete = IsComplete;
         for (int i = 0; i < _values.Length && !isComplete; i++)
@@ -63,8 +72,14 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
             }
         }
 
-        object instance = type.Factory.Create(Arguments(), isComplete);
+        target = target?.Instance.GetType() == type.Shape.Type ? target : null;
+        object instance = target?.Instance ?? type.Factory.Create(Arguments(), isComplete);
         type.Info.OnDeserializing?.Invoke(instance);
+        for (int i = 0; i < _values.Length && type.Factory.UsesMembers; i++)
+        {
+            FillInPlace(i, instance, target?.Twin ?? type.Factory.Twin);
+        }
+
         if (type.HasSetters)
         {
             RunSetters(instance, isComplete, written: true);
@@ -77,6 +92,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
 
         if (type.HasSetters)
         {
+            SettleDisagreements(instance);
             RunSetters(instance, isComplete: false, written: false);
         }
 
@@ -93,10 +109,18 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
 
     private void RequireOptional(StoredProperty absent)
     {
-        // Without a constructor no initializer runs, so a field that is newer than the document would be null.
-        if (absent.Member.IsRequired && (absent.IsSettable || !type.Factory.RunsInitializers))
+        if (absent.Member.IsRequired && (absent.IsSettable || !HasInitialValue(absent)))
         {
             throw new MismatchException($"{type.Name} needs the member '{context.PathOf(absent.Name)}'.");
+        }
+
+        int taker = Array.FindIndex(type.Properties, each =>
+            each.Field is not null && absent.Member.FormerNames.Contains(each.Name, StringComparer.OrdinalIgnoreCase));
+        if (taker >= 0 && Has(taker) && context.Role == JsonRole.State)
+        {
+            throw new MismatchException(
+                $"'{context.PathOf(type.Properties[taker].Name)}' is the former name of {absent.DeclaredName} and the name of another member. "
+                + "Move the value in a [MigrationStep].");
         }
 
         int hiding = absent.Name.StartsWith('#') ? Array.FindIndex(type.Properties, each => each.Name == absent.Name[1..]) : -1;
@@ -105,6 +129,46 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
             throw Ambiguous(context.PathOf(absent.Name[1..]));
         }
     }
+
+    private bool HasInitialValue(StoredProperty property) =>
+        type.Factory.RunsInitializers || ConstructorCode.InitializerOf(property.Field!.Field) is not null;
+
+    /// <summary>Keeps the constructor's own object in a read-only member, so that its subscribers and views go on working.</summary>
+    private void FillInPlace(int index, object instance, object twin)
+    {
+        StoredProperty property = type.Properties[index];
+        if (!property.IsFixed || !Has(index) || property.ValueIn(instance) is not { } own || IsRebuilt(index, instance))
+        {
+            return;
+        }
+
+        // A static object belongs to every instance.
+        if (property.ValueIn(twin) is not { } other || other == own || other.GetType() != own.GetType())
+        {
+            return;
+        }
+
+        if (property.Value is StoredObject nested && _values[index] is UnreadValue unread)
+        {
+            var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(unread.Json));
+            reader.Read();
+            context.Enter(property);
+            _values[index] = nested.Read(ref reader, context, new OwnedObject(own, other)) ?? StoredNull;
+            context.Leave();
+        }
+        else if (property.Value is StoredCollection && ValueOf(index, instance) is { } read && CollectionItems.TryRefill(own, read))
+        {
+            context.ShareInstead(read, own);
+            _values[index] = own;
+        }
+    }
+
+    private bool IsRebuilt(int index, object instance) => _values[index] is UnreadValue { ShownAs: { } shown } unread
+        && type.Types.PlainDocuments.IsRebuilt(unread.Json, context.Trailer, shown, instance);
+
+    /// <summary>Whether the constructor's view of another member, such as a query or a dictionary's keys, shows what was stored.</summary>
+    private bool IsLiveView(int index, object instance) => type.Factory.UsesMembers && type.Properties[index].IsFixed
+        && _values[index] is CollectionItems items && items.AreShownBy(type.Properties[index].ValueIn(instance));
 
     private object?[] Arguments()
     {
@@ -145,18 +209,60 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         }
     }
 
+    /// <summary>
+    /// A property with accessors is stored beside its fields. A build that knows only one of them changes that one, and keeps the other as an
+    /// unknown member, at the end. So the earlier one is right.
+    /// </summary>
+    private void SettleDisagreements(object instance)
+    {
+        StoredProperty[] inOrder = [.. _order!.Values.Select(type.Properties.ElementAt)];
+        for (int place = 0; place < inOrder.Length; place++)
+        {
+            StoredProperty property = inOrder[place];
+            if (property is not { Field: null, IsWritten: true, Setter: { } set })
+            {
+                continue;
+            }
+
+            int field = Array.FindLastIndex(inOrder, each =>
+                each.Field is { } shape && property.FieldsBehindSetter.Any(shape.Field.HasSameMetadataDefinitionAs));
+            bool isMigrated = type.Steps.Latest > 0 && context.WasMigrated;
+            bool matters = field > place || (field >= 0 && isMigrated);
+            object? stored = matters ? ValueOf(_order.Values[place], instance: null) : null;
+            if (!matters || TextOf(property, stored) == TextOf(property, property.ValueIn(instance)))
+            {
+                continue;
+            }
+
+            if (isMigrated)
+            {
+                throw new MismatchException(
+                    $"After the migration steps '{context.PathOf(property.Name)}' disagrees with '{inOrder[field].Name}'. Remove one of them there.");
+            }
+
+            set(instance, stored);
+        }
+
+        static string TextOf(StoredProperty property, object? value) =>
+            property.Value.TextOf(value, new WriteContext(JsonRole.State) { IsCanonical = true });
+    }
+
     private void SetField(int index, object instance)
     {
         StoredProperty property = type.Properties[index];
         if (!Has(index))
         {
+            if (!type.Factory.RunsInitializers && !type.Shape.IsConstructible && property.Field is { } absent)
+            {
+                type.Factory.Initialize(absent.Field, instance);
+            }
+
             if (context.Missing is null && property.Member.IsAlwaysWritten && !type.IsStoredByAccessor(property, instance))
             {
                 context.Missing = context.PathOf(property.Name);
             }
         }
-        else if (_values[index] is not GetOnlyValue shown
-            || !type.Types.PlainDocuments.IsRebuilt(shown.Json, context.Trailer, shown.Property, instance))
+        else if (!IsRebuilt(index, instance) && !IsLiveView(index, instance))
         {
             property.Field?.Field.SetValue(instance, ValueOf(index, instance));
         }
@@ -165,9 +271,9 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     /// <param name="instance">Supplies the comparer of a collection; null if it must not.</param>
     private object? ValueOf(int index, object? instance)
     {
-        if (_values[index] is GetOnlyValue shown)
+        if (_values[index] is UnreadValue unread)
         {
-            Read(index, shown.Json);
+            Read(index, unread.Json);
         }
 
         if (_values[index] is not CollectionItems items)
@@ -182,5 +288,5 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         return collection;
     }
 
-    private sealed record GetOnlyValue(JsonElement Json, JsonPropertyInfo Property);
+    private sealed record UnreadValue(JsonElement Json, JsonPropertyInfo? ShownAs);
 }

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Entities.Types;
 
@@ -13,24 +14,28 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
     private Dictionary<string, JsonElement>? _extensionData;
     private int _id;
 
+    /// <summary>Whether the members come from a migration step. One that nothing reads is then a mistake in that step.</summary>
+    public bool IsMigrated { get; init; }
+
     /// <summary>Whether release 0.3.0 may have written computed properties here.</summary>
     private readonly bool MayHoldComputed => context.Role != JsonRole.State || (context.LacksFields && context.HiddenFields.Any());
 
-    public object Read(ref Utf8JsonReader reader)
+    public object Read(ref Utf8JsonReader reader, OwnedObject? target)
     {
         Utf8JsonReader start = reader;
-        List<(string Name, JsonElement Value)>? others = null;
+        List<(long Offset, string Name, JsonElement Value)>? others = null;
         for (int next = 0; reader.Read() && reader.TokenType == JsonTokenType.PropertyName;)
         {
             if (IndexOf(ref reader, next) is var index and >= 0)
             {
+                _builder.NoteOffset(index, reader.TokenStartIndex);
                 reader.Read();
                 ReadValue(ref reader, index);
                 next = index + 1;
             }
             else
             {
-                (others ??= []).Add((reader.GetString()!, JsonElement.ParseValue(ref reader)));
+                (others ??= []).Add((reader.TokenStartIndex, reader.GetString()!, JsonElement.ParseValue(ref reader)));
             }
         }
 
@@ -39,11 +44,11 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
         {
             if (!TryReadMetadata(others[i].Name, others[i].Value))
             {
-                ReadUnderOtherName(others[i].Name, others[i].Value, start);
+                ReadUnderOtherName(others[i].Name, others[i].Value, others[i].Offset, start);
             }
         }
 
-        return context.Share(_builder.Build(_extensionData), _id);
+        return context.Share(_builder.Build(_extensionData, target), _id);
     }
 
     /// <param name="likely">Members usually come in the order of the properties.</param>
@@ -67,7 +72,11 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
         StoredProperty property = type.Properties[index];
         if (context.LacksFields && !property.IsSettable && GetOnlyProperty(property.Name) is { } shown)
         {
-            _builder.ReadUnlessRebuilt(index, JsonElement.ParseValue(ref reader), shown);
+            _builder.ReadLater(index, JsonElement.ParseValue(ref reader), shown);
+        }
+        else if (type.Factory.UsesMembers && property is { IsFixed: true, Value: StoredObject })
+        {
+            _builder.ReadLater(index, JsonElement.ParseValue(ref reader), shownAs: null);
         }
         else
         {
@@ -91,7 +100,7 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
         }
     }
 
-    private void ReadUnderOtherName(string name, JsonElement value, Utf8JsonReader start)
+    private void ReadUnderOtherName(string name, JsonElement value, long offset, Utf8JsonReader start)
     {
         bool isDefault = context.Role == JsonRole.Request && name.StartsWith(DefaultsWalk.Prefix);
         name = isDefault ? name[1..] : name;
@@ -113,10 +122,11 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
         }
         else if (computed is not null && context.LacksFields && !type.Properties[index].IsSettable)
         {
-            _builder.ReadUnlessRebuilt(index, value, computed);
+            _builder.ReadLater(index, value, computed);
         }
         else
         {
+            _builder.NoteOffset(index, offset);
             _builder.Read(index, value);
         }
     }
@@ -166,8 +176,8 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
     {
         // Release 0.3.0 also wrote a get-only property whose value only the constructor can make.
         bool isRebuilt = context.LacksFields && type.Shape.Fields.Any(each => each.Property?.Name == name);
-        return isRebuilt || IsRemoved(name) || type.Shape.Ignored.Any(each => each.IsOptedOut && StoredProperty.AreAlike(each.Name, name))
-            || type.Info.Properties.Any(each => each.Name == name && each.Get is null);
+        return isRebuilt || IsRemoved(name) || type.Info.Properties.Any(each => each.Name == name && each.Get is null)
+            || type.Shape.Ignored.Any(each => each.Member.IsDefined(typeof(JsonIgnoreAttribute)) && StoredProperty.AreAlike(each.Name, name));
     }
 
     private void KeepUnknown(string name, JsonElement value)
@@ -178,6 +188,13 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
         if (wasHidden)
         {
             throw ObjectBuilder.Ambiguous(context.PathOf(name[1..]));
+        }
+
+        if (IsMigrated && type.ExtensionData is null)
+        {
+            throw new MismatchException(
+                $"After the migration steps it has '{context.PathOf(name)}', which {type.Name} does not read. "
+                + $"Correct the name in the step, or drop the member there or by [RemovedMember(\"{name}\")].");
         }
 
         if (type.ExtensionData is null)

@@ -55,4 +55,12 @@ internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : Document
         bool isCopy = id != 0 && !(_shared ??= []).TryAdd(id, value) && _shared[id].GetType() == value.GetType();
         return isCopy ? _shared![id] : value;
     }
+
+    public void ShareInstead(object replaced, object replacement)
+    {
+        if (_shared?.FirstOrDefault(each => each.Value == replaced) is { Key: not 0 and var id })
+        {
+            _shared[id] = replacement;
+        }
+    }
 }

@@ -1,8 +1,7 @@
-using System.Buffers;
 using System.Collections;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -19,6 +18,8 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
 
     // Through a read-only list only the items show. Through these interfaces a set or a map keeps its own rules.
     private readonly bool _keepsClass = kind.Type.IsInterface && (kind.Type.Name == "ICollection`1" || JsonPayload.IsHashOrdered(kind.Type));
+
+    private readonly bool _isChangeableInterface = kind.Type.Name is "ICollection`1" or "IList`1";
 
     private interface IKeyNames
     {
@@ -39,8 +40,12 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
     private IKeyNames Names => field ??= (IKeyNames)Activator.CreateInstance(typeof(KeyNames<>).MakeGenericType(kind.KeyType), types.Options)!;
 
     /// <summary>The kind that a copy of this collection must have.</summary>
-    public CollectionKind KindOf(object collection) =>
-        _keepsClass && CollectionKind.Of(collection.GetType()) is { HasComparer: true } actual ? actual : kind;
+    public CollectionKind KindOf(object collection)
+    {
+        // A frozen collection is of a subclass, which matters only for its comparer.
+        CollectionKind? actual = _keepsClass ? types.Contract.ShapeOf(collection.GetType()).Collection : null;
+        return actual is { HasComparer: true } && (actual.Type == collection.GetType() || actual.ComparerOf(collection) is not null) ? actual : kind;
+    }
 
     public override void Write(Utf8JsonWriter writer, object? value, WriteContext context)
     {
@@ -50,6 +55,11 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
             context.IsExtended |= value is not null;
             writer.WriteNullValue();
             return;
+        }
+
+        if (_isChangeableInterface && context.Role == JsonRole.State && HasOwnRules(value.GetType()))
+        {
+            throw new NotSupportedException(Fingerprint.UndeclaredSubtype(types.Contract.ShapeOf(kind.Type), value.GetType()));
         }
 
         CollectionRules rules = RulesOf(value, actual, context);
@@ -73,7 +83,8 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
 
         bool isSorted = context.IsCanonical && JsonPayload.IsHashOrdered(value.GetType());
         context.Enter(member: null);
-        WriteEntries(writer, isSorted ? entries.OrderBy(entry => TextOf(entry.Key, context), StringComparer.Ordinal).ToList() : entries, context);
+        entries = isSorted ? entries.OrderBy(entry => Keys.TextOf(entry.Key, context), StringComparer.Ordinal).ToList() : entries;
+        WriteEntries(writer, entries, context);
         context.Leave();
         if (isWrapped)
         {
@@ -111,6 +122,10 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
     private static bool CanBeName(Type key, JsonContract contract) =>
         ScalarConverters.IsSimple(key) && contract.ShapeOf(key).Kind == ShapeKind.Scalar;
 
+    /// <summary>Whether a user's subclass of <c>Collection</c> decides what is added. It would come back as a list.</summary>
+    private static bool HasOwnRules(Type collection) =>
+        !TypeShape.IsBaseLibrary(collection) && collection.GetMember("InsertItem", TypeShape.Declared).Length > 0;
+
     private static bool IsWrapper(Utf8JsonReader ahead) => ahead.TokenType == JsonTokenType.StartObject
         && ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName && ahead.ValueTextEquals(ComparerName);
 
@@ -131,17 +146,6 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
         context.IsExtended |= comparer is not null;
         bool namesClass = actual != kind && (comparer is not null || kind.Build([], comparer: null).GetType() != actual.Type);
         return new CollectionRules(name, namesClass ? actual.Type.Name.Split('`')[0] : null);
-    }
-
-    private string TextOf(object? key, WriteContext context)
-    {
-        var json = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(json))
-        {
-            Keys.Write(writer, key, context);
-        }
-
-        return Encoding.UTF8.GetString(json.WrittenSpan);
     }
 
     private void WriteEntries(Utf8JsonWriter writer, IEnumerable<(object? Key, object? Value)> entries, WriteContext context)

@@ -43,7 +43,8 @@ internal sealed class StoredObject : StoredType
         IsOnlyData = storesAllFields && Shape.Ignored is [];
         _isExtended = !Shape.IsConstructible || Steps.Latest > 0
             || Properties.Any(each => !each.IsSettable || (each.TakesInitialComparer && HasItems(each)));
-        _needsCheck = !storesAllFields || HasSetters || Factory.MayChangeArguments || Shape.Singletons.Length > 0 || Info.OnDeserialized is not null;
+        _needsCheck = !storesAllFields || HasSetters || Factory.MayChangeArguments || Factory.UsesMembers
+            || Shape.Singletons.Length > 0 || Info.OnDeserialized is not null;
     }
 
     public StoredTypes Types { get; }
@@ -77,7 +78,10 @@ internal sealed class StoredObject : StoredType
         context.Close();
     }
 
-    public override object? Read(ref Utf8JsonReader reader, ReadContext context)
+    public override object? Read(ref Utf8JsonReader reader, ReadContext context) => Read(ref reader, context, target: null);
+
+    /// <param name="target">Is filled in place of a new instance, if it has the stored type.</param>
+    public object? Read(ref Utf8JsonReader reader, ReadContext context, OwnedObject? target)
     {
         if (reader.TokenType == JsonTokenType.Null && !Shape.Type.IsValueType)
         {
@@ -92,10 +96,10 @@ internal sealed class StoredObject : StoredType
             context.WasMigrated = true;
             var migrated = new Utf8JsonReader(actual.Steps.Apply(JsonElement.ParseValue(ref reader), version));
             migrated.Read();
-            return new ObjectReader(actual, discriminator, context).Read(ref migrated);
+            return new ObjectReader(actual, discriminator, context) { IsMigrated = true }.Read(ref migrated, target);
         }
 
-        return new ObjectReader(actual, discriminator, context).Read(ref reader);
+        return new ObjectReader(actual, discriminator, context).Read(ref reader, target);
     }
 
     /// <summary>Whether a property with accessors stores the very object that a field holds.</summary>

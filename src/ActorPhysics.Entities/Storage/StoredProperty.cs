@@ -58,8 +58,14 @@ internal sealed class StoredProperty
     /// <summary>Null unless the user has written the accessors.</summary>
     public Action<object, object?>? Setter { get; }
 
+    /// <summary>The fields of its own object that the setter uses, also through other methods.</summary>
+    public FieldInfo[] FieldsBehindSetter => field ??= FindFieldsBehindSetter();
+
     /// <summary>Whether System.Text.Json restores it, by a setter or a constructor.</summary>
     public bool IsSettable { get; }
+
+    /// <summary>Whether it always refers to the object that the constructor gave it.</summary>
+    public bool IsFixed => !IsSettable && Field!.Field is { IsInitOnly: true, FieldType.IsValueType: false };
 
     /// <summary>False for a property that only has a setter, to take in an older member.</summary>
     public bool IsWritten { get; }
@@ -90,6 +96,18 @@ internal sealed class StoredProperty
         }
 
         return Array.Find(owner.Fields, each => each.Field.HasSameMetadataDefinitionAs(returned) && (each == own || !each.IsVisible));
+    }
+
+    private FieldInfo[] FindFieldsBehindSetter()
+    {
+        List<MemberInfo> used = [((PropertyInfo)Member.Declaration!).SetMethod!];
+        for (int i = 0; i < used.Count; i++)
+        {
+            IEnumerable<MemberInfo> next = used[i] is MethodInfo method ? MethodCode.Of(method).Select(each => each.Member) : [];
+            used.AddRange([.. next.Where(each => each.DeclaringType?.IsAssignableFrom(Member.Declaration.DeclaringType) == true).Except(used)]);
+        }
+
+        return [.. used.OfType<FieldInfo>()];
     }
 
     /// <summary>When a property becomes a view of a private field, its attributes stay on the property.</summary>

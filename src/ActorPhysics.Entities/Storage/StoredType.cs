@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 
 namespace ActorPhysics.Entities.Storage;
@@ -20,6 +22,17 @@ internal abstract class StoredType
     }
 
     public object? Read(JsonElement json, ReadContext context) => Read(JsonMarshal.GetRawUtf8Value(json), context);
+
+    public string TextOf(object? value, WriteContext context)
+    {
+        var json = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(json))
+        {
+            Write(writer, value, context);
+        }
+
+        return Encoding.UTF8.GetString(json.WrittenSpan);
+    }
 }
 
 /// <summary>A nullable value type.</summary>

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
@@ -113,19 +112,8 @@ internal sealed class StateIndex
     private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
 
     /// <summary>What the shard would index for a member with this value.</summary>
-    private static List<byte[]> ValuesOf(StoredType type, object? value)
-    {
-        var json = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(json))
-        {
-            writer.WriteStartObject();
-            writer.WritePropertyName("member"u8);
-            type.Write(writer, value, new WriteContext(JsonRole.State));
-            writer.WriteEndObject();
-        }
-
-        return IndexRows.ValuesIn(json.WrittenSpan, "member"u8);
-    }
+    private static List<byte[]> ValuesOf(StoredType type, object? value) =>
+        IndexRows.ValuesIn(Encoding.UTF8.GetBytes($"{{\"member\":{type.TextOf(value, new WriteContext(JsonRole.State))}}}"), "member"u8);
 
     private string ConverterCode(StoredObject state)
     {

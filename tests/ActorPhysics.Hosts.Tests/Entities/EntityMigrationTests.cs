@@ -137,6 +137,7 @@ public sealed class EntityMigrationTests
         public bool IsSet { get; set; }
     }
 
+    [RemovedMember("isSet")]
     public sealed class InCents
     {
         [Indexed]
