@@ -42,6 +42,13 @@ public sealed class StoredFormTests
     }
 
     [Fact]
+    public void Data_behind_an_ignored_view_is_refused_and_a_cache_or_an_event_is_not()
+    {
+        Assert.Contains("Hidden._items has changed", Refusal(() => After<Hidden>(state => state.Add(1))));
+        Assert.Equal("""{"count":1}""", After<Hidden>(state => state.Touch()));
+    }
+
+    [Fact]
     public void A_former_name_that_another_member_has_taken_is_refused() =>
         Assert.Contains("former name of Net", Refusal(() => Read<Reused>("""{"value":5}""")));
 
@@ -211,6 +218,21 @@ public sealed class StoredFormTests
     public sealed class Doubled(long cents)
     {
         public long Cents { get; } = cents >= 0 ? 2 * cents : throw new ArgumentOutOfRangeException(nameof(cents));
+    }
+
+    public sealed class Hidden
+    {
+        private readonly List<int> _items = [];
+        private readonly List<IComparable> _events = [];
+        private List<int>? _cache;
+
+        public int Count { get; set; }
+        [JsonIgnore] public IReadOnlyList<int> Items => _items;
+        [JsonIgnore] public IReadOnlyList<IComparable> Events => _events;
+        [JsonIgnore] public List<int> Cache => _cache ??= [1];
+
+        public void Add(int item) => _items.Add(item);
+        public void Touch() => _events.Add(Count = Cache[0]);
     }
 
     public sealed class InEuros

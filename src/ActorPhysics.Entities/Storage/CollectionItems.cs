@@ -30,7 +30,8 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
     public object Build(object? initial, ReadContext context)
     {
         (CollectionKind kind, object? comparer) = ChooseRules(initial, context);
-        bool isOwnersCopy = id == 0 && initial is not null && initial.GetType() == _built.Collection?.GetType() && kind == _built.Kind;
+        bool wasHandedOver = _built.Collection is not null && context.Member is { TakesInitialComparer: true };
+        bool isOwnersCopy = wasHandedOver && id == 0 && initial is not null && type.KindOf(initial) == kind;
         if (isOwnersCopy && Equals(kind.ComparerOf(initial!), comparer) && kind.EntriesOf(initial!)?.SequenceEqual(entries) == true)
         {
             // The constructor or setter may have subscribed to the copy that it made.

@@ -29,7 +29,7 @@ internal sealed class InstanceFactory
     /// <summary>Whether the constructor may have tied something to the objects in read-only members, so that they must stay.</summary>
     public bool UsesMembers { get; }
 
-    /// <summary>Another new instance, if <see cref="UsesMembers"/>. What an instance shares with it is static.</summary>
+    /// <summary>Another new instance, if the constructor has no parameters. What an instance shares with it is static.</summary>
     public object Twin => field ??= Create([], isComplete: false);
 
     public bool RunsInitializers => _constructor is not null;

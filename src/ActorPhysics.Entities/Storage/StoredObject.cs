@@ -1,11 +1,8 @@
-using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Machines.Json.Members;
-using Microsoft.Extensions.Primitives;
 
 namespace ActorPhysics.Entities.Storage;
 
@@ -15,12 +12,9 @@ internal sealed class StoredObject : StoredType
     /// <summary>The member that numbers a shared object.</summary>
     public const string IdName = "#";
 
-    // Private fields of these types are not stored, although they hold values rather than services.
-    private static readonly Type[] Settings = [typeof(CultureInfo), typeof(RegionInfo), typeof(Encoding), typeof(StringValues)];
-
     private readonly StoredProperty[] _written;
     private readonly StoredProperty[] _accessors;
-    private readonly FieldShape[] _settings;
+    private readonly UnstoredFields _unstored;
     private readonly bool _isExtended;
     private readonly bool _needsCheck;
 
@@ -35,9 +29,9 @@ internal sealed class StoredObject : StoredType
         Properties = Array.FindAll(all, each => !IsRedundant(each, all));
         _written = Array.FindAll(Properties, each => each.IsWritten);
         _accessors = Array.FindAll(_written, each => each.Field is null);
-        _settings = Array.FindAll(Shape.Ignored, each => !each.IsOptedOut && !each.Field.IsInitOnly && Settings.Contains(each.Field.FieldType));
         Factory = new InstanceFactory(this);
         HasSetters = Properties.Any(each => each.Setter is not null);
+        _unstored = new UnstoredFields(this);
 
         bool storesAllFields = Shape.Fields.All(field => Properties.Any(each => each.Field == field));
         IsOnlyData = storesAllFields && Shape.Ignored is [];
@@ -167,7 +161,11 @@ internal sealed class StoredObject : StoredType
         context.IsExtended |= _isExtended;
         context.NeedsCheck |= _needsCheck;
         Info.OnSerializing?.Invoke(owner);
-        RequireInitialSettings(owner);
+        if (context.Role == JsonRole.State)
+        {
+            _unstored.RequireInitial(owner);
+        }
+
         if (Steps.Latest > 0 && !context.IsCanonical)
         {
             writer.WriteNumber(MigrationSteps.VersionName, Steps.Latest);
@@ -209,16 +207,5 @@ internal sealed class StoredObject : StoredType
 
         writer.WritePropertyName(property.EncodedName);
         property.Value.Write(writer, value, context);
-    }
-
-    private void RequireInitialSettings(object owner)
-    {
-        foreach (FieldShape setting in _accessors.Length == 0 && Info.OnDeserialized is null ? _settings : [])
-        {
-            if (Info.CreateObject is { } create && !Equals(setting.Field.GetValue(owner), setting.Field.GetValue(create())))
-            {
-                throw new NotSupportedException($"{setting.Label} has changed, and a {setting.Field.FieldType.Name} is not stored. Use a string.");
-            }
-        }
     }
 }
