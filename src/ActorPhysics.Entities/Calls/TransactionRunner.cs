@@ -41,7 +41,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
             if (await FirstReplyAsync().ConfigureAwait(false) is { } first)
             {
                 EffectWatch.Note(first.Kind == ReplyKind.Done);
-                return (T)first.Unwrap(Codec)!;
+                return (T)Decode(first)!;
             }
 
             long began = Caller.Clock.GetTimestamp();
@@ -55,7 +55,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
                 List<TransactionStep> steps = attempt.End(keepsChanges: failure is null);
                 if (keyed is not null)
                 {
-                    CallReply reply = failure is null ? new CallReply { Json = Codec.Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
+                    CallReply reply = failure is null ? new CallReply { Json = Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
                     KeyOwner.Record(reply, keyed);
                     steps.Add(ReceiptStep(reply));
                 }
@@ -97,6 +97,19 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
         {
             return (default, ExceptionDispatchInfo.Capture(fault));
         }
+    }
+
+    private static ByteString Encode(T? result) => result is EncodedResult encoded ? encoded.Bytes : Codec.Encode(result);
+
+    private static object? Decode(CallReply reply)
+    {
+        if (typeof(T) != typeof(EncodedResult))
+        {
+            return reply.Unwrap(Codec);
+        }
+
+        reply.Unwrap(codec: null);
+        return new EncodedResult(reply.Json);
     }
 
     private static RequestTimedOutException TimedOut() => new("The transaction's body, or one of its calls, did not return in time.");

@@ -45,7 +45,7 @@ internal static class Outcomes
         }
     }
 
-    private sealed class UnreadableReplyException(Exception cause) : RequestException($"The call took effect. {cause.Message}", cause)
+    internal sealed class UnreadableReplyException(Exception cause) : RequestException($"The call took effect. {cause.Message}", cause)
     {
         public override bool MayHaveTakenEffect => true;
     }

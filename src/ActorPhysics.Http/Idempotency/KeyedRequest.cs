@@ -64,13 +64,13 @@ internal sealed class KeyedRequest(HttpContext http, RequestKey key)
             return await RunAsync(entities, posted, body).ConfigureAwait(false);
         }
 
-        var results = new StoredResults(http);
-        string stored = await RunAsync(entities, posted, async transaction =>
+        var results = new ResultReceipt<T>(new StoredResults(http));
+        EncodedResult stored = await RunAsync(entities, posted, async transaction =>
         {
             T result = await body(transaction).ConfigureAwait(true);
             return await results.WriteAsync(result).ConfigureAwait(true);
         }).ConfigureAwait(false);
-        return results.Read<T>(stored);
+        return results.Read(stored);
     }
 
     private static ByteString? TryEncode(object request)

@@ -28,8 +28,6 @@ internal sealed class StoredResults(HttpContext http)
     private const char Data = 'd';
     private const char Json = 'j';
 
-    private (string Stored, object? Result) _last;
-
     /// <summary>Whether a transaction can store values of the type by itself.</summary>
     public static bool IsPlain(Type type)
     {
@@ -48,28 +46,7 @@ internal sealed class StoredResults(HttpContext http)
         ? http.RequestServices?.GetService<IOptions<HttpJsonOptions>>()?.Value.SerializerOptions ?? JsonSerializerOptions.Web
         : http.RequestServices.GetRequiredService<IOptions<JsonOptions>>().Value.JsonSerializerOptions;
 
-    /// <exception cref="EntityException">A repeat could not get this result.</exception>
-    public async Task<string> WriteAsync<T>(T result)
-    {
-        try
-        {
-            string stored = await WriteAsync(result, typeof(T)).ConfigureAwait(false);
-            object? rebuilt = Read(stored, typeof(T));
-
-            // Recording a file has used up its stream.
-            bool isUsedUp = result is IFileHttpResult or FileResult or INestedHttpResult { Result: IFileHttpResult };
-            _last = (stored, isUsedUp ? rebuilt : result);
-            return stored;
-        }
-        catch (Exception fault) when (fault is JsonException or NotSupportedException or InvalidOperationException)
-        {
-            string reason = $"The result {TypeShape.NameOf(typeof(T))} cannot be stored for a repeat. Return plain data or an IResult.";
-            throw new EntityException(EntityFailure.NotStorable, $"{reason} {fault.Message}", fault);
-        }
-    }
-
-    /// <summary>The request that ran the body gets the very object that it returned.</summary>
-    public T Read<T>(string stored) => (T)(stored == _last.Stored ? _last.Result : Read(stored, typeof(T)))!;
+    public static bool IsResponse(string stored) => stored is [Response, ..];
 
     private static bool IsResult(Type type) =>
         type.IsAssignableTo(typeof(IResult)) || type.IsAssignableTo(typeof(IActionResult)) || type.IsAssignableTo(typeof(IConvertToActionResult));
@@ -78,7 +55,7 @@ internal sealed class StoredResults(HttpContext http)
 
     private static string NameOf(FieldInfo field) => $"{field.DeclaringType!.Name}.{field.Name}";
 
-    private async Task<string> WriteAsync(object? value, Type declared)
+    public async Task<string> WriteAsync(object? value, Type declared)
     {
         switch (value)
         {
@@ -123,7 +100,7 @@ internal sealed class StoredResults(HttpContext http)
             : throw new NotSupportedException($"{declared.Name} would not come back as it is.");
     }
 
-    private object? Read(string stored, Type declared) => stored switch
+    public object? Read(string stored, Type declared) => stored switch
     {
         [Null] => null,
         [Text, .. var text] => text,

@@ -1,8 +1,12 @@
+using System.Buffers;
 using System.Security.Claims;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Http;
+using ActorPhysics.Wire.Machines;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
@@ -161,6 +165,35 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
     }
 
     [Fact]
+    public async Task A_result_may_be_computed_from_an_ignored_member()
+    {
+        foreach (HttpContext http in (HttpContext[])[Request(), Request()])
+        {
+            Assert.Equal(1, (await AddInTransactionAsync(http, cents => new View(cents, null) { Rate = 4 })).Cents);
+            Assert.Equal(2, (await AddInTransactionAsync(http, cents => TypedResults.Ok(new View(cents, null) { Rate = 4 }))).Value!.Cents);
+        }
+    }
+
+    [Fact]
+    public async Task A_result_may_be_as_large_as_its_json_allows()
+    {
+        string[] words = [.. Enumerable.Repeat("a", 50_000)];
+        await AddInTransactionAsync(Request(), _ => TypedResults.Ok(words));
+
+        Assert.Equal(words, (await AddInTransactionAsync(Request(), _ => TypedResults.Ok<string[]>([]))).Value);
+    }
+
+    [Fact]
+    public async Task Results_pass_between_this_build_and_the_last_release()
+    {
+        await AssertPassesAsync(TypedResults.Created("/w", new Add(1)));
+        await AssertPassesAsync(new Dictionary<string, object>(StringComparer.Ordinal) { ["N"] = 1 });
+        await AssertPassesAsync<object>(new Add(1));
+        await AssertPassesAsync(new View(1, new { Big = 2 }));
+        await AssertRepeatsAsync<object>("""200  {"day":1}""", _ => new { Day = DayOfWeek.Monday });
+    }
+
+    [Fact]
     public async Task A_key_asks_nothing_more_of_a_transaction()
     {
         Task<long> AddAsync(HttpContext http, char letter) =>
@@ -193,6 +226,24 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
         _ => http.Response.WriteAsJsonAsync(result, http.RequestAborted),
     };
 
+    /// <summary>Checks that the receipt has the bytes that the last release writes and reads, and that a repeat reads them.</summary>
+    private async Task AssertPassesAsync<T>(T result)
+    {
+        string key = Guid.NewGuid().ToString();
+        foreach (HttpContext http in (HttpContext[])[Request(), Request()])
+        {
+            http.Request.Headers["Idempotency-Key"] = key;
+            T returned = await AddInTransactionAsync(http, _ => result);
+            Assert.Equal(JsonSerializer.Serialize(result, JsonSerializerOptions.Web), JsonSerializer.Serialize(returned, JsonSerializerOptions.Web));
+        }
+
+        var earlier = new ArrayBufferWriter<byte>();
+        new JsonCommandCodec<T>(JsonPayload.ForEntities.Lenient).Encode(result, earlier);
+        EncodedResult stored = await Entities.TransactAsync<EncodedResult>(
+            key, new Posted<string>(" ", ""), _ => throw new InvalidOperationException("It is no repeat."), CancellationToken.None);
+        Assert.Equal(Encoding.UTF8.GetString(earlier.WrittenSpan), stored.Bytes.ToStringUtf8());
+    }
+
     private async Task AssertRepeatsAsync<T>(string expected, Func<long, T> respond)
     {
         foreach (HttpContext http in (HttpContext[])[Request(), Request()])
@@ -217,6 +268,16 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
         http.User = new ClaimsPrincipal(new ClaimsIdentity(parsed, claims.Length == 0 ? null : "Bearer"));
         http.Request.Headers["Idempotency-Key"] = hasKey ? _id : null;
         return http;
+    }
+
+    public sealed record Posted<T>(string Target, T? Request);
+
+    public sealed record View(long Cents, object? More)
+    {
+        [JsonIgnore]
+        public long Rate { get; set; }
+
+        public long Fee => Rate * 2;
     }
 
     public sealed class OneNode : IAsyncLifetime
