@@ -36,7 +36,8 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
         try
         {
             // A deliverer that blocks or does not listen is not waited for either.
-            DeliveryResult result = await Task.Run(() => deliverer.DeliverAsync(delivery, cancellation.Token), CancellationToken.None).WaitAsync(limit.Token).ConfigureAwait(false);
+            DeliveryResult result =
+                await DeliveryContext.RunAsync(() => deliverer.DeliverAsync(delivery, cancellation.Token), limit.Token).ConfigureAwait(false);
             return result with { Reason = result.Reason ?? "" };
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)

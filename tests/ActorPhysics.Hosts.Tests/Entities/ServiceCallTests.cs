@@ -27,6 +27,17 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         Assert.Matches("takes .*Debit, but not .*Credit", other.Failure);
     }
 
+    [Theory]
+    [InlineData("at once")]
+    [InlineData("on another thread")]
+    public async Task An_async_void_method_that_throws_in_a_function_fails_the_attempt(string script)
+    {
+        Told told = await shop.CallAsync("careless", script);
+
+        Assert.Equal((true, 3), (told.IsInDoubt, shop.Attempts[script]));
+        Assert.Contains("stray", told.Failure, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_destination_takes_each_type_once()
     {
@@ -156,6 +167,7 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
                 Effects = (_, effects) => effects
                     .AddWebService("web", address)
                     .AddWebService<Debit, string>("snake", address, SnakeCase)
+                    .AddService<Debit, string>("careless", (debit, _, _) => ForgetAwaitAsync(debit.Script))
                     .AddService<Debit, string>("debits", (_, _, _) => Task.FromResult("debit"))
                     .AddService<Debit, string>("functions", (_, _, _) => Task.FromResult("debit"))
                     .AddService<Credit, string>("functions", (_, _, _) => Task.FromResult("credit")),
@@ -176,6 +188,18 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
                 await http.Response.WriteAsync(new string('x', 16 * 1024), http.RequestAborted);
             }
         });
+
+        private async Task<string> ForgetAwaitAsync(string script)
+        {
+            Attempts.AddOrUpdate(script, 1, (_, before) => before + 1);
+            await Task.CompletedTask.ConfigureAwait(script == "at once" ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding);
+            Scripted.Stray(async () =>
+            {
+                await Task.Yield();
+                throw new InvalidOperationException("stray");
+            });
+            return "done";
+        }
 
         private IResult Serve(JsonElement request, HttpContext http)
         {
