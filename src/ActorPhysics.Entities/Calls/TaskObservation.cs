@@ -1,4 +1,5 @@
 using System.Reflection;
+using ActorPhysics.Entities.Flows;
 using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Entities.Calls;
@@ -11,6 +12,11 @@ internal static class TaskObservation
 {
     // The fields that lead from a task, through the wrappers of its continuations, to the tasks that wait for it.
     private static readonly string[] Links = ["m_continuationObject", "m_action", "_continuation"];
+
+    private static readonly FieldInfo? RunningTask = typeof(Task).GetField("t_currentTask", BindingFlags.Static | BindingFlags.NonPublic);
+
+    /// <summary>The task whose delegate runs on this thread, as under <c>Task.Run</c>.</summary>
+    public static Task? Running => RunningTask?.GetValue(null) as Task;
 
     public static bool HasUnseenFailure(Task task) =>
         task.IsFaulted && Read(Read(Read(task, "m_contingentProperties"), "m_exceptionsHolder"), "m_isHandled") is not true;
@@ -26,13 +32,23 @@ internal static class TaskObservation
             {
                 Delegate action => [action.Target],
                 List<object?> several => CopyOf(several),
+                Task when IsParallelWorker(current) => [LoopOf(MethodOf(current))?.Task],
                 _ => [.. Links.Select(link => Read(current, link))],
             };
             reached.AddRange([.. next.OfType<object>().Where(each => !reached.Contains(each))]);
         }
 
-        return reached.OfType<Task>();
+        // These two pass a failure on before they complete.
+        return reached.OfType<Task>().Where(each => !IsParallelWorker(each) && MethodOf(each)?.GetType().DeclaringType != typeof(Flow));
     }
+
+    private static object? MethodOf(object task) => Read(task, "StateMachine");
+
+    private static bool IsParallelWorker(object task) => MethodOf(task)?.GetType().Assembly == typeof(Parallel).Assembly;
+
+    /// <summary>A worker of <c>Parallel.ForEachAsync</c> catches the exception, and hands it to the loop's task.</summary>
+    private static TaskCompletionSource? LoopOf(object? worker) => worker?.GetType().GetFields(TypeShape.Declared)
+        .Select(field => field.GetValue(worker)).OfType<TaskCompletionSource>().FirstOrDefault();
 
     /// <summary>A task locks the list of its continuations to change it.</summary>
     private static object?[] CopyOf(List<object?> continuations)

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using ActorPhysics.Entities.Flows;
 
 namespace ActorPhysics.Entities.Calls;
@@ -24,8 +25,17 @@ internal sealed class TransactionCalls(Flow body)
         body.BorrowTurn();
         Interlocked.Increment(ref _open);
         var result = new TaskCompletionSource<T>();
+
+        // A task that blocks on the result is no continuation of it. On a thread that has not borrowed the turn, the running task is not the body's.
+        Task? caller = body.Borrower == Thread.CurrentThread ? TaskObservation.Running : null;
+
+        // It forgets its continuations when it completes, a moment before Task.Run begins to wait for the task that it has returned.
+        Task[] callers = caller is null ? [] : [.. TaskObservation.WithDependents(caller)];
         _ = call.ContinueWith(
-            _ => body.Post(() => Deliver(call, result)), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _ => body.Post(() => Deliver(call, result, callers)),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default);
         return result.Task;
     }
 
@@ -34,14 +44,20 @@ internal sealed class TransactionCalls(Flow body)
     {
         lock (_suspects)
         {
+            bool isUnderWay = _suspects.Exists(task => !task.IsCompleted);
             if (_suspects.Find(TaskObservation.HasUnseenFailure) is { } failed)
             {
-                failed.GetAwaiter().GetResult();
+                ExceptionDispatchInfo.Throw(failed.Exception!.Flatten().InnerException ?? failed.Exception);
+            }
+
+            if (isUnderWay)
+            {
+                throw new InvalidOperationException("The transaction's body has returned before a task whose call has failed. Await every task.");
             }
         }
     }
 
-    private void Deliver<T>(Task<T> call, TaskCompletionSource<T> result)
+    private void Deliver<T>(Task<T> call, TaskCompletionSource<T> result, Task[] callers)
     {
         try
         {
@@ -52,6 +68,7 @@ internal sealed class TransactionCalls(Flow body)
             lock (_suspects)
             {
                 _suspects.AddRange(TaskObservation.WithDependents(result.Task));
+                _suspects.AddRange(callers.SelectMany(TaskObservation.WithDependents));
             }
 
             result.SetException(fault);

@@ -14,9 +14,20 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         ["async void"] = wallet => Scripted.Stray(() => DebitAsync(wallet)),
     };
 
+    private static readonly Dictionary<string, Func<EntityRef, Task>> Detours = new(StringComparer.Ordinal)
+    {
+        ["ForEachAsync"] = wallet => Parallel.ForEachAsync([1, 2, 3], async (_, _) => await DebitAsync(wallet)),
+        ["ForAsync"] = wallet => Parallel.ForAsync(0, 1, (_, _) => new ValueTask(DebitAsync(wallet))),
+        ["Run"] = wallet => Task.Run(() => DebitAsync(wallet)),
+        ["Result"] = wallet => Task.Run(() => wallet.AskAsync(new Add(-1)).Result),
+        ["Wait in a method"] = async wallet => await Task.Run(() => BlockOnDebit(wallet)),
+    };
+
     private readonly string _id = Guid.NewGuid().ToString();
 
     public static TheoryData<string> MistakeNames => [.. Mistakes.Keys];
+
+    public static TheoryData<string> DetourNames => [.. Detours.Keys];
 
     private EntityClient Entities => node.Cluster.EntitiesOf(1);
 
@@ -50,6 +61,52 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         }
 
         Assert.Null(await CentsAsync());
+    }
+
+    [Theory]
+    [MemberData(nameof(DetourNames))]
+    public async Task A_refusal_on_another_thread_undoes_the_transaction_unless_the_body_catches_it(string detour)
+    {
+        Task TransactAsync(Func<Task, Task> wait) => Entities.TransactAsync(async transaction =>
+        {
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            await wait(Detours[detour](transaction.Get<Wallet>("empty")));
+        });
+
+        for (int i = 0; i < 10; i++)
+        {
+            // WhenAny does not observe the failure.
+            await Assert.ThrowsAsync<RefusedException>(() => TransactAsync(work => Task.WhenAny(work)));
+            await TransactAsync(work => Assert.ThrowsAnyAsync<Exception>(() => work));
+        }
+
+        Assert.Equal(10, await CentsAsync());
+    }
+
+    [Fact]
+    public async Task A_refusal_that_has_yet_to_leave_its_task_undoes_the_transaction()
+    {
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Entities.TransactAsync(async transaction =>
+        {
+            Task debit = DebitAsync(transaction.Get<Wallet>("empty"));
+            _ = CleanUpForeverAsync(debit);
+            await Task.WhenAny(debit);
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+        }));
+
+        Assert.Null(await CentsAsync());
+
+        static async Task CleanUpForeverAsync(Task debit)
+        {
+            try
+            {
+                await debit;
+            }
+            finally
+            {
+                await new TaskCompletionSource().Task;
+            }
+        }
     }
 
     [Fact]
@@ -143,6 +200,8 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         await HostCluster.UntilAsync(async () => await Record.ExceptionAsync(() => wallet.AskAsync(block)) is null);
         Assert.Equal(["another request", block.Hook], (await Entities.States<WalletState>().GetAsync(_id))!.Notes);
     }
+
+    private static void BlockOnDebit(EntityRef wallet) => DebitAsync(wallet).Wait();
 
     private static async Task DebitAsync(EntityRef wallet) => await wallet.AskAsync(new Add(-1));
 
