@@ -1,3 +1,5 @@
+using System.Collections;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -111,10 +113,23 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
             return false;
         }
 
-        // Some services leave out a zero or false. Beside an unknown member, it may as well have another name.
         bool isZero = member.PropertyType.IsValueType && initial.Equals(RuntimeHelpers.GetUninitializedObject(member.PropertyType));
-        return !isZero || !hasUnknown;
+        if (StructParameterOf(member) is { } skipped)
+        {
+            return skipped.HasDefaultValue && (skipped.DefaultValue?.Equals(initial) ?? isZero);
+        }
+
+        // Some services leave out what is zero, false or empty. Beside an unknown member, it may as well have another name.
+        bool isEmpty = isZero || (initial is IEnumerable items && !items.Cast<object>().Any());
+        return !isEmpty || !hasUnknown;
     }
+
+    /// <summary>System.Text.Json fills a struct without calling its constructor, so the defaults of its parameters do not apply either.</summary>
+    private static ParameterInfo? StructParameterOf(JsonPropertyInfo member) =>
+        member is { DeclaringType.IsValueType: true, AttributeProvider: MemberInfo declared }
+            ? member.DeclaringType.GetConstructors().SelectMany(constructor => constructor.GetParameters())
+                .FirstOrDefault(parameter => declared.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
+            : null;
 
     private static bool IsOmittedByDefault(JsonPropertyInfo member) =>
         member.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault

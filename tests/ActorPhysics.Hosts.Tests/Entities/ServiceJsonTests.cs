@@ -38,6 +38,20 @@ public sealed class ServiceJsonTests
     [InlineData("""{"isDeclined":false,"codes":[51]}""")]
     public void No_default_stands_in_for_what_the_service_said(string body) => Assert.True(Read<Guarded>(body).IsInDoubt);
 
+    [Theory]
+    [InlineData("""{"id":"a","count":1}""", true)]
+    [InlineData("""{"id":"a","cents":5}""", true)]
+    [InlineData("""{"id":"a","cents":5,"count":1,"more":1}""", false)]
+    public void A_struct_needs_the_parameters_of_its_constructor(string body, bool isInDoubt) => Assert.Equal(isInDoubt, Read<Slip>(body).IsInDoubt);
+
+    [Theory]
+    [InlineData("""{"errors":[],"state":"declined"}""", true)]
+    [InlineData("""{"status":"ok","faults":["stolen"]}""", true)]
+    [InlineData("""{"status":"ok"}""", false)]
+    [InlineData("""{"status":"ok","errors":[],"more":1}""", false)]
+    public void An_empty_initial_value_is_no_default_beside_an_unknown_member(string body, bool isInDoubt) =>
+        Assert.Equal(isInDoubt, Read<Initialized>(body).IsInDoubt);
+
     [Fact]
     public void Members_without_a_public_setter_are_read()
     {
@@ -112,6 +126,15 @@ public sealed class ServiceJsonTests
     public abstract record Decision;
 
     public sealed record Declined(string Code) : Decision;
+
+    public readonly record struct Slip(string Id, long Cents, int Count = 1, long Fee = 0);
+
+    public sealed class Initialized
+    {
+        public string Status { get; set; } = "";
+        public string Currency { get; set; } = "EUR";
+        public List<string> Errors { get; } = [];
+    }
 
     public sealed class Guarded
     {
