@@ -19,6 +19,16 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     private static readonly string[] Clients = ["CLIENTID", "AZP", "APPID", "CID"];
     private static readonly string[] Realms = ["ISS", "IDP", "TID", "TENANT", "TENANTID", "ORG", "ORGID", "ORGANIZATION", "ORGANIZATIONID"];
 
+    // They describe a token or its rights, and may change when it is renewed.
+    private static readonly string[] TokenDetails =
+    [
+        "EXP", "IAT", "NBF", "JTI", "AUD", "NONCE", "CNF", "VER", "TYP", "AUTHTIME", "AUTHENTICATIONINSTANT", "EXPIRATION", "ACR", "AMR",
+        "ATHASH", "CHASH", "UTI", "AIO", "RH", "SCOPE", "SCP", "ROLE", "ROLES", "PERMISSIONS",
+    ];
+
+    /// <summary>The unknown claims of a caller who is only a client. Each may name a user of that client, or may differ in every token.</summary>
+    public string UnknownClaims { get; private init; } = "";
+
     public bool IsAnonymous => Text.Length == 0;
 
     /// <exception cref="EntityException">The caller is signed in, and cannot be told from others.</exception>
@@ -33,7 +43,10 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
                 "The Idempotency-Key is refused, because nothing tells this signed-in caller from others. See EntityHttpOptions.CallerOf.");
         }
 
-        return new CallerIdentity(text, IsFromApplication: callerOf is not null);
+        return new CallerIdentity(text, IsFromApplication: callerOf is not null)
+        {
+            UnknownClaims = callerOf is null ? UnknownClaimsOf(http.User) : "",
+        };
     }
 
     public byte[] HashWith(params string[] parts) => SHA256.HashData(Encoding.UTF8.GetBytes(Join([Text, .. parts])));
@@ -42,7 +55,17 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     {
         Claim[] naming = [.. user.Identities.SelectMany(NamingClaimsOf)];
         IEnumerable<Claim> all = naming is [] ? [] : naming.Concat(user.Claims.Where(claim => Is(claim, Realms)));
-        return Join(all.Select(claim => Join([IssuerOf(claim), claim.Type, claim.Value])).Distinct().Order(StringComparer.Ordinal));
+        return TextOf(all);
+    }
+
+    private static string TextOf(IEnumerable<Claim> claims) =>
+        Join(claims.Select(claim => Join([IssuerOf(claim), claim.Type, claim.Value])).Distinct().Order(StringComparer.Ordinal));
+
+    private static string UnknownClaimsOf(ClaimsPrincipal user)
+    {
+        Claim[] naming = [.. user.Identities.SelectMany(NamingClaimsOf)];
+        bool isOnlyClient = naming is not [] && Array.TrueForAll(naming, claim => Is(claim, Clients));
+        return isOnlyClient ? TextOf(user.Claims.Where(claim => !Is(claim, Clients) && !Is(claim, Realms) && !Is(claim, TokenDetails))) : "";
     }
 
     /// <summary>A name can change between a request and its repeat, so it counts only without a subject.</summary>

@@ -14,6 +14,9 @@ namespace ActorPhysics.Http.Idempotency;
 /// <summary>A request's <c>Idempotency-Key</c> with its caller, and the stored keys of its calls. See docs/design/http-keys.md.</summary>
 internal sealed class RequestKey
 {
+    // This half of an owner does not depend on the caller's unknown claims.
+    private const ulong CallerBits = 0xFFFF_FFFF_0000_0000;
+
     private readonly string _header;
     private readonly string? _user;
     private readonly CallerIdentity _caller;
@@ -24,7 +27,8 @@ internal sealed class RequestKey
         _header = Names.Require(header, "idempotency key");
         _user = http.User.FindFirstValue(ClaimTypes.NameIdentifier) ?? http.User.FindFirstValue("sub") ?? http.User.Identity?.Name;
         _caller = CallerIdentity.Of(http);
-        _owner = BinaryPrimitives.ReadUInt64LittleEndian(_caller.HashWith()) | 1;
+        ulong callerHalf = BinaryPrimitives.ReadUInt64LittleEndian(_caller.HashWith()) & CallerBits;
+        _owner = callerHalf | BinaryPrimitives.ReadUInt32LittleEndian(_caller.HashWith(_caller.UnknownClaims)) | 1;
     }
 
     /// <summary>The key that release 0.3.0 uses too. Several callers can have the same one.</summary>
@@ -73,13 +77,15 @@ internal sealed class RequestKey
     /// <summary>No header holds a line break, so nobody can spell this key.</summary>
     private string Hashed(int number) => "\r" + Convert.ToBase64String(HashWith(number.ToString(CultureInfo.InvariantCulture)));
 
+    private bool MayBeThisCaller(ulong owner) => owner == KeyOwner.Unknown || (owner & CallerBits) == (_owner & CallerBits);
+
     private async Task<string> ChooseAsync(Func<string, Task<ulong?>> findOwner)
     {
         string hashed = Hashed(0);
         return await Task.WhenAll(findOwner(hashed), findOwner(Plain)).ConfigureAwait(false) switch
         {
             [not null, _] => hashed,
-            [_, { } owner] => owner == _owner || owner == KeyOwner.Unknown ? Plain : hashed,
+            [_, { } owner] => MayBeThisCaller(owner) ? Plain : hashed,
 
             // The application may count several users as one caller.
             _ => _caller.IsFromApplication && _user is not null ? hashed : Plain,

@@ -64,6 +64,24 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
     }
 
     [Fact]
+    public async Task A_client_with_another_unknown_claim_neither_gets_the_reply_nor_counts_again()
+    {
+        // The first client takes the plain key, and the second a hashed one.
+        foreach (string client in (string[])["azp=a", "azp=b"])
+        {
+            long asked = await Wallet.AskAsync(new Add(1), Request($"{client} badge=1 jti=a exp=1"));
+            long transacted = await AddInTransactionAsync(Request($"{client} badge=1 jti=a exp=1"), cents => cents);
+
+            await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => Wallet.AskAsync(new Add(1), Request($"{client} badge=2")));
+            await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => AddInTransactionAsync(Request($"{client} badge=2"), cents => cents));
+            Assert.Equal(asked, await Wallet.AskAsync(new Add(1), Request($"{client} badge=1 jti=b exp=2 scope=all")));
+            Assert.Equal(transacted, await AddInTransactionAsync(Request($"{client} badge=1 jti=b exp=2"), cents => cents));
+        }
+
+        Assert.Equal(4, await Wallet.AskAsync(new Add(0), Request(hasKey: false)));
+    }
+
+    [Fact]
     public async Task An_anonymous_caller_never_gets_the_reply_of_a_signed_in_one()
     {
         await Wallet.AskAsync(new Add(1), Request("client_id=a"));
