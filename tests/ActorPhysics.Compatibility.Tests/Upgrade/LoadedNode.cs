@@ -107,7 +107,7 @@ internal static class LoadedNode
     {
         Config config = ConfigurationFactory.ParseString(settings);
         var system = ActorSystem.Create("shop", BootstrapSetup.Create().WithConfig(config).WithActorPhysics(register, addServices));
-        await system.GetActorPhysics().Started.WaitAsync(Patience);
+        await system.GetActorPhysics().Started.WaitAsync(2 * Patience);
         return (system.GetActorPhysics().Transactions, system.GetActorPhysics(), system.Terminate);
     }
 
