@@ -42,6 +42,18 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         }
     });
 
+    public static void AnswerSchemas(NodeCore node, PendingReply reply, in ClientRequest request)
+    {
+        if (request.Operation.IsEmpty)
+        {
+            reply.Answer(node.Entities?.EncodeSchemas() ?? []);
+        }
+        else
+        {
+            reply.AnswerMalformed();
+        }
+    }
+
     public static void AnswerStatus(NodeCore node, PendingReply reply, StatusOperation status) =>
         node.Status.Answer(reply.Requester, reply.Group, status, encoded => reply.Answer(encoded.Span));
 
