@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Protocol.Crdts;
 using Xunit.Abstractions;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Collection(nameof(Alone))]
 public sealed class CausalChurnTests(ITestOutputHelper output)
 {
     private const string Variable = "ACTORPHYSICS_CHURN";

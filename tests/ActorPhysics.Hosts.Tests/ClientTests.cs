@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
@@ -13,6 +14,7 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The client gets the same service from both hosts.</summary>
+[Collection(nameof(Alone))]
 public sealed class ClientTests
 {
     private static readonly GroupId Main = new(1);

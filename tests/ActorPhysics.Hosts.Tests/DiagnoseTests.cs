@@ -9,6 +9,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Collection(nameof(Alone))]
 public sealed class DiagnoseTests
 {
     [Theory]

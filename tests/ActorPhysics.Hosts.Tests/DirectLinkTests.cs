@@ -1,6 +1,7 @@
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Testing;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Client.Spaces;
@@ -13,6 +14,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>With two nodes, every write needs both. The TestKit's partitions cut only Akka.Remote.</summary>
+[Collection(nameof(Alone))]
 public sealed class DirectLinkTests : IDisposable
 {
     private readonly CertificateMaker _certificates = new();

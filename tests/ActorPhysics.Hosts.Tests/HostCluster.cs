@@ -36,7 +36,7 @@ public sealed class BothHostsAttribute : Xunit.Sdk.DataAttribute
 
 /// <summary>
 /// Nodes of either host in this process, reached over the client protocol. Nodes count from 1. The first three found the key-value group 1 and the config
-/// group 2.
+/// group 2. They have a <see cref="SteadyLeader"/>, unless the settings give other election timeouts.
 /// </summary>
 /// <param name="settings">HOCON inside the section <c>actorphysics</c>.</param>
 internal sealed class HostCluster(Host host, int nodes = 3, string settings = "") : IAsyncDisposable
@@ -209,6 +209,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
             actorphysics {
               groups = [ { id = 1, name = main, members = [{{founders}}] }, { id = 2, name = config, machine = config, members = [{{founders}}] } ]
               config { group = 2, report-interval = 200 ms }
+              {{SteadyLeader.Settings}}
               {{own}}
               {{settings}}
             }

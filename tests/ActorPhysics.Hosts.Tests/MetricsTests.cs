@@ -18,6 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Collection(nameof(Alone))]
 public sealed class MetricsTests : IDisposable
 {
     private const string Streams = """

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
@@ -13,6 +14,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>What health and metrics say of line groups, they say of Byzantine groups and causal spaces too.</summary>
+[Collection(nameof(Alone))]
 public sealed class ReplicaKindTests
 {
     private static readonly GroupId Signed = new(1);

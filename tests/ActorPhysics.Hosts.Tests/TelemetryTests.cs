@@ -6,6 +6,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Akka.Testing;
+using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
@@ -22,6 +23,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Collection(nameof(Alone))]
 public sealed class TelemetryTests
 {
     [Theory]

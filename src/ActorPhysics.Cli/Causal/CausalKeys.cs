@@ -85,7 +85,7 @@ internal sealed class CausalKeys(ClusterAccess access, Option<bool> json, Option
 
         return Report(parsed, reply, node, JsonOf(key, value), value.Exists ? "Found" : null, () =>
         {
-            using Stream output = Console.OpenStandardOutput();
+            using Stream output = StandardOutput.Open();
             output.Write(value.Type == CrdtTypes.Register ? value.Bytes.Span : Encoding.UTF8.GetBytes(value.ToString()));
             output.Write(isRaw ? [] : Encoding.UTF8.GetBytes(Environment.NewLine));
         });

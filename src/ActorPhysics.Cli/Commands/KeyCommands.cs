@@ -87,7 +87,7 @@ internal sealed class KeyCommands
             _session.Close(parsed, session, parsed.GetValue(_json) ? null : Console.Error);
             return Report(parsed, reply, [KvOutcome.Found], result =>
             {
-                using Stream output = Console.OpenStandardOutput();
+                using Stream output = StandardOutput.Open();
                 output.Write(result.Value.GetValueOrDefault().Span);
                 output.Write(parsed.GetValue(raw) ? [] : Encoding.UTF8.GetBytes(Environment.NewLine));
             });

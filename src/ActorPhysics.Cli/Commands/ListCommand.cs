@@ -56,7 +56,7 @@ internal sealed class ListCommand
         await using ActorPhysicsClient connected = await _access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
         ActorPhysicsClient client = session is null ? connected : connected.WithSession(session);
         CausalSpaceClient? causal = await _causal.FindAsync(client, parsed, _level, cancellation).ConfigureAwait(false);
-        using var output = new BufferedStream(Console.OpenStandardOutput());
+        using var output = new BufferedStream(StandardOutput.Open());
         using Utf8JsonWriter? json = parsed.GetValue(_json) ? new Utf8JsonWriter(output, new JsonWriterOptions { Indented = true }) : null;
         json?.WriteStartArray();
         for (string? from = ""; from is not null && remaining > 0;)

@@ -4,95 +4,11 @@ using System.Text;
 
 namespace ActorPhysics.Cli.Tests;
 
-/// <summary>What a run of the command said, and how it ended.</summary>
-internal sealed record CliResult(int ExitCode, string Output, string Errors)
-{
-    public string FirstError => Errors.Split('\n')[0];
-
-    public override string ToString() => $"exit code {ExitCode}\n{Output}{Errors}";
-}
-
-/// <summary>The built <c>actorphysics</c> program, which lies beside the tests; or another build of it that <c>ACTORPHYSICS_TEST_PROGRAM</c> names.</summary>
-internal static class Cli
-{
-    public static TimeSpan Patience => TimeSpan.FromMinutes(2);
-
-    private static string Program { get; } = Environment.GetEnvironmentVariable("ACTORPHYSICS_TEST_PROGRAM")
-        ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "actorphysics.exe" : "actorphysics");
-
-    /// <summary>Runs a command to its end.</summary>
-    public static Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Patience, arguments);
-
-    /// <summary>As the other, for a command that takes longer than most: one that compiles a mutant, say.</summary>
-    public static Task<CliResult> RunAsync(TimeSpan patience, params string[] arguments) => RunAsync(Program, patience, arguments);
-
-    /// <summary>Runs a shell script in a folder, for tests of pipes and raw bytes. The script calls the program as <c>ap</c>.</summary>
-    public static Task<CliResult> ShellAsync(string folder, string script) =>
-        RunAsync("/bin/sh", Patience, ["-ec", $"cd \"$1\"; ap() {{ \"$0\" \"$@\"; }}; {script}", Program, folder]);
-
-    /// <summary>Runs a command through a launcher: a program and its options, which the command line follows.</summary>
-    public static Task<CliResult> RunThroughAsync(string[] launcher, params string[] arguments) => RunAsync(launcher[0], Patience, [.. launcher[1..], Program, .. arguments]);
-
-    public static Process StartThrough(string[] launcher, string[] arguments) => Launch(launcher[0], [.. launcher[1..], Program, .. arguments]);
-
-    public static async Task<CliResult> RunAsync(string program, TimeSpan patience, string[] arguments)
-    {
-        using Process process = Launch(program, arguments);
-        process.StandardInput.Close();
-        Task<string> output = process.StandardOutput.ReadToEndAsync();
-        Task<string> errors = process.StandardError.ReadToEndAsync();
-        using var deadline = new CancellationTokenSource(patience);
-        try
-        {
-            await process.WaitForExitAsync(deadline.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"'{string.Join(' ', arguments)}' did not end within {patience}");
-        }
-
-        return new CliResult(process.ExitCode, await output, await errors);
-    }
-
-    public static Process Start(params string[] arguments) => Launch(Program, arguments);
-
-    /// <summary>Starts the program with one variable, as <c>NAME=VALUE</c>, or through <c>env</c> with one of its options.</summary>
-    public static Process StartWithEnv(string setting, string[] arguments) =>
-        setting.StartsWith('-') ? Launch("env", [setting, Program, .. arguments]) : Launch(Program, arguments, setting);
-
-    public static Process StartWithOpenFiles(int limit, string[] arguments) => Launch("/bin/sh", ["-ec", $"ulimit -n {limit}; exec \"$0\" \"$@\"", Program, .. arguments]);
-
-    public static Process Launch(string program, string[] arguments, string? variable = null)
-    {
-        var start = new ProcessStartInfo(program)
-        {
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-
-        // The tests' own runtime, wherever it is installed.
-        start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", ".."));
-        if (variable?.Split('=', 2) is [var name, var value])
-        {
-            start.Environment[name] = value;
-        }
-
-        foreach (string argument in arguments)
-        {
-            start.ArgumentList.Add(argument);
-        }
-
-        return Process.Start(start) ?? throw new InvalidOperationException($"{program} could not be started");
-    }
-}
-
 /// <summary>A running process of the command, whose lines can be waited for.</summary>
 internal sealed class CliProcess : IAsyncDisposable
 {
     private readonly Process _process;
+    private readonly string _log;
     private readonly StringBuilder _text = new();
     private readonly Lock _gate = new();
     private readonly List<(string Part, TaskCompletionSource<string> Seen)> _waiting = [];
@@ -100,6 +16,7 @@ internal sealed class CliProcess : IAsyncDisposable
     private CliProcess(Process process)
     {
         _process = process;
+        _log = ProcessLogsAttribute.FileOf(process.Id);
         process.OutputDataReceived += (_, line) => Take(line.Data);
         process.ErrorDataReceived += (_, line) => Take(line.Data);
         process.BeginOutputReadLine();
@@ -199,6 +116,7 @@ internal sealed class CliProcess : IAsyncDisposable
             await KillAsync();
         }
 
+        await File.WriteAllTextAsync(_log, $"{_process.StartInfo.FileName} {string.Join(' ', _process.StartInfo.ArgumentList)}\n{Text}");
         _process.Dispose();
     }
 
