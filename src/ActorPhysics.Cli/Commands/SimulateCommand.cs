@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Cli.Diagnose;
@@ -89,6 +90,11 @@ internal static class SimulateCommand
                 .FirstOrDefault(each => parsed.GetResult(each) is { Implicit: false }) is { } other)
             {
                 throw new ArgumentException($"--differences cannot be combined with {other.Name}");
+            }
+
+            if (parsed.GetValue(entityRuntime) && !RuntimeFeature.IsDynamicCodeSupported)
+            {
+                throw new ArgumentException("--entity-runtime does not work in the Native AOT build, because entities need reflection");
             }
 
             Option<bool> whole = parsed.GetValue(entityRuntime) ? entityRuntime : parsed.GetValue(world) ? world : assigned;
