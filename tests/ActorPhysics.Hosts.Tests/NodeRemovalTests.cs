@@ -5,7 +5,6 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Monitoring;
-using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -51,7 +50,7 @@ public sealed class NodeRemovalTests
     public async Task A_node_stays_while_it_runs_has_no_successor_or_may_have_the_only_copy()
     {
         const string Groups = "groups = [ { id = 1, name = lone, members = [3] }, { id = 2, name = config, machine = config, members = [1, 2, 3] } ]";
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 4, $"{Groups}\n{SteadyLeader.Settings}").StartAsync();
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 4, Groups).StartAsync();
         await cluster.UntilRegisteredAsync();
         await UntilHealthyAsync(cluster, 1, 2, 3, 4);
         var control = new ControlClient(await cluster.ConnectAsync());

@@ -1,6 +1,5 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Testing;
 using Akka;
 using Akka.Actor;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
@@ -13,7 +12,7 @@ public sealed class StoppingNodeTests
     [Fact]
     public async Task The_planner_gives_a_stopping_node_no_leader_back()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Akka, settings: SteadyLeader.Settings)
+        await using HostCluster cluster = await new HostCluster(Host.Akka)
         {
             Overrides = _ => "akka.coordinated-shutdown.phases.service-stop.timeout = 1 h",
         }.StartAsync();

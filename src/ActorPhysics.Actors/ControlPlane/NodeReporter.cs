@@ -78,6 +78,8 @@ public sealed class NodeReporter : ITimerTarget
 
     internal Func<bool> DeclinesLeaders { get; init; } = () => false;
 
+    internal Func<IEnumerable<GroupId>> DeclinedGroups { get; init; } = () => [];
+
     internal IExpectedShards? Shards { get; init; }
 
     public void Start() => Wait(TimeSpan.Zero);
@@ -132,12 +134,14 @@ public sealed class NodeReporter : ITimerTarget
         }
 
         LedGroups.Picture picture = _led.Take(toldTo: node, _loop.Now);
+        bool declinesLeaders = DeclinesLeaders();
         var report = new NodeReport(_self.Node, _self.Name, _self.Address, _self.Zone, _self.Weight, picture.IsWhole, picture.Led, picture.Hosted)
         {
             Unlinked = [.. _directory.Nodes.Select(peer => peer.Node).Where(peer => peer != _self.Node && !IsConnected(peer))],
             Sequence = ++_sequence,
             WantsShards = Shards is { AreWanted: true },
-            DeclinesLeaders = DeclinesLeaders(),
+            DeclinesLeaders = declinesLeaders,
+            DeclinedGroups = declinesLeaders ? [] : [.. DeclinedGroups()],
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;

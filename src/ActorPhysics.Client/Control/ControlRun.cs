@@ -73,6 +73,11 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
                 Report($"waits: {SpaceRules.AwaitsNodes}");
                 continue;
             }
+            catch (RequestException failure) when (!IsOver && IsSplitPutOff(failure))
+            {
+                Report($"waits: {HandoffRules.AwaitsNodes}");
+                continue;
+            }
             catch (RequestException failure) when (failure.MayHaveTakenEffect)
             {
                 return (null, new ControlResult(ControlOutcome.Unknown, $"timed out, and the change may have been accepted; check before you retry. {failure.Message}"));
@@ -122,4 +127,8 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
         while (!IsOver);
         return new ControlResult(ControlOutcome.UnderWay, $"timed out waiting; {afterTimeout}. {(last.Length > 0 ? last : _said)}".TrimEnd());
     }
+
+    /// <summary>A split that may have been accepted is never sent again, since it would divide the shard once more.</summary>
+    private static bool IsSplitPutOff(RequestException failure) =>
+        !failure.MayHaveTakenEffect && failure.Message.Contains(HandoffRules.AwaitsNodes, StringComparison.Ordinal);
 }

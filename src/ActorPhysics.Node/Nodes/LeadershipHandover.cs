@@ -1,27 +1,41 @@
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>Transfers the leadership of all groups that a stopping node leads.</summary>
+/// <summary>Transfers the leadership of all groups that a stopping node leads, or comes to lead.</summary>
 internal sealed class LeadershipHandover : Requester
 {
+    // Nodes that stop together would otherwise pass a group back and forth.
+    private const int MaxTransfersPerGroup = 2;
+
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Dictionary<GroupId, (LeaderEpoch Epoch, int Count)> _transfers = [];
+    private ulong _lastRequest;
+
+    /// <summary>Call it on the loop. The handover is over when no request is pending.</summary>
+    public static LeadershipHandover Begin(NodeCore node)
+    {
+        var handover = new LeadershipHandover();
+        node.Handover = handover;
+        node.Reporter?.Nudge();
+        node.Router.Admit(handover);
+        foreach (ReplicaActor replica in node.Leaders)
+        {
+            handover.PassOn(replica);
+        }
+
+        return handover;
+    }
 
     /// <summary>Call it on the loop. Ends when every transfer has ended or the shutdown timeout has passed.</summary>
     public static async Task RunAsync(NodeCore node)
     {
-        node.IsStopping = true;
-        node.Reporter?.Nudge();
-        var handover = new LeadershipHandover();
-        node.Router.Admit(handover);
-        foreach (ReplicaActor replica in node.Leaders.Where(replica => replica.Configurations.Newest.Members.Length > 1))
-        {
-            handover.Pending += replica.TryTell(new TransferMail(new RequestToken(handover.Id, replica.Group.Value), default), MailClass.Request) ? 1 : 0;
-        }
-
+        LeadershipHandover handover = Begin(node);
         try
         {
             if (handover.Pending > 0)
@@ -32,6 +46,23 @@ internal sealed class LeadershipHandover : Requester
         catch (TimeoutException)
         {
             NodeLog.HandOverTimedOut(node.Logger, handover.Pending, node.Options.Node.ShutdownTimeout);
+        }
+    }
+
+    /// <summary>Starts a transfer if the replica leads, once in each epoch.</summary>
+    public void PassOn(ReplicaActor replica)
+    {
+        (LeaderEpoch epoch, int count) = _transfers.GetValueOrDefault(replica.Group);
+        bool hasSuccessor = replica.Role == LineRole.Leader && replica.Configurations.Newest.Members.Length > 1;
+        if (!hasSuccessor || epoch == replica.Epoch || count == MaxTransfersPerGroup)
+        {
+            return;
+        }
+
+        _transfers[replica.Group] = (replica.Epoch, count + 1);
+        if (replica.TryTell(new TransferMail(new RequestToken(Id, ++_lastRequest), default), MailClass.Request))
+        {
+            Pending++;
         }
     }
 

@@ -199,8 +199,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     /// <summary>Null without a config group, and on a node that takes no replicas from it.</summary>
     public NodeReporter? Reporter { get; }
 
-    /// <summary>Set from the handover on, so that the planner gives the node no leaders back.</summary>
-    public bool IsStopping { get; set; }
+    /// <summary>Null until the node begins an orderly stop.</summary>
+    public LeadershipHandover? Handover { get; set; }
+
+    public bool IsStopping => Handover is not null;
 
     /// <inheritdoc cref="Reporter"/>
     public ControlDesk? Control { get; }
@@ -303,7 +305,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         () => Replicas.All.Where(group => group is { RetiredBecause: null, Actor: not null }).Select(group => new ReportedReplica(group.Actor!, group.Commands)))
     {
         IsConnected = peer => Ports.Network.IsConnected(peer),
-        DeclinesLeaders = () => IsStopping || Replicas.All.Any(group => group is { RetiredBecause: null, Fitness: ReplicaFitness.CatchingUp }),
+        DeclinesLeaders = new LeaderFitness(this).DeclinesAll,
+        DeclinedGroups = () => LeaderFitness.UnfitGroupsOf(this),
         Shards = ExpectedShards,
     };
 }

@@ -57,6 +57,9 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
         group.Commands += commands;
         node.Metrics.Applied(group.Name, entries, commands);
         node.Control?.Applied(Actor);
+
+        // A transfer or an election can still reach a stopping node. By its first commit the new leader knows who could succeed it.
+        node.Handover?.PassOn(Actor);
         if (commands > 0)
         {
             node.Levels.OnCommandsApplied(Actor);

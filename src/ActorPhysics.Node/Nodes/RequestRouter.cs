@@ -360,8 +360,8 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             }
 
             node.Backups.MakeWayFor(order);
-            if (order is CreateSpace create && group.Leading is { IsStopped: false, KeepsState: true } config
-                && FounderProbe.For(create.Settings, config.Machine<ConfigMachine>().State) is { } probe)
+            if (order is CreateSpace or SplitShard && group.Leading is { IsStopped: false, KeepsState: true } config
+                && FounderProbe.For(order, config.Machine<ConfigMachine>().State) is { } probe)
             {
                 handle = OfferAfter(probe);
             }
@@ -380,7 +380,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     private ReplicaHandler OfferAfter(FounderProbe probe) => (group, requester, in request, token) =>
     {
         byte[] command = request.Operation.ToArray();
-        probe.Ask(node.Requests, group.Id, obstacle =>
+        probe.Ask(node, group.Id, obstacle =>
         {
             RequestRefusal? refusal = obstacle is null && group.Actor is { IsStopped: false }
                 ? Offer(group, requester, new ClientRequest { Group = group.Id, Kind = RequestKind.Command, Operation = command }, token)

@@ -26,6 +26,9 @@ internal sealed class NodeSight
 
     public bool DeclinesLeaders { get; set; }
 
+    /// <inheritdoc cref="NodeReport.DeclinedGroups"/>
+    public SortedSet<GroupId> DeclinedGroups { get; set; } = [];
+
     /// <summary>The replicas that live there, by the last whole report, and by the reports and finished orders since.</summary>
     public SortedDictionary<GroupId, HostedReplica> Hosted { get; } = [];
 }
@@ -86,6 +89,7 @@ internal sealed class ClusterSight
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.Claim = (report.Name, report.Address);
         sight.DeclinesLeaders = report.DeclinesLeaders;
+        sight.DeclinedGroups = [.. report.DeclinedGroups];
         sight.IsWhole |= report.IsWhole;
         if (report.IsWhole)
         {

@@ -9,6 +9,15 @@ namespace ActorPhysics.Protocol.ControlPlane;
 /// <summary>What the config group decides about keys that change their group. See docs/design/space-runtime.md for the stages.</summary>
 internal static class HandoffRules
 {
+    /// <summary>Begins the config leader's reason for putting <see cref="SplitShard"/> off. Clients recognize it, so it must not change.</summary>
+    public const string AwaitsNodes = "the new shard's nodes do not all answer";
+
+    /// <summary>The nodes on which a split would found its group now; empty if it would be refused.</summary>
+    public static ImmutableArray<NodeRecord> FoundersOf(ConfigState state, SplitShard command) =>
+        Prepare(state, command.Space, command.Shard, out SpaceRecord? space, out Shard? shard) is null
+            ? SeatsFor(state, space!.Description, state.Groups[shard!.Group]) ?? []
+            : [];
+
     public static (ConfigState, ConfigResult) Split(ConfigState state, SplitShard command, in CommandPlace place)
     {
         if (Prepare(state, command.Space, command.Shard, out SpaceRecord? space, out Shard? shard) is { } objection)

@@ -193,6 +193,10 @@ internal sealed class MovePursuit(ControlDesk desk)
             // It was handed over and went on from there, or nothing comes of it.
             Finish(group, move, configuration, $"{sight.Leader} leads");
         }
+        else if (pursuit.HandedOver == LeaderEpoch.None && !move.ByOperator && DeclinesLeaders(transfer.To))
+        {
+            Finish(group, move, configuration, $"{transfer.To} is stopping or catching up");
+        }
         else if (tries >= MostTransferTries && last is not null)
         {
             Finish(group, move, configuration, $"{sight.Leader} still leads: {last.Detail}");
@@ -202,6 +206,8 @@ internal sealed class MovePursuit(ControlDesk desk)
             pursuit.HandedOver = sight.Report.Epoch;
         }
     }
+
+    private bool DeclinesLeaders(NodeId node) => desk.Sight.Nodes.GetValueOrDefault(node) is { DeclinesLeaders: true };
 
     private void Finish(GroupRecord group, GroupMove move, GroupConfiguration configuration, string? givenUp) =>
         desk.Propose(new FinishMove(group.Group, move.Id, configuration, givenUp), move.Id.Value);

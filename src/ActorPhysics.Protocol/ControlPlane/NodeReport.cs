@@ -35,8 +35,11 @@ public sealed record NodeReport(
     /// <summary>Whether the answer shall list the shards that have a member on the node.</summary>
     internal bool WantsShards { get; init; }
 
-    /// <summary>Whether the node is stopping, or a replica there has yet to catch up since its start.</summary>
+    /// <summary>Whether the node is stopping, or has just started and is still catching up.</summary>
     internal bool DeclinesLeaders { get; init; }
+
+    /// <summary>The groups whose replicas there are unfit to lead. Empty while it declines all leaders.</summary>
+    internal ImmutableArray<GroupId> DeclinedGroups { get; init; } = [];
 }
 
 /// <summary>A replica that lives on a node.</summary>

@@ -116,6 +116,10 @@ internal sealed class PlacementPursuit(ControlDesk desk)
         && (desk.Sight.Nodes.GetValueOrDefault(transfer.To) is { DeclinesLeaders: true }
             || group.Configuration.Members.Any(member => desk.IsPresent(member.Node) && desk.Sight.IsLinkDown(transfer.To, member.Node)));
 
+    /// <summary>The planner must know of these. It would otherwise choose the same transfer each time, and none that can succeed.</summary>
+    private bool IsUnfitLeader(GroupId group, NodeId node) =>
+        IsResting(group) || desk.Sight.Nodes.GetValueOrDefault(node)?.DeclinedGroups.Contains(group) == true;
+
     private ClusterView? View()
     {
         var nodes = new SortedDictionary<NodeId, ClusterNode>();
@@ -136,7 +140,11 @@ internal sealed class PlacementPursuit(ControlDesk desk)
             GroupSight? sight = desk.SightOf(group.Group);
             ImmutableArray<PlacedReplica> members = [.. group.Configuration.Members.Select(member => new PlacedReplica(member.Node, member.Role))];
             NodeId? leader = sight is not null && members.Any(member => member.Node == sight.Leader) ? sight.Leader : null;
-            groups.Add(new GroupPlacement(group.Group, space.Description, members, leader, sight?.Report.Size ?? default, Math.Max(1, sight?.Report.Load ?? 1)));
+            int load = Math.Max(1, sight?.Report.Load ?? 1);
+            groups.Add(new GroupPlacement(group.Group, space.Description, members, leader, sight?.Report.Size ?? default, load)
+            {
+                UnfitLeaders = [.. members.Select(member => member.Node).Where(node => node != leader && IsUnfitLeader(group.Group, node))],
+            });
             AddStrangers(nodes, members);
             if (group.Move is { } move && IsStillOpen(move.Move, group.Configuration))
             {

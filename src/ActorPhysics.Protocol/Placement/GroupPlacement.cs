@@ -24,4 +24,7 @@ public sealed record GroupPlacement(
 {
     /// <summary>Keeps sums of loads exact.</summary>
     public const int HighestLoad = 1_000_000;
+
+    /// <summary>The members that balance must not make its leader. Their nodes get their share from other groups.</summary>
+    internal ImmutableArray<NodeId> UnfitLeaders { get; init; } = [];
 }

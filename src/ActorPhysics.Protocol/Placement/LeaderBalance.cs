@@ -65,9 +65,14 @@ internal sealed class LeaderBalance
 
     public long LoadOf(int group) => _draft.View.Groups[group].Load;
 
-    /// <summary>Whether the member may lead: a voter on a usable node.</summary>
-    public bool MayLead(int group, int place) =>
-        _draft.View.Groups[group].Members[place].Role == MemberRole.Voter && _draft.Nodes.IsUsable(_draft.View.MembersOf(group)[place]);
+    /// <summary>Whether the member may lead: a voter on a usable node, and not unfit.</summary>
+    public bool MayLead(int group, int place)
+    {
+        GroupPlacement placement = _draft.View.Groups[group];
+        PlacedReplica member = placement.Members[place];
+        return member.Role == MemberRole.Voter && _draft.Nodes.IsUsable(_draft.View.MembersOf(group)[place])
+            && !placement.UnfitLeaders.Contains(member.Node);
+    }
 
     /// <summary>Whether the node can be given the load and stay within its bounds.</summary>
     public bool CanTake(int node, long load) => Led[node] + load <= Upper[node];

@@ -24,7 +24,8 @@ internal sealed class LeaderGathering(PlacementDraft draft)
             {
                 if (members.IndexOf(node) is var place and >= 0 && draft.View.Groups[group].Members[place].Role == MemberRole.Voter)
                 {
-                    _ = node == leader || draft.TryTransfer(group, node);
+                    bool isUnfit = draft.View.Groups[group].UnfitLeaders.Contains(draft.View.Nodes[node].Node);
+                    _ = node == leader || isUnfit || draft.TryTransfer(group, node);
                     break;
                 }
             }

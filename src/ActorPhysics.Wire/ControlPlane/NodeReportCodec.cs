@@ -37,6 +37,7 @@ public static class NodeReportCodec
             DeclinesLeaders = report.DeclinesLeaders,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
+        message.DeclinedGroups.Add(report.DeclinedGroups.Select(group => group.Value));
         message.Led.Add(report.Led.Select(ToMessage));
         message.Hosted.Add(report.Hosted.Select(hosted => new Protos.HostedReplica
         {
@@ -83,6 +84,7 @@ public static class NodeReportCodec
             Sequence = message.Sequence,
             WantsShards = message.WantsShards,
             DeclinesLeaders = message.DeclinesLeaders,
+            DeclinedGroups = [.. message.DeclinedGroups.Select(group => new GroupId(group))],
         };
         return true;
     }

@@ -41,6 +41,7 @@ public sealed class NodeReportCodecTests
         Unlinked = [new NodeId(2)],
         Sequence = 9,
         DeclinesLeaders = true,
+        DeclinedGroups = [new GroupId(7)],
     };
 
     [Fact]
@@ -54,6 +55,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal(new NodeId(2), Assert.Single(read.Unlinked));
         Assert.Equal(9UL, read.Sequence);
         Assert.True(read.DeclinesLeaders);
+        Assert.Equal(new GroupId(7), Assert.Single(read.DeclinedGroups));
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));

@@ -48,7 +48,7 @@ internal sealed class ConfigDriver : ISpaceDriver
     public bool AreAllInSync => _assignments.Unfinished() is null;
 
     /// <summary>Every group can lose any one node: all its members run, and those of a primary-backup group are in sync.</summary>
-    public bool IsSound => AreAllInSync && _assignments.AreSettled && AreAllPresent && !MayPlaceOnDeadNode && _run.Living.All(group =>
+    public bool IsSound => AreAllInSync && _assignments.AreSettled && AreAllPresent && _run.Living.All(group =>
         group.Observatory.Book.NewestOnTrunk.Configuration.Members.All(member => _run.Cluster[member.Node].Find(group.Founding.Group)?.Subject is { IsUp: true } subject && subject.Id == member.Replica));
 
     /// <summary>Whether a handoff is under way in which keys are frozen, or soon will be.</summary>
@@ -69,9 +69,6 @@ internal sealed class ConfigDriver : ISpaceDriver
     public string Describe() => Unfinished() ?? $"the operator asks for {_operator.Current}";
 
     private IEnumerable<NodeRecord> InService => _run.InService.Select(node => State.Nodes.GetValueOrDefault(node.Node)).OfType<NodeRecord>();
-
-    /// <summary>Until a dead node is noted as absent, a split may found a group with a member there.</summary>
-    private bool MayPlaceOnDeadNode => State.Nodes.Values.Except(InService).Any(node => node.TakesReplicas);
 
     /// <summary>A pause can outlast the healing.</summary>
     private bool AreAllPresent => InService.Count() == _run.InService.Count && !_run.InService.Any(node => node.IsPaused);
