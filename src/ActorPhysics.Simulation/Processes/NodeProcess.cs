@@ -58,7 +58,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
         Entities = cluster.Run.Entities is { } entities ? new EntityPorts(entities, this, random.Fork()) : null;
         ports = Entities?.AddTo(ports, options) ?? ports;
         var local = new LocalNode(GroupPlan.ClusterOf(options.Cluster), node.Node, new ProcessRun(NextBits() | 1), "simulated", VersionRange.Supported);
-        Core = new NodeCore(options, local, cluster.Run.Machines, new EffectDeliverers(), new EffectDeliverers(), ports);
+        Core = new NodeCore(options, local, Entities?.Machines ?? cluster.Run.Machines, new EffectDeliverers(), new EffectDeliverers(), ports);
     }
 
     public SimulatedNode Node { get; }

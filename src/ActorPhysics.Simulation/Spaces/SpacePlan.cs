@@ -56,6 +56,9 @@ public sealed record SpacePlan(
     /// <summary>What an operator replaces, in this order. Each new node is one of the world's spares.</summary>
     internal ImmutableArray<Replacement> Replacements { get; init; } = [];
 
+    /// <summary>When an operator begins to restart the nodes in turn with a later version; null for never. It excludes replacements.</summary>
+    internal TimeSpan? DeploymentAt { get; init; }
+
     /// <summary>How many backups an operator begins under faults. Above 0, one more follows the healing, and one is restored. Needs a space that comes from the settings.</summary>
     internal int Backups { get; init; }
 

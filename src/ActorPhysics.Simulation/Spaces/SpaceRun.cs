@@ -54,6 +54,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     private readonly List<SimulatedNode> _inService;
     private readonly SpaceGroups _groups;
     private readonly LevelWorld? _levels;
+    private readonly RollingDeployment? _deployment;
     private ulong _operations;
     private bool _draining;
 
@@ -71,7 +72,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         _groups = new SpaceGroups(this, _random);
         Entities = plan.Entities?.Invoke(this);
         _machines = Entities?.Machines ?? new StateMachineRegistry().Add(ConfigMachine.Definition).Add(Machine);
-        if (plan.HasSecondStreamSpace)
+        if (plan.HasSecondStreamSpace && Entities is null)
         {
             _machines.Add(StreamMachine.Definition);
         }
@@ -101,6 +102,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Faults = new SpaceFaults(this);
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
         Replacements = plan.Replacements.IsEmpty ? null : new Replacements(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 71));
+        _deployment = plan.DeploymentAt is { } at ? new RollingDeployment(this, at, SeededRandom.For(world.Seed, 72)) : null;
         IWorldPart?[] parts =
         [
             Entities,
@@ -109,6 +111,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             plan.HasCausalSpace ? new CausalPart(this, SeededRandom.For(world.Seed, 81)) : null,
             plan.HasByzantineGroup ? new BftPart(this, SeededRandom.For(world.Seed, 82)) : null,
             Replacements,
+            _deployment,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
             new MistakenOrders(this, SeededRandom.For(world.Seed, 90)),
         ];
@@ -349,7 +352,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
 
         Replacements?.IsHeld = true;
         var life = new SpaceLife(this, _clients, driver, Events.Now);
-        if (Await(() => life.IsServed && driver.IsSound && Replacements?.UnderWay is null, life, Events.Now + Plan.World.LivenessLimit))
+        bool IsCalm() => life.IsServed && driver.IsSound && Replacements?.UnderWay is null && _deployment?.Unfinished is null;
+        if (Await(IsCalm, life, Events.Now + Plan.World.LivenessLimit))
         {
             outage.Endure(this, driver, _clients, span =>
             {

@@ -5,6 +5,7 @@ using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
+using ActorPhysics.Simulation.Spaces.Entities;
 using ActorPhysics.Simulation.Spaces.Transactions;
 
 namespace ActorPhysics.Simulation.Spaces;
@@ -18,6 +19,8 @@ internal static class WorldSwarm
     private const ulong Purpose = 70;
     private const ulong BackupsPurpose = 76;
     private const ulong KindsPurpose = 80;
+    private const ulong DeploymentPurpose = 83;
+    private const ulong EntitiesPurpose = 84;
 
     public static SpacePlan Draw(ulong seed)
     {
@@ -76,6 +79,14 @@ internal static class WorldSwarm
             Outage = outage,
         };
         plan = WithOtherKinds(plan, SeededRandom.For(seed, KindsPurpose));
+        plan = WithDeployment(plan, SeededRandom.For(seed, DeploymentPurpose));
+
+        // Entities take backups of their own.
+        if (plan.Backups == 0 && SeededRandom.For(seed, EntitiesPurpose).OneIn(2))
+        {
+            return EntitySwarm.WithEntities(plan);
+        }
+
         return idles ? plan
             : random.OneIn(6) ? plan with { World = Swarm.WithLevels(plan.World) }
             : TransactionPlan.MayAdd(plan) is { Transactions: { } transactions } added
@@ -91,6 +102,10 @@ internal static class WorldSwarm
             ? plan with { HasByzantineGroup = true, World = plan.World with { Faults = plan.World.Faults.RemoveAll(fault => fault is WallJump) } }
             : plan;
     }
+
+    /// <summary>No peer may restart while a disk is being replaced.</summary>
+    private static SpacePlan WithDeployment(SpacePlan plan, SeededRandom random) =>
+        plan.Replacements.IsEmpty && random.OneIn(2) ? plan with { DeploymentAt = random.Between(TimeSpan.Zero, plan.World.FaultPhase) } : plan;
 
     private static int DrawBackups(SeededRandom random) => random.OneIn(3) ? 1 + random.Below(2) : 0;
 

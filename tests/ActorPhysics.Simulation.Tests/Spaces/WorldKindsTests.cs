@@ -31,10 +31,29 @@ public sealed class WorldKindsTests
         Assert.Equal(Run(HasBoth).TraceHash, Run(HasBoth).TraceHash);
     }
 
-    /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
-    private static SimulationResult Run(Func<SpacePlan, bool> fits)
+    [Fact]
+    public void Entities_outlive_a_drained_node_a_dead_node_and_a_lost_disk() => Assert.All(Enum.GetValues<Replacement>(), what =>
     {
-        SimulationResult result = SpaceRun.Execute(Enumerable.Range(1, 10_000).Select(seed => WorldSwarm.Draw((ulong)seed)).First(fits)).Outcome;
+        SimulationResult result = Run(plan => plan is { Entities: not null, Nodes: 3, Replacements: [var only] } && only == what);
+
+        Assert.Equal(1, result.Counts.FaultKinds[$"Replaced{what}"]);
+        Assert.True(result.Counts.Ok > 0);
+    });
+
+    [Fact]
+    public void A_deployment_stops_each_node_in_order_and_then_the_new_build_rewrites_the_entities()
+    {
+        SimulationResult result = Run(plan => plan is { Entities: not null, Nodes: 3, DeploymentAt: not null }, withoutFaults: true);
+
+        Assert.Equal(3, result.Counts.FaultKinds["OrderlyStop"]);
+        Assert.True(result.Counts.FaultKinds["SweptPage"] > 0);
+    }
+
+    /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
+    private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
+    {
+        SpacePlan plan = Enumerable.Range(1, 10_000).Select(seed => WorldSwarm.Draw((ulong)seed)).First(fits);
+        SimulationResult result = SpaceRun.Execute(withoutFaults ? plan with { World = plan.World with { Faults = [] } } : plan).Outcome;
         Assert.True(result.IsClean, $"seed {result.Plan.Seed}: {result.Diagnosis}");
         return result;
     }

@@ -1,10 +1,12 @@
 using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
 
@@ -18,6 +20,8 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
     // The entities whose handlers have yet to run.
     private readonly List<string> _running = [];
 
+    public StateMachineRegistry Machines => process.Node.Version == ProcessVersion.Later ? workload.NextMachines : workload.Machines;
+
     private SimulatedCluster Cluster => process.Node.Cluster;
 
     public NodePorts AddTo(NodePorts ports, NodeOptions options)
@@ -29,7 +33,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
             RandomSeed = random.Below(int.MaxValue),
             Runtime = this,
         };
-        var host = new EntityHost(workload.Machines, workload.Services, () => new ActorPhysicsClient(new ClientCore(client))) { RunHandlers = RunHandlers };
+        var host = new EntityHost(Machines, workload.Services, () => new ActorPhysicsClient(new ClientCore(client))) { RunHandlers = RunHandlers };
         return ports with { Entities = host.Attach, Effects = (this, [.. workload.Effects.Names]) };
     }
 
@@ -56,7 +60,14 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
 
     private void RunHandlers(Action work)
     {
-        string entity = ((Batch)work.Target!).Owner.Key.ToStringUtf8();
+        if (work.Target is not Batch batch)
+        {
+            workload.Tally.Add("SweptPage");
+            After(DrawDelay(), work);
+            return;
+        }
+
+        string entity = batch.Owner.Key.ToStringUtf8();
         workload.Tally.Add("TwoActivations", Cluster.Nodes.Count(node => node.Process?.Entities?._running.Contains(entity) == true));
         _running.Add(entity);
         After(DrawDelay(), () =>

@@ -20,6 +20,20 @@ internal static class EntitySwarm
 
     public static SpacePlan Draw(ulong seed) => Draw(seed, static (run, random) => new ProbeWorkload(run, random));
 
+    /// <summary>Puts entities in the place of a plan's key-value space and its clients.</summary>
+    public static SpacePlan WithEntities(SpacePlan plan) => plan with
+    {
+        World = WithSmallClockErrors(plan.World) with
+        {
+            Clients = plan.World.Clients with { Count = 0 },
+            EffectsPercent = 0,
+            LivenessLimit = plan.World.LivenessLimit + TimeSpan.FromSeconds(30),
+        },
+        Kind = ShardingKind.Hash,
+        MinInSync = 0,
+        Entities = run => new ProbeWorkload(run, SeededRandom.For(plan.World.Seed, WorkloadPurpose)),
+    };
+
     public static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload)
     {
         SeededRandom random = SeededRandom.For(seed, Purpose);
@@ -41,11 +55,10 @@ internal static class EntitySwarm
                 AttemptTimeout = options.ElectionTimeoutMinimum / 2,
                 MisdirectedPercent = random.Pick([0, 10]),
             },
-            Clocks = [.. Swarm.DrawClocks(random, shape.Nodes, options.ClockDrift).Select(clock => clock with { WallOffset = clock.WallOffset / ClockErrorDivisor })],
+            Clocks = Swarm.DrawClocks(random, shape.Nodes, options.ClockDrift),
             Faults =
             [
-                .. FaultMix.Draw(random, shape, options, phase).Where(SpaceFaults.IsKnown)
-                    .Select(fault => (fault is WallJump jump ? jump with { By = jump.By / ClockErrorDivisor } : fault) with { At = fault.At + start }),
+                .. FaultMix.Draw(random, shape, options, phase).Where(SpaceFaults.IsKnown).Select(fault => fault with { At = fault.At + start }),
             ],
             FaultPhase = start + phase,
             LivenessLimit = TimeSpan.FromSeconds(90),
@@ -60,12 +73,19 @@ internal static class EntitySwarm
             Policy = control.Policy with { PlanEvery = TimeSpan.FromMilliseconds(250), AbsentAfter = TimeSpan.FromSeconds(3) },
             Changes = [.. Enumerable.Range(0, random.Below(5)).Select(_ => DrawChange(random, random.Between(start, start + phase))).OrderBy(change => change.At)],
         };
-        return new SpacePlan(world, ShardingKind.Hash, Shards: 1 + random.Below(2), Replicas: 3, Changes: [], PieceBytes: random.OneIn(2) ? 2048 : 256 * 1024, control)
+        (int shards, int pieceBytes) = (1 + random.Below(2), random.OneIn(2) ? 2048 : 256 * 1024);
+        return new SpacePlan(WithSmallClockErrors(world), ShardingKind.Hash, shards, Replicas: 3, Changes: [], pieceBytes, control)
         {
             HasReliableClients = random.OneIn(3),
             Entities = run => workload(run, SeededRandom.For(seed, WorkloadPurpose)),
         };
     }
+
+    private static SimulationPlan WithSmallClockErrors(SimulationPlan world) => world with
+    {
+        Clocks = [.. world.Clocks.Select(clock => clock with { WallOffset = clock.WallOffset / ClockErrorDivisor })],
+        Faults = [.. world.Faults.Select(fault => fault is WallJump jump ? jump with { By = jump.By / ClockErrorDivisor } : fault)],
+    };
 
     /// <summary>A merge names the first shard, since the last has no neighbour to take.</summary>
     private static ControlChange DrawChange(SeededRandom random, TimeSpan at)

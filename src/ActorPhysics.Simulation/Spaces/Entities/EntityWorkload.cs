@@ -28,6 +28,9 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
 
     public abstract StateMachineRegistry Machines { get; }
 
+    /// <summary>What a node of a later version runs. Clients stay on <see cref="Machines"/>.</summary>
+    public virtual StateMachineRegistry NextMachines => Machines;
+
     public abstract IServiceProvider? Services { get; }
 
     public abstract EffectDeliverers Effects { get; }

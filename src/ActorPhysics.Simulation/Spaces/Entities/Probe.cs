@@ -13,13 +13,20 @@ internal enum ProbeAction
     Mark,
 }
 
-internal sealed class ProbeState
+internal class ProbeState
 {
     /// <summary>The number of the handler run that stored it.</summary>
     public int Writer { get; set; }
 
     [Indexed]
     public int Color { get; set; }
+}
+
+/// <summary>The state of the next build. Its new index has the nodes rewrite all older states, once they all run that build.</summary>
+internal sealed class NextProbeState : ProbeState
+{
+    [Indexed]
+    public int Shade { get; set; } = 1;
 }
 
 /// <summary>A client's call, or a step of its transaction. The reply, and the text of a refusal, is the number of the handler run.</summary>
@@ -35,11 +42,24 @@ internal sealed record ProbeRequest(int Sender) : IRequest<int>
     public const string Destination = "service";
 }
 
-/// <summary>An entity that does something else each time that a handler runs, and records it. A state names its run, so clients see which runs took effect.</summary>
-internal sealed class Probe(ProbeHistory history) : Entity<ProbeState>
+internal sealed class Probe(ProbeHistory history) : ProbeOf<ProbeState>(history)
 {
+    public const string Name = "probe";
     public const int Colors = 3;
 
+    protected override void SendToPeer(string id, ProbeMessage message) => Send<Probe>(id, message);
+}
+
+/// <summary>Takes the place of <see cref="Probe"/> in a process of a later version.</summary>
+internal sealed class NextProbe(ProbeHistory history) : ProbeOf<NextProbeState>(history)
+{
+    protected override void SendToPeer(string id, ProbeMessage message) => Send<NextProbe>(id, message);
+}
+
+/// <summary>An entity that does something else each time that a handler runs, and records it. A state names its run, so clients see which runs took effect.</summary>
+internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
+    where TState : ProbeState, new()
+{
     private static readonly string[] TimerNames = ["x", "x", "y"];
 
     private SeededRandom Random => history.Random;
@@ -69,6 +89,8 @@ internal sealed class Probe(ProbeHistory history) : Entity<ProbeState>
     public void Handle(ProbeMessage message) => Receive(message);
 
     public void Handle(Answer<ProbeRequest, int> answer) => Receive(answer.Request).Answer = answer.Failure ?? $"{answer.Reply}";
+
+    protected abstract void SendToPeer(string id, ProbeMessage message);
 
     private HandlerRun Receive(object cause)
     {
@@ -109,7 +131,7 @@ internal sealed class Probe(ProbeHistory history) : Entity<ProbeState>
                 string receiver = Random.Pick(history.Ids);
                 for (int index = 0, count = Random.Between(1, 2); index < count; index++)
                 {
-                    Send<Probe>(receiver, new ProbeMessage(run.Number, index));
+                    SendToPeer(receiver, new ProbeMessage(run.Number, index));
                     run.Receivers.Add(receiver);
                 }
 

@@ -6,6 +6,7 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Core;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Backups;
@@ -17,7 +18,6 @@ namespace ActorPhysics.Simulation.Spaces.Entities;
 /// <summary>Calls, finds and watches <see cref="Probe"/> entities, and audits them in the end. Some seeds also audit a cluster that starts from a backup.</summary>
 internal sealed class ProbeWorkload : EntityWorkload
 {
-    private static readonly StateMachineRegistry Registry = StateMachineRegistry.WithBuiltIns().AddEntity<Probe>("probe");
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private readonly ProbeHistory _history;
@@ -34,7 +34,9 @@ internal sealed class ProbeWorkload : EntityWorkload
         Effects = new EffectDeliverers().AddService<ProbeRequest, int>(ProbeRequest.Destination, (request, key, _) => Task.FromResult(Serve(request, key)));
     }
 
-    public override StateMachineRegistry Machines => Registry;
+    public override StateMachineRegistry Machines { get; } = StateMachineRegistry.WithBuiltIns().AddEntity<Probe>(Probe.Name);
+
+    public override StateMachineRegistry NextMachines => field ??= CreateNextBuild();
 
     public override IServiceProvider Services => _history;
 
@@ -57,7 +59,8 @@ internal sealed class ProbeWorkload : EntityWorkload
             Run.After(Random.Between(TimeSpan.Zero, phase), () => Spawn(Clients[1], WatchAsync(Clients[1], watch)));
         }
 
-        if (Random.OneIn(4))
+        // The backup of a Byzantine group is not simulated.
+        if (Random.OneIn(4) && !Run.Plan.HasByzantineGroup)
         {
             Spawn(Clients[0], _backup = BackUpAsync(Random.Between(phase / 2, phase)));
         }
@@ -92,6 +95,13 @@ internal sealed class ProbeWorkload : EntityWorkload
         (_seen.Feed.Token, _isAuditing) = (FeedOffset.Start.ToString(), true);
         Spawn(client, WatchAsync(client, _seen.Feed));
         await UntilAsync(client, () => Fault is null).ConfigureAwait(false);
+    }
+
+    private static StateMachineRegistry CreateNextBuild()
+    {
+        StateMachineRegistry machines = StateMachineRegistry.WithBuiltIns().AddEntity<NextProbe>(Probe.Name);
+        CrdtWorkload.AddTypeTo(machines.Crdts);
+        return machines;
     }
 
     private static async Task<string> SendAsync(EntityClient client, ProbeOperation operation, int request)

@@ -1,0 +1,83 @@
+using ActorPhysics.Checking.Diagnosis;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Processes;
+using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Simulation.World;
+
+namespace ActorPhysics.Simulation.Spaces.Control;
+
+/// <summary>An operator who stops each node in order and starts it with a later version. The next node waits until all run and are ready.</summary>
+internal sealed class RollingDeployment(SpaceRun run, TimeSpan at, SeededRandom random) : IWorldPart
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    // Long enough for the sweep of entities to begin.
+    private static readonly TimeSpan Observation = TimeSpan.FromSeconds(4);
+
+    private readonly Queue<SimulatedNode> _left = new(run.InService);
+    private readonly Tally _tally = new();
+    private WorldTime _end;
+
+    public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts;
+
+    public (Symptom Symptom, string What)? Unfinished =>
+        _left.TryPeek(out SimulatedNode? next) ? (Symptom.ChangeUnfinished, $"the deployment is at {next.Node}: {Obstacle ?? "it stops"}")
+        : run.Events.Now < _end ? (Symptom.ChangeUnfinished, "the operator watches the new build")
+        : null;
+
+    private string? Obstacle => run.InService.Select(UnreadinessOf).FirstOrDefault(reason => reason is not null);
+
+    public void Start() => run.After(at, StopNext);
+
+    private static string? UnreadinessOf(SimulatedNode node) => node.Process is not { } process ? $"{node.Node} is down"
+        : Health.OfNode(process.Core.Status.Read()) is { Level: HealthLevel.Unhealthy } health ? $"{node.Node} is {health}"
+        : null;
+
+    private void StopNext()
+    {
+        // Reading the health looks at the clock, which would use up a stall that is meant for the node.
+        if (run.InService.Any(node => node.Clock.StallAtNextLook > TimeSpan.Zero) || Obstacle is not null)
+        {
+            run.After(Pause, StopNext);
+            return;
+        }
+
+        NodeProcess process = _left.Peek().Process!;
+        run.Trace?.Note($"-- the operator stops {process.Node.Node}");
+        process.Act(() => LeadershipHandover.Begin(process.Core));
+        AwaitHandover(process, run.Events.Now + process.Core.Options.Node.ShutdownTimeout);
+    }
+
+    private void AwaitHandover(NodeProcess process, WorldTime deadline)
+    {
+        bool isHandedOver = process.Core.Handover is { Pending: 0 };
+        if (process.IsAlive && !isHandedOver && run.Events.Now < deadline)
+        {
+            run.After(Pause, () => AwaitHandover(process, deadline));
+            return;
+        }
+
+        _tally.Add(isHandedOver ? "OrderlyStop" : "StopCutShort");
+        process.Node.Crash();
+        run.After(random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(1)), () => Upgrade(process.Node));
+    }
+
+    private void Upgrade(SimulatedNode node)
+    {
+        // The end of another fault may have started it meanwhile.
+        node.Crash();
+        node.Start(ProcessVersion.Later);
+        _left.Dequeue();
+        if (_left.Count > 0)
+        {
+            run.After(Pause, StopNext);
+        }
+        else if (run.Entities is not null)
+        {
+            _end = run.Events.Now + Observation;
+        }
+    }
+}
