@@ -5,6 +5,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>The cluster on one machine, which one command runs.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ClusterCommandTests
 {
     [UnixFact]

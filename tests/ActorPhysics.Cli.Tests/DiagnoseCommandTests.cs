@@ -1,5 +1,6 @@
 using ActorPhysics.Cli.Diagnose;
 using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -49,6 +50,7 @@ public sealed class DiagnoseCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Simulated_faults_raise_no_failure_class() => Assert.All(
         Enumerable.Range(1, 10).Select(seed => SimulatedDiagnosis.Run(Swarm.Draw((ulong)seed))), run => Assert.True(run.IsClean, $"{run.Diagnosis} {run.Undecided}"));
 }

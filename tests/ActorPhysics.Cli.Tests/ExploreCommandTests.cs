@@ -1,3 +1,5 @@
+using ActorPhysics.Testing;
+
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>A search says how far it came, and ends with the exit code that its help promises.</summary>
@@ -26,6 +28,7 @@ public sealed class ExploreCommandTests
     [InlineData("joint-decides-by-the-new-half", "LeaderCompleteness")]
     [InlineData("m12d-configuration-counts-once-committed", "CertificateValidity")]
     [Trait("Seed", "5.1")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_rule_of_membership_that_is_broken_is_found_in_the_smallest_scope_of_a_joint_change(string mutant, string invariant)
     {
         // It compiles an assembly and searches in a process of its own; a busy machine takes its time.

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorPhysics.Client;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Requests;
 using Xunit.Abstractions;
@@ -11,6 +12,7 @@ namespace ActorPhysics.Cli.Tests;
 /// Real processes on real disks under <c>kill -9</c>. <c>ACTORPHYSICS_KILL_ROUNDS</c> sets the number of rounds, <c>ACTORPHYSICS_KILL_SEED</c>
 /// chooses other victims.
 /// </summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class KillTests(ITestOutputHelper output)
 {
     private const int Writers = 16;

@@ -9,6 +9,9 @@ namespace ActorPhysics.Cli.Tests;
 /// <summary>A cluster as the command <c>cluster</c> runs it: node processes that are started again when they are killed.</summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
+    // Clusters of tests that run side by side get different ports, also before their nodes listen.
+    private static int _portCursor = Random.Shared.Next(12_000);
+
     private readonly DirectoryInfo _folder;
     private readonly CliProcess _process;
 
@@ -89,7 +92,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     {
         while (true)
         {
-            int first = Random.Shared.Next(20_000, 32_000);
+            int first = 20_000 + ((Interlocked.Add(ref _portCursor, count) - count) % 12_000);
             TcpListener[] holders = [.. Enumerable.Range(first, count).Select(port => new TcpListener(IPAddress.Loopback, port))];
             try
             {

@@ -1,9 +1,11 @@
 using System.Text.Json;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>The members of a group are shown and changed, by real processes: five nodes, three of which founded it.</summary>
 [Trait("Seed", "5.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MembersCommandTests
 {
     private const string ThreeOfFive = "groups = [ { id = 1, name = main, members = [1, 2, 3] } ]";

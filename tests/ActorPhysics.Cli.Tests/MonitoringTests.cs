@@ -6,6 +6,7 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MonitoringTests : IDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });

@@ -4,6 +4,7 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OpenFileLimitTests
 {
     [UnixFact]

@@ -1,9 +1,11 @@
 using System.Text.Json;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
 /// <summary>A space is made, used, divided, joined, moved and deleted by commands, on real processes.</summary>
 [Trait("Seed", "5.1")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SpacesCommandTests
 {
     [Fact]

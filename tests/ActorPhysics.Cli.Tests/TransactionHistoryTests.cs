@@ -6,6 +6,7 @@ using ActorPhysics.Checking.Isolation;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Xunit.Abstractions;
 using Ended = ActorPhysics.Checking.Isolation.TransactionOutcome;
@@ -14,6 +15,7 @@ namespace ActorPhysics.Cli.Tests;
 
 /// <summary>Transactions over shards whose node processes are killed, as an outside checker sees them.</summary>
 [Trait("Seed", "5.5")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TransactionHistoryTests(ITestOutputHelper output)
 {
     private const string Space = "lists";

@@ -113,6 +113,7 @@ public sealed class VerifyCommandTests : IDisposable
     }
 
     [UnixFact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_million_entries_are_read_within_a_heap_that_is_smaller_than_they_are()
     {
         await WriteAsync(1, 1_000_000, entriesPerCommit: 1000);

@@ -1,8 +1,10 @@
 using ActorPhysics.Compatibility.Tests.Packages;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Compatibility.Tests;
 
 /// <summary>Our packages must leave an application with the dependencies that it would have without them.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
 {
     // ActorPhysics.Receivers brings Npgsql and ActorPhysics.Http a Prometheus exporter. Both need newer libraries than Akka.Hosting does.

@@ -3,11 +3,13 @@ using System.Text;
 using System.Text.Json;
 using ActorPhysics.Compatibility.Tests.Scenario;
 using ActorPhysics.Receivers;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Compatibility.Tests;
 
 /// <summary>Opens what earlier releases wrote.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReleasedDataTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;

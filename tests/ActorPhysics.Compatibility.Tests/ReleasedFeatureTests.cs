@@ -11,12 +11,14 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Crdts;
 using ActorPhysics.Protocol.Escrow;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Akka.Actor;
 
 namespace ActorPhysics.Compatibility.Tests;
 
 /// <summary>Opens every kind of space, a Byzantine group and a backup, as the releases since 0.2.0 wrote them.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReleasedFeatureTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("actorphysics-released-").FullName;

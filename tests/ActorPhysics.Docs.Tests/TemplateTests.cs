@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text;
 using ActorPhysics.Akka.Groups;
 using ActorPhysics.Akka.Messages;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.CodeAnalysis;
@@ -11,6 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Docs.Tests;
 
 /// <summary>Compiles the sources of the template's <c>--machine</c>, and runs its fast tests and its handling of failures.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TemplateTests
 {
     private const string Secret = "node 10.0.0.7 has a problem";

@@ -1,7 +1,10 @@
+using ActorPhysics.Testing;
+
 namespace ActorPhysics.Durability.Tests;
 
 /// <summary>The Akka.NET host, with its journal and snapshot store, and the receiver on a failing disk.</summary>
 [Trait("Pitfall", "27")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DatabaseFaultTests
 {
     [FaultTheory]

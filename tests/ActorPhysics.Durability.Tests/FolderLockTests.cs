@@ -7,6 +7,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Durability.Tests;
 
 /// <summary>The worker runs with .NET's own file locking turned off. Releases up to 0.2.0 lock with <see cref="FileShare.None"/>.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class FolderLockTests
 {
     [FaultTheory]

@@ -1,7 +1,10 @@
+using ActorPhysics.Testing;
+
 namespace ActorPhysics.Durability.Tests;
 
 /// <summary>The standalone host on a failing disk. Most faults strike once, as in Linux, where a second fsync succeeds.</summary>
 [Trait("Pitfall", "27")]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeFaultTests
 {
     [FaultTheory]

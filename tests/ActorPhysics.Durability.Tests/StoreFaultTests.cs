@@ -1,6 +1,9 @@
+using ActorPhysics.Testing;
+
 namespace ActorPhysics.Durability.Tests;
 
 /// <summary>A typed machine with <c>storage = disk</c>, on a disk that fails beneath RocksDB. Each test ends by killing the process.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class StoreFaultTests
 {
     [FaultTheory]

@@ -5,6 +5,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>One real link of three drops all packets.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class BrokenLinkTests
 {
     private const string Resolver = """

@@ -12,6 +12,7 @@ using static ActorPhysics.Hosts.Tests.HostCluster;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LostStorageTests
 {
     private const string Sales = """

@@ -4,11 +4,13 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Nodes 1 and 2 lose their disks, and start again while node 3 is down.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SecondFoundingTests
 {
     private const string Survivor = "n3 holds the data of an older cluster";

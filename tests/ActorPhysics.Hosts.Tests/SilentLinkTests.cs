@@ -5,6 +5,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Links on which packets vanish. Whatever would end the fault late is ruled out, so no test depends on how fast the machine is.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SilentLinkTests
 {
     [NetworkTheory]

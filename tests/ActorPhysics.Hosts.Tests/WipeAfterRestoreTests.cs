@@ -2,11 +2,13 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>Nodes lose their storage while their settings still have <c>cluster.restore-from</c>.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class WipeAfterRestoreTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-backup-");

@@ -6,7 +6,7 @@ namespace ActorPhysics.Testing;
 internal static class LoopbackPorts
 {
     // Bounds the file descriptors that a long test run holds.
-    private const int MaximumReservations = 256;
+    private const int MaximumReservations = 1024;
 
     private static readonly Queue<Socket> Reservations = new();
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Cli.Mutants;
+using ActorPhysics.Testing;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -20,6 +21,7 @@ public sealed class MutantFilesTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Every_mutant_compiles() => Assert.All(_checkout.Mutants(), mutant => Assert.Empty(ErrorsOf(mutant)));
 
     [Fact]
@@ -27,6 +29,7 @@ public sealed class MutantFilesTests
         Assert.Contains("System.Text.Json.SourceGeneration.dll", Sdk.GeneratorsOf(_checkout.PathOf("src/ActorPhysics.Wire")).Select(Path.GetFileName));
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public void A_mutant_that_names_a_missing_member_does_not_compile()
     {
         Mutant mutant = _checkout.Mutants().Single(mutant => mutant.Name == "snapshot-read-misses-late-commits");

@@ -5,6 +5,7 @@ using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 using Xunit.Abstractions;
 using static ActorPhysics.Compatibility.Tests.Upgrade.NodeProcesses;
@@ -13,6 +14,7 @@ using static ActorPhysics.Compatibility.Tests.Upgrade.SecondRelease;
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
 /// <summary>Each row of the table in docs/evolving-a-machine.md has a group, which is used under an old and a new leader while three processes are replaced.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EvolvingMachineTests(ITestOutputHelper output) : IDisposable
 {
     private static readonly Row[] Rows =

@@ -1,10 +1,12 @@
 using System.Diagnostics;
+using ActorPhysics.Testing;
 using Xunit.Abstractions;
 using static ActorPhysics.Compatibility.Tests.Upgrade.NodeProcesses;
 
 namespace ActorPhysics.Compatibility.Tests.Upgrade;
 
 /// <summary>Three processes are replaced one at a time while the clients in all of them run transactions and call entities.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
     private static readonly (string Name, string Machine)[] Tallies = [("left", "tally"), ("right", "tally")];

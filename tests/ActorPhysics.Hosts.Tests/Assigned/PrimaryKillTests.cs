@@ -2,9 +2,11 @@ using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Assigned;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PrimaryKillTests
 {
     [Fact]

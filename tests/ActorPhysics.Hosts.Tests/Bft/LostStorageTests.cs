@@ -1,12 +1,14 @@
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Bft;
 using Microsoft.Data.Sqlite;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Bft;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LostStorageTests
 {
     private static readonly GroupId Group = new(1);

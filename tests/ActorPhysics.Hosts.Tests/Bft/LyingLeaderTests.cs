@@ -11,6 +11,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Bft;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LyingLeaderTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace ActorPhysics.Hosts.Tests.Dashboard;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
 {
     private const string Markup = "\"><img src=x onerror=alert(1)></script><b>&amp;</b>";

@@ -7,6 +7,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class ReservationsPageTests(Browser browser) : IClassFixture<Browser>, IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-reservations-");

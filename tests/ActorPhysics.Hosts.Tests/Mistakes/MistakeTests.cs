@@ -13,6 +13,7 @@ using ActorPhysics.Wire.Machines;
 namespace ActorPhysics.Hosts.Tests.Mistakes;
 
 /// <summary>Makes ordinary mistakes in a small machine and shows where each is caught. None ends with a wrong answer from a healthy cluster.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MistakeTests
 {
     private const string SoonSnapshots = "snapshots.every-entries = 2";
@@ -71,6 +72,7 @@ public sealed class MistakeTests
 
     [Theory]
     [MemberData(nameof(All))]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void The_test_kit(string name)
     {
         Mistake mistake = Table[name];

@@ -7,6 +7,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests.Template;
 
 /// <summary>Runs a copy of the template's program from which files of RocksDB are missing.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class EntityStorageTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-storage-");

@@ -6,6 +6,7 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosts.Tests.Template;
 
 /// <summary>Follows the template's README on real processes.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TemplateOperationTests : IAsyncLifetime
 {
     private const int Accounts = 8;

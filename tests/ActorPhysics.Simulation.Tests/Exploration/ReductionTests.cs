@@ -1,9 +1,11 @@
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Exploration;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Exploration;
 
 /// <summary>What the search leaves out loses nothing: the replicas come into the same situations without it, and mistakes are found with it.</summary>
+[Trait(TestLevel.Name, TestLevel.Full)]
 public sealed class ReductionTests
 {
     private static readonly ExplorationLimits OneWorker = new() { Workers = 1 };

@@ -1,5 +1,6 @@
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Spaces;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Spaces;
 
@@ -26,6 +27,7 @@ public sealed class SpaceRunTests
 
     [Fact]
     [Trait("Seed", "5.1")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void The_shipped_config_group_brings_everything_that_it_decided_to_its_end_whatever_fails()
     {
         SortedDictionary<string, int> happened = RunClean(Plans(isControlled: true).Take(60));
@@ -52,6 +54,7 @@ public sealed class SpaceRunTests
     [Trait("Pitfall", "49")]
     [Trait("Pitfall", "50")]
     [Trait("Pitfall", "51")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Transactions_whose_clients_die_end_alike_in_all_parts_while_keys_change_their_groups()
     {
         SortedDictionary<string, int> happened = RunClean(Plans(isControlled: true).Where(plan => plan.Transactions is not null).Take(25)
