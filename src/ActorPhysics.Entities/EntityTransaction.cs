@@ -28,6 +28,7 @@ public sealed class EntityTransaction
         _cancellation = cancellation;
         Body = new Flow(entities.Services.Flows, entity: null);
         Calls = new TransactionCalls(Body);
+        Body.ContinuationRunner = Calls.RunContinuation;
         _handlers = new TransactionHandlers(entities, Body);
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Wire.Machines.Json;
@@ -13,6 +14,8 @@ internal static class TaskObservation
     // The fields that lead from a task, through the wrappers of its continuations, to the tasks that wait for it.
     private static readonly string[] Links = ["m_continuationObject", "m_action", "_continuation"];
 
+    private static readonly ConcurrentDictionary<(Type Owner, string Name), FieldInfo?> Fields = new();
+
     private static readonly FieldInfo? RunningTask = typeof(Task).GetField("t_currentTask", BindingFlags.Static | BindingFlags.NonPublic);
 
     /// <summary>The task whose delegate runs on this thread, as under <c>Task.Run</c>.</summary>
@@ -22,7 +25,8 @@ internal static class TaskObservation
         task.IsFaulted && Read(Read(Read(task, "m_contingentProperties"), "m_exceptionsHolder"), "m_isHandled") is not true;
 
     /// <summary>Returns an incomplete task and those that its failure may pass to: async methods, and combinations such as <c>WhenAll</c>.</summary>
-    public static IEnumerable<Task> WithDependents(Task task)
+    /// <param name="task">A task, or a continuation that leads to one.</param>
+    public static IEnumerable<Task> WithDependents(object task)
     {
         List<object> reached = [task];
         for (int i = 0; i < reached.Count; i++)
@@ -59,7 +63,9 @@ internal static class TaskObservation
         }
     }
 
-    private static object? Read(object? owner, string field) => owner is null ? null
-        : TypeShape.Lineage(owner.GetType()).Select(type => type.GetField(field, TypeShape.Declared))
-            .OfType<FieldInfo>().FirstOrDefault()?.GetValue(owner);
+    private static object? Read(object? owner, string field) =>
+        owner is null ? null : Fields.GetOrAdd((owner.GetType(), field), FindField)?.GetValue(owner);
+
+    private static FieldInfo? FindField((Type Owner, string Name) field) =>
+        TypeShape.Lineage(field.Owner).Select(type => type.GetField(field.Name, TypeShape.Declared)).OfType<FieldInfo>().FirstOrDefault();
 }

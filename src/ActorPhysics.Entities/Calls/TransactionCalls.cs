@@ -6,7 +6,11 @@ namespace ActorPhysics.Entities.Calls;
 /// <summary>Hands the results of calls to a transaction's body, and knows which of them the body has ignored. Thread-safe.</summary>
 internal sealed class TransactionCalls(Flow body)
 {
-    // Failed calls, and the tasks that waited for them.
+    // What this thread continues for a body: an async method, or a delegate that leads to one.
+    [ThreadStatic]
+    private static (TransactionCalls? Calls, object? Continuation) _running;
+
+    // The calls, and the tasks that made them or waited for them. One that has succeeded is of no more interest.
     private readonly List<Task> _suspects = [];
     private int _open;
 
@@ -16,7 +20,8 @@ internal sealed class TransactionCalls(Flow body)
     /// <summary>Returns the task to give to the body.</summary>
     public Task<T> Track<T>(Task<T> call)
     {
-        if (call.IsCompletedSuccessfully)
+        // The simulator has one thread, on which a body could not block for a later step.
+        if (call.IsCompletedSuccessfully && body.IsSimulated)
         {
             return call;
         }
@@ -31,12 +36,39 @@ internal sealed class TransactionCalls(Flow body)
 
         // It forgets its continuations when it completes, a moment before Task.Run begins to wait for the task that it has returned.
         Task[] callers = caller is null ? [] : [.. TaskObservation.WithDependents(caller)];
+
+        // The method that makes the call may block on it, or await it only after it has ended.
+        Suspect(_running is { Continuation: { } method } && _running.Calls == this ? Unfinished(method) : []);
         _ = call.ContinueWith(
             _ => body.Post(() => Deliver(call, result, callers)),
             CancellationToken.None,
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
         return result.Task;
+    }
+
+    /// <summary>An await of a task that has failed already leaves no trace but that the failure is seen. It then passes to this method.</summary>
+    public void RunContinuation(SendOrPostCallback callback, object? continuation)
+    {
+        Task[] unseen;
+        lock (_suspects)
+        {
+            unseen = [.. _suspects.Where(TaskObservation.HasUnseenFailure)];
+        }
+
+        Task[] heirs = unseen is [] || continuation is null ? [] : Unfinished(continuation);
+        (TransactionCalls?, object?) outer = _running;
+        _running = (this, continuation);
+        try
+        {
+            callback(continuation);
+        }
+        finally
+        {
+            _running = outer;
+        }
+
+        Suspect(Array.TrueForAll(unseen, TaskObservation.HasUnseenFailure) ? [] : heirs);
     }
 
     /// <summary>Throws the first failure that the body has not seen. Call it after the body has ended.</summary>
@@ -52,25 +84,36 @@ internal sealed class TransactionCalls(Flow body)
 
             if (isUnderWay)
             {
-                throw new InvalidOperationException("The transaction's body has returned before a task whose call has failed. Await every task.");
+                throw new InvalidOperationException("The transaction's body has returned before a task that uses its calls. Await every task.");
             }
+        }
+    }
+
+    private static Task[] Unfinished(object continuation) => [.. TaskObservation.WithDependents(continuation).Where(each => !each.IsCompleted)];
+
+    private void Suspect(Task[] tasks)
+    {
+        if (tasks is [])
+        {
+            return;
+        }
+
+        lock (_suspects)
+        {
+            _suspects.RemoveAll(each => each.IsCompletedSuccessfully);
+            _suspects.AddRange([.. tasks.Except(_suspects)]);
         }
     }
 
     private void Deliver<T>(Task<T> call, TaskCompletionSource<T> result, Task[] callers)
     {
+        Suspect([.. TaskObservation.WithDependents(result.Task), .. callers.SelectMany(TaskObservation.WithDependents)]);
         try
         {
             result.SetResult(call.GetAwaiter().GetResult());
         }
         catch (Exception fault)
         {
-            lock (_suspects)
-            {
-                _suspects.AddRange(TaskObservation.WithDependents(result.Task));
-                _suspects.AddRange(callers.SelectMany(TaskObservation.WithDependents));
-            }
-
             result.SetException(fault);
         }
 

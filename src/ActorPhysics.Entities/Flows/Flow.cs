@@ -38,7 +38,12 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>The holder of the turn, if it took it by <see cref="BorrowTurn"/>. Only the holder sets it.</summary>
     public Thread? Borrower { get; set; }
 
+    /// <summary>Runs each continuation that was posted to the flow, in place of a plain call. Set it before <see cref="Start"/>.</summary>
+    public Action<SendOrPostCallback, object?>? ContinuationRunner { get; set; }
+
     public ByteString? Entity => entity;
+
+    public bool IsSimulated => host.IsSimulated;
 
     public bool HasEnded => Volatile.Read(ref _hasEnded) || Volatile.Read(ref _openWork) < 0;
 

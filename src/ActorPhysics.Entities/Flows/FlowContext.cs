@@ -107,7 +107,14 @@ internal sealed class FlowContext : SynchronizationContext
         try
         {
             using var scope = new ContextScope(this);
-            callback(state);
+            if (_flow.ContinuationRunner is { } run && Lane != FlowLane.Detached)
+            {
+                run(callback, state);
+            }
+            else
+            {
+                callback(state);
+            }
         }
         catch (Exception fault) when (Lane == FlowLane.Detached)
         {

@@ -109,6 +109,98 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         }
     }
 
+    [Theory]
+    [InlineData("awaits its second call late")]
+    [InlineData("awaits its only call late")]
+    [InlineData("blocks on its call")]
+    [InlineData("refuses by itself")]
+    public async Task A_method_that_nobody_awaited_undoes_the_transaction_if_it_fails(string way)
+    {
+        await Assert.ThrowsAsync<RefusedException>(() => Entities.TransactAsync(async transaction =>
+        {
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            await Task.WhenAny(FailAsync(transaction.Get<Wallet>("empty")));
+        }));
+
+        Assert.Null(await CentsAsync());
+
+        async Task FailAsync(EntityRef wallet)
+        {
+            switch (way)
+            {
+                case "awaits its second call late":
+                    Task debit = wallet.AskAsync(new Add(-1));
+                    await Task.WhenAny(wallet.AskAsync(new Add(0)));
+                    await debit;
+                    break;
+                case "awaits its only call late":
+                    Task early = wallet.AskAsync(new Add(-1));
+                    while (!early.IsCompleted)
+                    {
+                        await Task.Yield();
+                    }
+
+                    await early;
+                    break;
+                case "blocks on its call":
+                    await Task.Yield();
+                    BlockOnDebit(wallet);
+                    break;
+                default:
+                    await wallet.AskAsync(new Add(0));
+                    throw new RefusedException("The wallet is empty.");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_method_that_is_between_two_calls_undoes_the_transaction()
+    {
+        var debited = new TaskCompletionSource();
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Entities.TransactAsync(async transaction =>
+        {
+            _ = TransferAsync(transaction);
+            await debited.Task;
+        }));
+
+        Assert.Null(await CentsAsync());
+
+        async Task TransferAsync(EntityTransaction transaction)
+        {
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            debited.SetResult();
+            await new TaskCompletionSource().Task;
+            await transaction.Get<Wallet>("empty").AskAsync(new Add(-1));
+        }
+    }
+
+    [Fact]
+    public async Task A_task_that_has_no_part_in_the_calls_may_fail_or_go_on()
+    {
+        await Entities.TransactAsync(async transaction =>
+        {
+            _ = WaitForeverAsync();
+            await Task.WhenAny(FailAsync());
+            await Assert.ThrowsAsync<RefusedException>(() => DebitAsync(transaction.Get<Wallet>(_id)));
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(7));
+        });
+
+        Assert.Equal(7, await CentsAsync());
+
+        static async Task WaitForeverAsync()
+        {
+            await Task.Yield();
+            await new TaskCompletionSource().Task;
+        }
+
+        static async Task FailAsync()
+        {
+            await Task.Yield();
+            throw new IOException("The log is closed.");
+        }
+    }
+
     [Fact]
     public async Task An_unknown_request_that_nobody_awaited_undoes_the_transaction()
     {
