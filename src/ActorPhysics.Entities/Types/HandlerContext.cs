@@ -22,7 +22,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public object State { get; set; } = state;
     public Outcome Outcome { get; } = new();
 
-    /// <summary>Gets each message or call with its target, in a unit test.</summary>
+    /// <summary>Gets a copy of each message or call with its target, in a unit test.</summary>
     public List<(Type? Entity, string Target, object Message)>? Sent { get; init; }
 
     /// <param name="message">Null deletes the entity.</param>
@@ -60,8 +60,9 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public void Send(Type entity, string to, object message)
     {
         EntityType target = type.Types.Require(entity);
-        Outcome.Sends.Add(new Send { Entity = target.KeyOf(to), Message = target.HandlerOf(message).Encode(message) });
-        Sent?.Add((entity, to, message));
+        var send = new Send { Entity = target.KeyOf(to), Message = target.HandlerOf(message).Encode(message) };
+        Outcome.Sends.Add(send);
+        Sent?.Add((entity, to, target.HandlerOf(message).Decode(send.Message)));
     }
 
     public void Call(string destination, object request)
@@ -72,7 +73,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         string name = wantsAnswer ? type.HandlerNamed(Handler.AnswerName(request.GetType())).Name : request.GetType().Name;
         Message message = ServiceRequests.ToMessage(name, request);
         Outcome.Sends.Add(new Send { Destination = destination, Message = message, WantsAnswer = wantsAnswer });
-        Sent?.Add((null, destination, request));
+        Sent?.Add((null, destination, ServiceRequests.Read(request.GetType(), message.Json.Memory)));
     }
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
