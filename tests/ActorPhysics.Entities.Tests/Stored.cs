@@ -13,6 +13,9 @@ public sealed class Holder<TState>(Action<TState> change) : Entity<TState>
 /// <summary>Stores and reads states through the public API, as a node does.</summary>
 public static class Stored
 {
+    /// <summary>Ends a document that holds private fields.</summary>
+    public const string FieldsTrailer = "\t \t\t  \t \t   ";
+
     /// <summary>Runs a handler on a stored state, and returns what is stored afterwards.</summary>
     public static string After<TState>(Action<TState> change, string? json = null)
         where TState : class, new()

@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Entities.Storage;
 
-/// <summary>The methods of one type that have <see cref="MigrationStepAttribute"/>.</summary>
+/// <summary>The methods of a type, its base classes and its interfaces that have <see cref="MigrationStepAttribute"/>.</summary>
 internal sealed class MigrationSteps
 {
     /// <summary>The member that holds the last step which a stored object has passed.</summary>
@@ -33,7 +33,7 @@ internal sealed class MigrationSteps
     {
         (int Number, Action<JsonObject> Run)[] steps =
         [
-            .. TypeShape.Lineage(type).Where(each => !TypeShape.IsBaseLibrary(each))
+            .. TypeShape.Lineage(type).Concat(type.GetInterfaces()).Where(each => !TypeShape.IsBaseLibrary(each))
                 .SelectMany(each => each.GetMethods(TypeShape.Declared | BindingFlags.Static))
                 .Where(method => method.IsDefined(typeof(MigrationStepAttribute)))
                 .Select(method => (method.GetCustomAttribute<MigrationStepAttribute>()!.Number, Bind(method)))
