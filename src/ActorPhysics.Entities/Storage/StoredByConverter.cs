@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -23,7 +24,7 @@ internal sealed class StoredByConverter : StoredType
         if (type.IsValueType && Nullable.GetUnderlyingType(type) is null)
         {
             object zero = RuntimeHelpers.GetUninitializedObject(type);
-            _unset = RoundTrip.Attempt(() => JsonSerializer.Deserialize(BytesOf(zero), _info)) is null ? null : zero;
+            _unset = RoundTrip.Attempt(() => JsonSerializer.Deserialize(BytesOf(zero, _info), _info)) is null ? null : zero;
         }
     }
 
@@ -44,7 +45,17 @@ internal sealed class StoredByConverter : StoredType
             return;
         }
 
-        JsonSerializer.Serialize(writer, value, _info);
+        if (value is not null && NeedsExtension(value))
+        {
+            context.IsExtended = true;
+            using var document = new DocumentContext(new JsonTrailer(JsonForm.Fields, context.StringOrder));
+            JsonSerializer.Serialize(writer, value, _withFields.Value);
+        }
+        else
+        {
+            JsonSerializer.Serialize(writer, value, _info);
+        }
+
         if (value is not null)
         {
             context.Converted.Add((this, value, context.Member));
@@ -61,29 +72,47 @@ internal sealed class StoredByConverter : StoredType
         Utf8JsonReader start = reader;
         try
         {
-            return JsonSerializer.Deserialize(ref reader, _info);
+            object? value = JsonSerializer.Deserialize(ref reader, _info);
+            bool isPlainScalar = context.IsPlain && start.TokenType is not (JsonTokenType.StartArray or JsonTokenType.StartObject);
+            if (isPlainScalar || value is null || !NeedsExtension(value))
+            {
+                return value;
+            }
         }
         catch (Exception fault) when (!context.IsPlain && fault is JsonException or NotSupportedException)
         {
             // Release 0.3.0 gave converters the options of the document's form.
-            using var document = new DocumentContext(context.Trailer);
-            reader = start;
-            return JsonSerializer.Deserialize(ref reader, _withFields.Value);
         }
+
+        using var document = new DocumentContext(context.Trailer);
+        reader = start;
+        return JsonSerializer.Deserialize(ref reader, _withFields.Value);
     }
 
     /// <summary>A converter may leave out what it likes, but it must read all that it wrote.</summary>
     public void RequireReadsBack(object value)
     {
-        byte[] written = BytesOf(value);
-        object? copy = JsonSerializer.Deserialize(written, _info);
-
-        // One that encrypts never writes the same bytes twice.
-        if (!written.SequenceEqual(BytesOf(copy)) && !value.Equals(copy) && written.SequenceEqual(BytesOf(value)))
+        if (!ReadsBack(value, _info, out Exception? fault) && !NeedsExtension(value))
         {
-            throw new NotSupportedException("Its converter reads another value than it wrote.");
+            ExceptionDispatchInfo.Throw(fault ?? new NotSupportedException("Its converter reads another value than it wrote."));
         }
     }
+
+    private static bool ReadsBack(object value, JsonTypeInfo info, out Exception? fault)
+    {
+        bool isAlike = false;
+        fault = RoundTrip.Attempt(() =>
+        {
+            byte[] written = BytesOf(value, info);
+            object? copy = JsonSerializer.Deserialize(written, info);
+
+            // One that encrypts never writes the same bytes twice.
+            isAlike = written.SequenceEqual(BytesOf(copy, info)) || value.Equals(copy) || !written.SequenceEqual(BytesOf(value, info));
+        });
+        return isAlike;
+    }
+
+    private static byte[] BytesOf(object? value, JsonTypeInfo info) => JsonSerializer.SerializeToUtf8Bytes(value, info);
 
     private static JsonTypeInfo InfoOf(Type type, JsonConverter? converter, JsonSerializerOptions options)
     {
@@ -127,5 +156,18 @@ internal sealed class StoredByConverter : StoredType
     private static bool MayLeadBack(FieldShape field, JsonContract contract) =>
         contract.LayoutOf(field.Field.FieldType, JsonForm.Fields).Reach.Any(each => each.Shape.Type == field.Field.DeclaringType);
 
-    private byte[] BytesOf(object? value) => JsonSerializer.SerializeToUtf8Bytes(value, _info);
+    /// <summary>Whether the converter hands the serializer something that plain JSON does not restore, such as a stack or a map by objects.</summary>
+    private bool NeedsExtension(object value)
+    {
+        // Plain JSON misreads only arrays in silence, so most values need no reading back here.
+        bool hasArray = true;
+        _ = RoundTrip.Attempt(() => hasArray = BytesOf(value, _info).Contains((byte)'['));
+        return hasArray && !ReadsBack(value, _info, out _) && ReadsBackExtended(value);
+    }
+
+    private bool ReadsBackExtended(object value)
+    {
+        using var document = new DocumentContext(new JsonTrailer(JsonForm.Fields, 0));
+        return ReadsBack(value, _withFields.Value, out _);
+    }
 }
