@@ -47,8 +47,17 @@ public sealed class ConstructorTests
     }
 
     [Fact]
+    public void A_new_member_of_a_struct_gets_its_initial_value() =>
+        Assert.Equal(new Quota(5), Read<Open<Quota>>("""{"value":{"used":5}}""").Value);
+
+    [Fact]
     public void A_collection_with_rules_of_its_own_does_not_pass_for_a_list() =>
         Assert.Contains("Declare it as Unique", Refusal(() => After<Open<IList<int>>>(state => state.Value = new Unique())));
+
+    public readonly record struct Quota(int Used)
+    {
+        public int Limit { get; init; } = 100;
+    }
 
     public sealed class Counted
     {

@@ -2,7 +2,6 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using System.Reflection;
 using System.Text.Json;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -12,7 +11,6 @@ namespace ActorPhysics.Entities.Storage;
 internal readonly record struct CollectionRules(string? Comparer, string? Class);
 
 /// <summary>The items of a collection that was read. It is built once its owner exists, because only that can supply a custom comparer.</summary>
-/// <param name="id">0 unless the collection is shared.</param>
 internal sealed class CollectionItems(StoredCollection type, List<(object? Key, object? Value)> entries, CollectionRules rules, int id)
 {
     // A document can name no other class.
@@ -25,6 +23,9 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
 
     private (object? Collection, CollectionKind? Kind, object? Comparer) _built;
 
+    /// <summary>0 unless the collection is shared.</summary>
+    public int Id => id;
+
     /// <summary>Returns the same collection again, unless a constructor or setter has changed it since.</summary>
     /// <param name="initial">What the member holds so far.</param>
     public object Build(object? initial, ReadContext context)
@@ -32,7 +33,7 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
         (CollectionKind kind, object? comparer) = ChooseRules(initial, context);
         bool wasHandedOver = _built.Collection is not null && context.Member is { TakesInitialComparer: true };
         bool isOwnersCopy = wasHandedOver && id == 0 && initial is not null && type.KindOf(initial) == kind;
-        if (isOwnersCopy && Equals(kind.ComparerOf(initial!), comparer) && kind.EntriesOf(initial!)?.SequenceEqual(entries) == true)
+        if (isOwnersCopy && Equals(type.ComparerOf(initial!), comparer) && kind.EntriesOf(initial!)?.SequenceEqual(entries) == true)
         {
             // The constructor or setter may have subscribed to the copy that it made.
             return initial!;
@@ -50,40 +51,6 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
     /// <summary>Whether the object is a view, and has these very items.</summary>
     public bool AreShownBy(object? view) =>
         view is not null && CollectionKind.Of(view.GetType()) is null && type.Kind.EntriesOf(view)!.SequenceEqual(entries);
-
-    /// <summary>Gives a collection the items of another one of its class and comparer. False if it cannot be changed so.</summary>
-    public static bool TryRefill(object target, object source)
-    {
-        Type actual = target.GetType();
-        if (actual != source.GetType() || CollectionKind.Of(actual) is not { } kind || actual.GetInterface("ICollection`1") is not { } mutable)
-        {
-            return false;
-        }
-
-        MethodInfo refill = typeof(CollectionItems).GetMethod(nameof(TryCopy), BindingFlags.NonPublic | BindingFlags.Static)!;
-        return target == source || (Equals(kind.ComparerOf(target), kind.ComparerOf(source))
-            && (bool)refill.MakeGenericMethod(mutable.GenericTypeArguments).Invoke(null, [target, source])!);
-    }
-
-    private static bool TryCopy<T>(ICollection<T> target, ICollection<T> source)
-    {
-        if (target.IsReadOnly)
-        {
-            return false;
-        }
-
-        if (target.Count > 0)
-        {
-            target.Clear();
-        }
-
-        foreach (T item in source)
-        {
-            target.Add(item);
-        }
-
-        return true;
-    }
 
     private object Create(CollectionKind kind, object? comparer, ReadContext context)
     {
@@ -106,7 +73,7 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
             return (kind.HasComparer ? kind : CollectionKind.Of(kind.Build([], comparer: null).GetType())!, Comparers.Parse(name));
         }
 
-        object? supplied = initial is null ? null : type.KindOf(initial).ComparerOf(initial);
+        object? supplied = initial is null ? null : type.ComparerOf(initial);
         object? implied = kind.SortsStrings ? Comparers.Common[context.Trailer.StringOrder] : null;
         if (context.LacksFields)
         {

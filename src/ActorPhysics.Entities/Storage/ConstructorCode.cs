@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Reflection.Emit;
 using ActorPhysics.Actors.StateMachines.Captures;
@@ -8,10 +9,12 @@ namespace ActorPhysics.Entities.Storage;
 /// <summary>What the IL of a type's constructors tells.</summary>
 internal static class ConstructorCode
 {
+    private static readonly ConcurrentDictionary<Type, bool> UsingMembers = new();
+
     /// <summary>Whether they do more with the members than assign them, such as subscribe to an event or make a view.</summary>
-    public static bool UsesMembers(Type type) => TypeShape.Lineage(type).Where(each => !TypeShape.IsBaseLibrary(each))
-        .SelectMany(ConstructorsOf).SelectMany(MethodCode.Of)
-        .Any(each => each.Member.DeclaringType?.IsAssignableFrom(type) == true && (each.Code == OpCodes.Ldfld || IsMethodOrGetter(each.Member)));
+    public static bool UsesMembers(Type type) => UsingMembers.GetOrAdd(type, static type => TypeShape.Lineage(type)
+        .Where(each => !TypeShape.IsBaseLibrary(each)).SelectMany(ConstructorsOf).SelectMany(MethodCode.Of)
+        .Any(each => each.Member.DeclaringType?.IsAssignableFrom(type) == true && (each.Code == OpCodes.Ldfld || IsMethodOrGetter(each.Member))));
 
     /// <summary>A constructor that gives the field an initial value without any of its arguments; null if there is none.</summary>
     public static ConstructorInfo? InitializerOf(FieldInfo field) => ConstructorsOf(field.DeclaringType!).FirstOrDefault(constructor =>

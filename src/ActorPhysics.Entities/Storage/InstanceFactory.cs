@@ -8,17 +8,24 @@ namespace ActorPhysics.Entities.Storage;
 internal sealed class InstanceFactory
 {
     private readonly StoredObject _type;
+    private readonly ConstructorInfo? _declaration;
     private readonly ConstructorInvoker? _constructor;
+    private readonly bool _subscribes;
 
     public InstanceFactory(StoredObject type)
     {
         _type = type;
         ConstructorInfo? constructor = type.Shape.Type.IsAbstract ? null : Choose();
+        _declaration = constructor;
         _constructor = constructor is null ? null : ConstructorInvoker.Create(constructor);
         Parameters = [.. constructor?.GetParameters().Select(each => (PropertyOf(each), DefaultOf(each))) ?? []];
         MayChangeArguments = Parameters.Length > 0 && !(type.Shape.IsConstructible && TypeRules.OnlyAssigns(type.Shape));
-        UsesMembers = constructor is not null && Parameters is [] && type.Properties.Any(each => each.IsFixed)
-            && ConstructorCode.UsesMembers(type.Shape.Type);
+        _subscribes = OwnCode.Subscribes(constructor);
+        UsesMembers = constructor is not null && type.Properties.Any(each => each.Field?.Field.FieldType.IsValueType == false)
+            && (_subscribes || ConstructorCode.UsesMembers(type.Shape.Type));
+        CallbackSubscribes = type.Info.OnDeserialized is not null && TypeShape.Lineage(type.Shape.Type)
+            .SelectMany(each => each.GetMethods(TypeShape.Declared))
+            .Any(each => each.Name.EndsWith("OnDeserialized", StringComparison.Ordinal) && OwnCode.Subscribes(each));
     }
 
     /// <summary>For each parameter, the index of its property or -1, and the argument if the document lacks that property.</summary>
@@ -26,8 +33,11 @@ internal sealed class InstanceFactory
 
     public bool MayChangeArguments { get; }
 
-    /// <summary>Whether the constructor may have tied something to the objects in read-only members, so that they must stay.</summary>
+    /// <summary>Whether the constructor may have tied something to the objects in its members, so that they must stay.</summary>
     public bool UsesMembers { get; }
+
+    /// <summary>Whether <c>OnDeserialized</c> subscribes to events, so that the constructor's subscriptions would count twice.</summary>
+    public bool CallbackSubscribes { get; }
 
     /// <summary>Another new instance, if the constructor has no parameters. What an instance shares with it is static.</summary>
     public object Twin => field ??= Create([], isComplete: false);
@@ -38,7 +48,7 @@ internal sealed class InstanceFactory
     public object Create(Span<object?> arguments, bool isComplete)
     {
         // The serializer never called such a constructor, so it may not expect stored values.
-        bool avoidsConstructor = isComplete && !_type.Shape.IsConstructible && Parameters.Length > 0;
+        bool avoidsConstructor = isComplete && !_type.Shape.IsConstructible && Parameters.Length > 0 && !_subscribes;
         try
         {
             return _constructor is null || avoidsConstructor ? Uninitialized() : _constructor.Invoke(arguments);
@@ -48,6 +58,24 @@ internal sealed class InstanceFactory
             // A rule for new objects, such as a date in the future, does not hold for stored ones.
             return Uninitialized();
         }
+    }
+
+    /// <summary>As <see cref="Twin"/>, for any constructor. It gets no object of the real instance, and may therefore be incomplete.</summary>
+    public object TwinFor(object?[] arguments)
+    {
+        if (arguments is [])
+        {
+            return Twin;
+        }
+
+        object twin = Uninitialized();
+        object?[] harmless = Array.ConvertAll(arguments, each => each switch
+        {
+            null or string or ValueType => each,
+            _ => CollectionKind.Of(each.GetType())?.Build([], comparer: null),
+        });
+        _ = RoundTrip.Attempt(() => _declaration!.Invoke(twin, harmless));
+        return twin;
     }
 
     /// <summary>Gives a field its initial value, if it has one, in an instance that was made without a constructor.</summary>

@@ -3,11 +3,9 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Entities.Storage;
-
-/// <summary>An object that its owner's constructor has made, and the one that it made for another instance.</summary>
-internal sealed record OwnedObject(object Instance, object Twin);
 
 /// <summary>
 /// Collects the values of one stored object, and makes its instance. The constructor and the setters run first, because they may prepare what is not
@@ -23,8 +21,34 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     // Where the document has each property. Only setters need it.
     private readonly SortedList<long, int>? _order = type.HasSetters ? [] : null;
 
+    /// <summary>A custom comparer may read the other members, also those of an owner, and a view shows them. So these come after them.</summary>
+    private enum Phase : byte
+    {
+        Values,
+        OwnedObjects,
+        Hashed,
+        Sorted,
+        Views,
+    }
+
     /// <summary>Whether the document has every field of the instance.</summary>
-    private bool IsComplete => type.IsOnlyData && Array.TrueForAll(_values, static value => value is not (null or UnreadValue { ShownAs: not null }));
+    private bool IsComplete
+    {
+        get
+        {
+            for (int i = 0; i < _values.Length; i++)
+            {
+                // A getter that threw was left out, and holds no data of its own.
+                bool isOptional = type.Properties[i] is { Field: null, IsWritten: true, MayBeUnset: false, Member.IsRequired: false };
+                if (_values[i] is UnreadValue { ShownAs: not null } || (_values[i] is null && !isOptional))
+                {
+                    return false;
+                }
+            }
+
+            return type.IsOnlyData;
+        }
+    }
 
     public static MismatchException Ambiguous(string path) =>
         new($"'{path}' is a field of a class and of its base class in only one of the builds. Give each field a name of its own.");
@@ -41,7 +65,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         object? value = property.Value is StoredCollection collection && !isNull
             ? collection.ReadItems(ref reader, context)
             : property.Value.Read(ref reader, context);
-        if (value is null && context.Role == JsonRole.Request && !property.Member.MayBeNull)
+        if (value is null && context.Role == JsonRole.Request && !property.Member.MayBeNull && !property.MayBeUnset)
         {
             throw new JsonException("It is null, and its type is not nullable.");
         }
@@ -73,27 +97,18 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         }
 
         target = target?.Instance.GetType() == type.Shape.Type ? target : null;
-        object instance = target?.Instance ?? type.Factory.Create(Arguments(), isComplete);
+        object?[] arguments = target is null ? Arguments() : [];
+        object instance = target?.Instance ?? type.Factory.Create(arguments, isComplete);
         type.Info.OnDeserializing?.Invoke(instance);
-        for (int i = 0; i < _values.Length && type.Factory.UsesMembers; i++)
-        {
-            FillInPlace(i, instance, target?.Twin ?? type.Factory.Twin);
-        }
-
-        if (type.HasSetters)
-        {
-            RunSetters(instance, isComplete, written: true);
-        }
-
-        for (int i = 0; i < _values.Length; i++)
-        {
-            SetField(i, instance);
-        }
-
+        OwnedObject?[]? owned = target is not null || type.Factory.UsesMembers ? FindOwned(instance, target, arguments) : null;
+        Fill(instance, owned, isComplete);
         if (type.HasSetters)
         {
             SettleDisagreements(instance);
-            RunSetters(instance, isComplete: false, written: false);
+            for (int i = 0; i < _values.Length; i++)
+            {
+                RunSetter(i, instance, isComplete: false, written: false);
+            }
         }
 
         if (extensionData is not null && type.ExtensionData is { } bag)
@@ -133,33 +148,152 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     private bool HasInitialValue(StoredProperty property) =>
         type.Factory.RunsInitializers || ConstructorCode.InitializerOf(property.Field!.Field) is not null;
 
-    /// <summary>Keeps the constructor's own object in a read-only member, so that its subscribers and views go on working.</summary>
-    private void FillInPlace(int index, object instance, object twin)
+    /// <summary>Gives the members their values, phase by phase. Each phase ends by undoing what setters and subscribers did to the fields.</summary>
+    private void Fill(object instance, OwnedObject?[]? owned, bool isComplete)
+    {
+        Span<Phase> phases = stackalloc Phase[_values.Length];
+        for (int i = 0; i < phases.Length; i++)
+        {
+            phases[i] = PhaseOf(i, instance, owned?[i]);
+        }
+
+        for (Phase phase = Phase.Values; phase <= Phase.Views; phase++)
+        {
+            if (!phases.Contains(phase))
+            {
+                continue;
+            }
+
+            // Of two members that began as one object, a read-only one surely has it still.
+            foreach (bool isFixed in owned is null ? [] : (ReadOnlySpan<bool>)[true, false])
+            {
+                for (int i = 0; i < phases.Length; i++)
+                {
+                    if (phases[i] == phase && type.Properties[i].IsFixed == isFixed && owned![i] is { } own)
+                    {
+                        FillInPlace(i, instance, own);
+                    }
+                }
+            }
+
+            for (int i = 0; i < phases.Length && type.HasSetters; i++)
+            {
+                if (phases[i] == phase)
+                {
+                    RunSetter(i, instance, isComplete, written: true);
+
+                    // The setter may have supplied a comparer.
+                    phases[i] = (Phase)Math.Max((int)phase, (int)PhaseOf(i, instance, own: null));
+                }
+            }
+
+            for (int i = 0; i < phases.Length; i++)
+            {
+                if (phases[i] <= phase && Has(i))
+                {
+                    SetField(i, instance);
+                }
+            }
+
+            if (phase == Phase.Values)
+            {
+                InitializeAbsent(instance);
+            }
+        }
+
+        for (int i = 0; i < _values.Length && context.Missing is null; i++)
+        {
+            if (IsNew(i, instance))
+            {
+                context.Missing = context.PathOf(type.Properties[i].Name);
+            }
+        }
+    }
+
+    private Phase PhaseOf(int index, object instance, OwnedObject? own)
     {
         StoredProperty property = type.Properties[index];
-        if (!property.IsFixed || !Has(index) || property.ValueIn(instance) is not { } own || IsRebuilt(index, instance))
+        if (Has(index) && type.Factory.UsesMembers && property is { IsFixed: true, Value: StoredCollection } && IsView(property.ValueIn(instance)))
         {
-            return;
+            return Phase.Views;
         }
 
-        // A static object belongs to every instance.
-        if (property.ValueIn(twin) is not { } other || other == own || other.GetType() != own.GetType())
+        if (Has(index) && property.Value is StoredCollection { MayHaveComparer: true } collection
+            && property.Field?.Field.GetValue(instance) is { } initial && Comparers.IsCustom(collection.ComparerOf(initial)))
         {
-            return;
+            return collection.KindOf(initial).IsSorted || collection.Kind.Type.Name == "PriorityQueue`2" ? Phase.Sorted : Phase.Hashed;
         }
 
+        return own is not null && property.Value is StoredObject ? Phase.OwnedObjects : Phase.Values;
+    }
+
+    private static bool IsView(object? collection) =>
+        collection is not null && (CollectionKind.Of(collection.GetType()) is null || CollectionKind.Unwrap(collection) != collection);
+
+    /// <summary>By property, the constructor's object that has to stay because something may be tied to it; otherwise null.</summary>
+    private OwnedObject?[] FindOwned(object instance, OwnedObject? target, object?[] arguments)
+    {
+        var owned = new OwnedObject?[_values.Length];
+        object? twin = target?.Twin;
+        for (int i = 0; i < owned.Length; i++)
+        {
+            StoredProperty property = type.Properties[i];
+            if (!Has(i) || property.Field?.Field.GetValue(instance) is not { } own || !MayBeTied(property, own, instance)
+                || Array.Exists(arguments, each => each == own) || (target is null && property.Member.IsParameter) || IsRebuilt(i, instance))
+            {
+                continue;
+            }
+
+            // A static object belongs to every instance.
+            twin ??= target is null ? type.Factory.TwinFor(arguments) : null;
+            object? other = twin is null ? null : property.ValueIn(twin);
+            if (other is null ? OwnedObjects.HasSubscribers(own, instance) : other != own && other.GetType() == own.GetType())
+            {
+                owned[i] = new OwnedObject(own, other);
+            }
+        }
+
+        return owned;
+    }
+
+    private bool MayBeTied(StoredProperty property, object own, object instance)
+    {
+        if (own is ValueType || property.Value is not (StoredObject or StoredCollection) || property.SetterSubscribes)
+        {
+            return false;
+        }
+
+        if (property.IsFixed && type.Factory is { UsesMembers: true, Parameters: [] })
+        {
+            return true;
+        }
+
+        // A handler may have replaced any other object, so it is kept only for a plain reason. Refilling a collection loses nothing.
+        bool mayHaveView = property is { Value: StoredCollection, Setter: null };
+        return OwnedObjects.HasSubscribers(own, instance) ? !type.Factory.CallbackSubscribes : mayHaveView;
+    }
+
+    /// <summary>Keeps the constructor's own object in a member, so that its subscribers and views go on working.</summary>
+    private void FillInPlace(int index, object instance, OwnedObject own)
+    {
+        StoredProperty property = type.Properties[index];
         if (property.Value is StoredObject nested && _values[index] is UnreadValue unread)
         {
             var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(unread.Json));
             reader.Read();
             context.Enter(property);
-            _values[index] = nested.Read(ref reader, context, new OwnedObject(own, other)) ?? StoredNull;
+            _values[index] = nested.Read(ref reader, context, context.TryClaim(own.Instance) ? own : null) ?? StoredNull;
             context.Leave();
+            return;
         }
-        else if (property.Value is StoredCollection && ValueOf(index, instance) is { } read && CollectionItems.TryRefill(own, read))
+
+        bool isOthers = !property.IsFixed && _values[index] is CollectionItems items && context.IsShared(items.Id);
+        if (property.Value is StoredCollection && !isOthers && ValueOf(index, instance) is { } read
+            && OwnedObjects.CanRefill(own.Instance, read) && context.TryClaim(own.Instance))
         {
-            context.ShareInstead(read, own);
-            _values[index] = own;
+            OwnedObjects.Refill(own.Instance, read, raisesEvents: true);
+            context.ShareInstead(read, own.Instance);
+            _values[index] = new RefilledCollection(own.Instance, read);
         }
     }
 
@@ -184,37 +318,44 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     }
 
     /// <param name="written">False for the properties that only take in older members. They come last, so that their changes stay.</param>
-    private void RunSetters(object instance, bool isComplete, bool written)
+    private void RunSetter(int index, object instance, bool isComplete, bool written)
     {
-        for (int i = 0; i < _values.Length; i++)
+        StoredProperty property = type.Properties[index];
+        if (!Has(index) || !property.IsSettable || property.Member.IsParameter || property.IsWritten != written)
         {
-            StoredProperty property = type.Properties[i];
-            if (!Has(i) || !property.IsSettable || property.Member.IsParameter || property.IsWritten != written)
-            {
-                continue;
-            }
-
-            object? value = ValueOf(i, context.LacksFields && property.Setter is not null ? null : instance);
-            context.Enter(property);
-            try
-            {
-                (property.Setter ?? property.Field!.Field.SetValue)(instance, value);
-            }
-            catch (Exception fault) when (fault is not OutOfMemoryException && (isComplete || property.Field is not null))
-            {
-                // A rule for changes, such as the order of stages, does not hold for loading. The field is set all the same.
-            }
-
-            context.Leave();
+            return;
         }
+
+        object? value = ValueOf(index, context.LacksFields && property.Setter is not null ? null : instance);
+        context.Enter(property);
+        try
+        {
+            (property.Setter ?? property.Field!.Field.SetValue)(instance, value);
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException && value is null && property.MayBeUnset)
+        {
+            property.Unset(instance);
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException && (isComplete || property.Field is not null))
+        {
+            // A rule for changes, such as the order of stages, does not hold for loading. The field is set all the same.
+        }
+
+        context.Leave();
     }
 
     /// <summary>
-    /// A property with accessors is stored beside its fields. A build that knows only one of them changes that one, and keeps the other as an
-    /// unknown member, at the end. So the earlier one is right.
+    /// A property with accessors is stored beside its fields, and they count. But a build that knows only the property changes that, and keeps the
+    /// fields as unknown members, behind the <see cref="OwnMembersMark"/>. Then the property is right.
     /// </summary>
     private void SettleDisagreements(object instance)
     {
+        bool isMigrated = type.Steps.Latest > 0 && context.WasMigrated;
+        if (!type.HasFieldsBesideAccessors || !(isMigrated || context is { Role: JsonRole.State, Depth: 0 }))
+        {
+            return;
+        }
+
         StoredProperty[] inOrder = [.. _order!.Values.Select(type.Properties.ElementAt)];
         for (int place = 0; place < inOrder.Length; place++)
         {
@@ -224,47 +365,68 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
                 continue;
             }
 
-            int field = Array.FindLastIndex(inOrder, each =>
-                each.Field is { } shape && property.FieldsBehindSetter.Any(shape.Field.HasSameMetadataDefinitionAs));
-            bool isMigrated = type.Steps.Latest > 0 && context.WasMigrated;
-            bool matters = field > place || (field >= 0 && isMigrated);
-            object? stored = matters ? ValueOf(_order.Values[place], instance: null) : null;
-            if (!matters || TextOf(property, stored) == TextOf(property, property.ValueIn(instance)))
+            int field = Array.FindLastIndex(inOrder, property.IsSetterUsing);
+            bool isKept = field > place && _order.Keys[field] > context.OwnMembersEnd;
+            bool isStale = !isMigrated && isKept && _order.Keys[place] < context.OwnMembersEnd;
+            bool isInDoubt = isMigrated ? field >= 0 : field > place && (isKept || context.OwnMembersEnd is null) && IsFunctionOfFields(property);
+            object? stored = isStale || isInDoubt ? ValueOf(_order.Values[place], instance: null) : null;
+            if (!(isStale || isInDoubt) || Shows(property, instance, stored))
             {
                 continue;
             }
 
-            if (isMigrated)
+            if (!isStale)
             {
-                throw new MismatchException(
-                    $"After the migration steps '{context.PathOf(property.Name)}' disagrees with '{inOrder[field].Name}'. Remove one of them there.");
+                string members = $"'{context.PathOf(property.Name)}' disagrees with '{inOrder[field].Name}'";
+                throw new MismatchException(isMigrated
+                    ? $"After the migration steps {members}. Remove one of them there."
+                    : $"{members}. Remove one of them in a [MigrationStep]: the first if its getter was edited, the second if a build lacked it.");
             }
 
             set(instance, stored);
         }
+    }
 
-        static string TextOf(StoredProperty property, object? value) =>
-            property.Value.TextOf(value, new WriteContext(JsonRole.State) { IsCanonical = true });
+    private bool IsFunctionOfFields(StoredProperty property) =>
+        OwnCode.DependsOnlyOn(((PropertyInfo)property.Member.Declaration!).GetMethod!, type.Shape.Fields);
+
+    private static bool Shows(StoredProperty property, object instance, object? stored)
+    {
+        return property.TryGetStoredValue(instance, out object? shown) && JsonElement.DeepEquals(JsonOf(shown), JsonOf(stored));
+
+        JsonElement JsonOf(object? value) => JsonElement.Parse(property.Value.TextOf(value, new WriteContext(JsonRole.State) { IsCanonical = true }));
+    }
+
+    /// <summary>Whether the document lacks the member because its writer did not know it.</summary>
+    private bool IsNew(int index, object instance) => !Has(index) && type.Properties[index] is { Member.IsAlwaysWritten: true } property
+        && !type.IsStoredByAccessor(property, instance) && property.TryGetStoredValue(instance, out _);
+
+    private void InitializeAbsent(object instance)
+    {
+        for (int i = 0; i < _values.Length && !type.Factory.RunsInitializers; i++)
+        {
+            StoredProperty property = type.Properties[i];
+
+            // The serializer starts a struct from its default. Requests, and plain states of release 0.3.0, leave out what equals that.
+            bool mayBeDefault = context.Role == JsonRole.Request || (context.LacksFields && !property.IsSettable);
+            bool isDue = !type.Shape.IsConstructible || (type.Shape.Type.IsValueType && !mayBeDefault && IsNew(i, instance));
+            if (isDue && !Has(i) && property.Field is { } absent)
+            {
+                type.Factory.Initialize(absent.Field, instance);
+            }
+        }
     }
 
     private void SetField(int index, object instance)
     {
-        StoredProperty property = type.Properties[index];
-        if (!Has(index))
+        if (_values[index] is RefilledCollection refilled && refilled.HasChanged)
         {
-            if (!type.Factory.RunsInitializers && !type.Shape.IsConstructible && property.Field is { } absent)
-            {
-                type.Factory.Initialize(absent.Field, instance);
-            }
-
-            if (context.Missing is null && property.Member.IsAlwaysWritten && !type.IsStoredByAccessor(property, instance))
-            {
-                context.Missing = context.PathOf(property.Name);
-            }
+            OwnedObjects.Refill(refilled.Own, refilled.Stored, raisesEvents: false);
         }
-        else if (!IsRebuilt(index, instance) && !IsLiveView(index, instance))
+
+        if (!IsRebuilt(index, instance) && !IsLiveView(index, instance))
         {
-            property.Field?.Field.SetValue(instance, ValueOf(index, instance));
+            type.Properties[index].Field?.Field.SetValue(instance, ValueOf(index, instance));
         }
     }
 
@@ -274,6 +436,11 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         if (_values[index] is UnreadValue unread)
         {
             Read(index, unread.Json);
+        }
+
+        if (_values[index] is RefilledCollection refilled)
+        {
+            return refilled.Own;
         }
 
         if (_values[index] is not CollectionItems items)
@@ -289,4 +456,10 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     }
 
     private sealed record UnreadValue(JsonElement Json, JsonPropertyInfo? ShownAs);
+
+    private sealed record RefilledCollection(object Own, object Stored)
+    {
+        /// <summary>A setter, or a subscriber of another member, may have changed it.</summary>
+        public bool HasChanged => CollectionKind.Of(Own.GetType()) is { } kind && !kind.EntriesOf(Own)!.SequenceEqual(kind.EntriesOf(Stored)!);
+    }
 }

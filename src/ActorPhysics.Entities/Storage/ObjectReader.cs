@@ -30,7 +30,7 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
             {
                 _builder.NoteOffset(index, reader.TokenStartIndex);
                 reader.Read();
-                ReadValue(ref reader, index);
+                ReadValue(ref reader, index, isOwned: target is not null);
                 next = index + 1;
             }
             else
@@ -67,14 +67,14 @@ internal struct ObjectReader(StoredObject type, string? discriminator, ReadConte
         return -1;
     }
 
-    private readonly void ReadValue(ref Utf8JsonReader reader, int index)
+    private readonly void ReadValue(ref Utf8JsonReader reader, int index, bool isOwned)
     {
         StoredProperty property = type.Properties[index];
         if (context.LacksFields && !property.IsSettable && GetOnlyProperty(property.Name) is { } shown)
         {
             _builder.ReadLater(index, JsonElement.ParseValue(ref reader), shown);
         }
-        else if (type.Factory.UsesMembers && property is { IsFixed: true, Value: StoredObject })
+        else if ((isOwned || type.Factory.UsesMembers) && property is { Field.Field.FieldType.IsValueType: false, Value: StoredObject })
         {
             _builder.ReadLater(index, JsonElement.ParseValue(ref reader), shownAs: null);
         }

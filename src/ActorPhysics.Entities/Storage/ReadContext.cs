@@ -16,6 +16,7 @@ internal sealed class MismatchException(string message, Exception? cause = null)
 internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : DocumentPosition(role)
 {
     private Dictionary<int, object>? _shared;
+    private HashSet<object>? _claimed;
 
     public JsonTrailer Trailer => trailer;
 
@@ -31,6 +32,9 @@ internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : Document
     public string? Missing { get; set; }
 
     public bool WasMigrated { get; set; }
+
+    /// <summary>Where the document has its <see cref="OwnMembersMark"/>; null if it has none.</summary>
+    public long? OwnMembersEnd { get; init; }
 
     /// <summary>The type whose <c>OnDeserialized</c> is running, or has thrown.</summary>
     public TypeShape? InCallbackOf { get; set; }
@@ -55,6 +59,11 @@ internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : Document
         bool isCopy = id != 0 && !(_shared ??= []).TryAdd(id, value) && _shared[id].GetType() == value.GetType();
         return isCopy ? _shared![id] : value;
     }
+
+    public bool IsShared(int id) => _shared?.ContainsKey(id) == true;
+
+    /// <summary>Whether no other member has been filled into this object. Members that a constructor gave one object may have parted since.</summary>
+    public bool TryClaim(object own) => (_claimed ??= new(ReferenceEqualityComparer.Instance)).Add(own);
 
     public void ShareInstead(object replaced, object replacement)
     {

@@ -30,6 +30,8 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
 
     public CollectionKind Kind => kind;
 
+    public bool MayHaveComparer => kind.HasComparer || _keepsClass;
+
     public bool IsView { get; } = kind.Type.Name == "ReadOnlyCollection`1";
 
     /// <summary>Of a sequence its items, of a map its keys.</summary>
@@ -42,15 +44,20 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
     /// <summary>The kind that a copy of this collection must have.</summary>
     public CollectionKind KindOf(object collection)
     {
+        collection = Inner(collection);
+
         // A frozen collection is of a subclass, which matters only for its comparer.
         CollectionKind? actual = _keepsClass ? types.Contract.ShapeOf(collection.GetType()).Collection : null;
         return actual is { HasComparer: true } && (actual.Type == collection.GetType() || actual.ComparerOf(collection) is not null) ? actual : kind;
     }
 
+    /// <summary>Null for the default comparer.</summary>
+    public object? ComparerOf(object collection) => KindOf(collection).ComparerOf(Inner(collection));
+
     public override void Write(Utf8JsonWriter writer, object? value, WriteContext context)
     {
         CollectionKind actual = value is null ? kind : KindOf(value);
-        if (value is null || actual.EntriesOf(value) is not { } entries)
+        if (value is null || actual.EntriesOf(Inner(value)) is not { } entries)
         {
             context.IsExtended |= value is not null;
             writer.WriteNullValue();
@@ -129,22 +136,31 @@ internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) :
     private static bool IsWrapper(Utf8JsonReader ahead) => ahead.TokenType == JsonTokenType.StartObject
         && ahead.Read() && ahead.TokenType == JsonTokenType.PropertyName && ahead.ValueTextEquals(ComparerName);
 
+    private object Inner(object collection) => _keepsClass ? CollectionKind.BehindWrappers(collection) : collection;
+
+    /// <summary>Whether the member being written is a wrapper that its owner's constructor makes again. Reading back shows if it does not.</summary>
+    private bool IsConstructorsView(WriteContext context) => context.Member is { IsFixed: true, Field.Field.DeclaringType: { } owner } member
+        && member.Value == this && ConstructorCode.UsesMembers(owner);
+
     private bool IsMutable(object collection) => collection is Array array
         ? array.Length > 0 && !kind.Type.IsInterface
         : CollectionKind.Of(collection.GetType()) is { IsMutable: true };
 
     private CollectionRules RulesOf(object collection, CollectionKind actual, WriteContext context)
     {
-        if (!actual.HasComparer)
+        bool isWrapper = Inner(collection) != collection;
+        if (!actual.HasComparer || (isWrapper && IsConstructorsView(context)))
         {
             return default;
         }
 
-        object? comparer = actual.ComparerOf(collection);
+        object? comparer = ComparerOf(collection);
         object? implied = actual.SortsStrings ? Comparers.Common[context.StringOrder] : null;
         string? name = Equals(comparer, implied) ? null : Comparers.NameOf(comparer);
         context.IsExtended |= comparer is not null;
-        bool namesClass = actual != kind && (comparer is not null || kind.Build([], comparer: null).GetType() != actual.Type);
+
+        // The class makes release 0.3.0 refuse a comparer that it would drop. Behind a wrapper it has always dropped it.
+        bool namesClass = actual != kind && ((comparer is not null && !isWrapper) || kind.Build([], comparer: null).GetType() != actual.Type);
         return new CollectionRules(name, namesClass ? actual.Type.Name.Split('`')[0] : null);
     }
 

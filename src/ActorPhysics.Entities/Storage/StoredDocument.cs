@@ -13,6 +13,7 @@ namespace ActorPhysics.Entities.Storage;
 internal sealed class StoredDocument
 {
     private const int LongestKeptScratchBytes = 512 * 1024;
+    private const string MaskedRemedy = "Its setter does not restore what its getter shows. Declare a private field in place of the keyword 'field'.";
 
     [ThreadStatic]
     private static ArrayBufferWriter<byte>? _scratch;
@@ -95,6 +96,11 @@ internal sealed class StoredDocument
             _codec.Root.Write(writer, _value, _pass);
         }
 
+        if (_codec is { Role: JsonRole.State, Root: StoredObject { HasFieldsBesideAccessors: true } } && json.WrittenSpan is [.., (byte)'}'])
+        {
+            OwnMembersMark.Append(json);
+        }
+
         if ((_pass.IsExtended || _stringOrder != 0) && !_isCanonical)
         {
             json.Write(new JsonTrailer(JsonForm.Fields, _stringOrder).ToBytes());
@@ -107,7 +113,7 @@ internal sealed class StoredDocument
     /// <summary>Returns false after it has chosen one more member to leave out.</summary>
     private bool ReadsBack()
     {
-        var reading = new ReadContext(_codec.Role, JsonTrailer.Of(Json.Span));
+        var reading = new ReadContext(_codec.Role, JsonTrailer.Of(Json.Span)) { OwnMembersEnd = OwnMembersMark.Find(Json.Span) };
         object? copy;
         try
         {
@@ -123,7 +129,8 @@ internal sealed class StoredDocument
 
         Fingerprint original = FingerprintOf(_value);
         Fingerprint restored = FingerprintOf(copy);
-        if (original.LossesIn(restored) is not [var loss, ..])
+        bool isMasked = original.FirstLossIn(restored).FirstOrDefault() is { IsRestored: true, IsAutomatic: false };
+        if (original.LossesIn(restored, isMasked ? MaskedRemedy : TypeRules.Remedy) is not [var loss, ..])
         {
             return true;
         }
@@ -136,7 +143,7 @@ internal sealed class StoredDocument
     {
         // A member that is left out may be a cache, which only its getter fills in the copy.
         ValueRole role = _codec.Role == JsonRole.State ? ValueRole.ImmutableState : ValueRole.Payload;
-        var rules = new JsonRules(role) { WritesAllFields = _omitted.Length == 0, SkipsGetters = _omitted.Length == 0 };
+        var rules = new JsonRules(role) { WritesAllFields = _omitted.Length == 0, SkipsGetters = _omitted.Length == 0, SeesThroughWrappers = true };
         return new Fingerprint(_codec.Types.Contract, value, _codec.Type, rules);
     }
 

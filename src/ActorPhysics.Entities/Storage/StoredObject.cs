@@ -31,6 +31,7 @@ internal sealed class StoredObject : StoredType
         _accessors = Array.FindAll(_written, each => each.Field is null);
         Factory = new InstanceFactory(this);
         HasSetters = Properties.Any(each => each.Setter is not null);
+        HasFieldsBesideAccessors = _accessors.Any(accessor => _written.Any(accessor.IsSetterUsing));
         _unstored = new UnstoredFields(this);
 
         bool storesAllFields = Shape.Fields.All(field => Properties.Any(each => each.Field == field));
@@ -51,6 +52,9 @@ internal sealed class StoredObject : StoredType
     public MigrationSteps Steps { get; }
     public InstanceFactory Factory { get; }
     public bool HasSetters { get; }
+
+    /// <summary>Whether a value is stored twice: by a property that computes, and by a field that its setter uses.</summary>
+    public bool HasFieldsBesideAccessors { get; }
 
     /// <summary>Whether the stored members are all that an instance has, so that its constructor and setters can be done without.</summary>
     public bool IsOnlyData { get; }
@@ -101,7 +105,8 @@ internal sealed class StoredObject : StoredType
     {
         foreach (StoredProperty accessor in property.IsSettable ? [] : _accessors)
         {
-            if (property.ValueIn(owner) is not (null or string) and var value && ReferenceEquals(accessor.ValueIn(owner), value))
+            if (property.ValueIn(owner) is not (null or string) and var value
+                && accessor.TryGetStoredValue(owner, out object? shown) && ReferenceEquals(shown, value))
             {
                 return true;
             }
@@ -174,9 +179,10 @@ internal sealed class StoredObject : StoredType
         foreach (StoredProperty property in _written)
         {
             context.Enter(property);
-            if (!context.Omitted.Contains(property.Field) && !IsStoredByAccessor(property, owner))
+            if (!context.Omitted.Contains(property.Field) && !IsStoredByAccessor(property, owner)
+                && property.TryGetStoredValue(owner, out object? value))
             {
-                WriteMember(writer, property, property.ValueIn(owner), context);
+                WriteMember(writer, property, value, context);
             }
 
             context.Leave();
@@ -200,7 +206,7 @@ internal sealed class StoredObject : StoredType
 
     private static void WriteMember(Utf8JsonWriter writer, StoredProperty property, object? value, WriteContext context)
     {
-        if (value is null && context.Role == JsonRole.Request && !property.Member.Contract.IsGetNullable)
+        if (value is null && context.Role == JsonRole.Request && !property.Member.Contract.IsGetNullable && !property.MayBeUnset)
         {
             throw new JsonException("It is null, and its type is not nullable.");
         }

@@ -19,6 +19,9 @@ internal sealed class StoredProperty
 
     private readonly Lazy<StoredType> _value;
 
+    // The compiler's field behind a getter that computes, as in `get => field ?? Name`.
+    private readonly FieldInfo? _maskedField;
+
     public StoredProperty(StoredTypes types, Layout owner, Member member)
     {
         Member = member;
@@ -34,8 +37,16 @@ internal sealed class StoredProperty
         bool hasAccessors = IsSettable && own is not { IsAutomatic: true };
         Field = hasAccessors ? FieldBehindGetter(owner.Shape, own) : own;
 
+        // An index must hold what the getter shows.
+        if (Field is null && own is not null && IsWritten && !member.Declaration!.IsDefined(typeof(IndexedAttribute)))
+        {
+            _maskedField = own.Field;
+            Field = (member.Declaration as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true ? own : null;
+        }
+
         JsonPropertyInfo? plain = owner.Shape.Info!.Properties.FirstOrDefault(each => each.Name == member.Name);
         Setter = hasAccessors ? plain?.Set : null;
+        SetterSubscribes = Setter is not null && OwnCode.Subscribes((member.Declaration as PropertyInfo)?.SetMethod);
         bool isPopulated = (plain?.ObjectCreationHandling ?? owner.Shape.Info.PreferredPropertyObjectCreationHandling)
             == JsonObjectCreationHandling.Populate;
         TakesInitialComparer = hasAccessors || isPopulated || (member.IsParameter && !TypeRules.OnlyAssigns(owner.Shape));
@@ -58,8 +69,11 @@ internal sealed class StoredProperty
     /// <summary>Null unless the user has written the accessors.</summary>
     public Action<object, object?>? Setter { get; }
 
-    /// <summary>The fields of its own object that the setter uses, also through other methods.</summary>
-    public FieldInfo[] FieldsBehindSetter => field ??= FindFieldsBehindSetter();
+    /// <summary>Whether the setter subscribes to an event, so that a new value gets its subscribers.</summary>
+    public bool SetterSubscribes { get; }
+
+    /// <summary>Whether a stored null stands for a backing field that is not set, whatever the getter makes of that.</summary>
+    public bool MayBeUnset => _maskedField is not null;
 
     /// <summary>Whether System.Text.Json restores it, by a setter or a constructor.</summary>
     public bool IsSettable { get; }
@@ -73,6 +87,8 @@ internal sealed class StoredProperty
     /// <summary>Whether System.Text.Json would leave the comparer of this collection to the owner's code.</summary>
     public bool TakesInitialComparer { get; }
 
+    private MemberInfo[] UsedBySetter => field ??= OwnCode.MembersUsedBy((Member.Declaration as PropertyInfo)?.SetMethod);
+
     /// <summary>Whether two names mean one member, as <c>Cents</c>, <c>cents</c>, <c>_cents</c> and <c>m_cents</c> do.</summary>
     public static bool AreAlike(ReadOnlySpan<char> one, ReadOnlySpan<char> other) =>
         Bare(one).Equals(Bare(other), StringComparison.OrdinalIgnoreCase);
@@ -81,6 +97,27 @@ internal sealed class StoredProperty
         type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
     public object? ValueIn(object owner) => Field is null ? Member.Contract.Get!(owner) : Field.Field.GetValue(owner);
+
+    /// <summary>False if the getter throws, as it may while its value is not set. The fields behind it are stored all the same.</summary>
+    public bool TryGetStoredValue(object owner, out object? value)
+    {
+        try
+        {
+            value = _maskedField is not null && _maskedField.GetValue(owner) is null ? null : ValueIn(owner);
+            return true;
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            value = null;
+            return false;
+        }
+    }
+
+    /// <summary>Whether the setter uses the field of that member, also through other methods.</summary>
+    public bool IsSetterUsing(StoredProperty other) => other.Field is { } shape && UsedBySetter.Any(shape.Field.HasSameMetadataDefinitionAs);
+
+    /// <summary>For a stored null that the setter has rejected.</summary>
+    public void Unset(object owner) => _maskedField!.SetValue(owner, null);
 
     private static ReadOnlySpan<char> Bare(ReadOnlySpan<char> name) =>
         name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_');
@@ -96,18 +133,6 @@ internal sealed class StoredProperty
         }
 
         return Array.Find(owner.Fields, each => each.Field.HasSameMetadataDefinitionAs(returned) && (each == own || !each.IsVisible));
-    }
-
-    private FieldInfo[] FindFieldsBehindSetter()
-    {
-        List<MemberInfo> used = [((PropertyInfo)Member.Declaration!).SetMethod!];
-        for (int i = 0; i < used.Count; i++)
-        {
-            IEnumerable<MemberInfo> next = used[i] is MethodInfo method ? MethodCode.Of(method).Select(each => each.Member) : [];
-            used.AddRange([.. next.Where(each => each.DeclaringType?.IsAssignableFrom(Member.Declaration.DeclaringType) == true).Except(used)]);
-        }
-
-        return [.. used.OfType<FieldInfo>()];
     }
 
     /// <summary>When a property becomes a view of a private field, its attributes stay on the property.</summary>

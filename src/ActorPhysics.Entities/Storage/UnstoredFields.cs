@@ -24,9 +24,10 @@ internal sealed class UnstoredFields
         // Setters, callbacks and a constructor's arguments may rebuild such a field from what is stored.
         bool mayBeRebuilt = type.HasSetters || type.Info.OnDeserialized is not null
             || type.Factory is not { RunsInitializers: true, Parameters: [] };
+        bool mayBeView = type.Factory.UsesMembers && type.Properties.Any(each => each.IsFixed);
         _fields = mayBeRebuilt
             ? []
-            : Array.FindAll(type.Shape.Ignored, each => IsSetting(each) || (!type.Factory.UsesMembers && IsBehindIgnoredView(each)));
+            : Array.FindAll(type.Shape.Ignored, each => IsSetting(each) || (!mayBeView && IsBehindIgnoredView(each)));
     }
 
     /// <exception cref="EntityException">One of them would lose its value.</exception>

@@ -116,10 +116,14 @@ internal readonly struct LoadedState
 
         var members = new OrderedDictionary<string, JsonElement>(
             after.EnumerateObject().Select(each => KeyValuePair.Create(each.Name, each.Value)), StringComparer.Ordinal);
+
+        // Only a build with properties that compute needs the mark. It has marked the state, unless it was of an earlier release.
+        bool isMarked = _reading!.OwnMembersEnd is not null || !_reading.IsPlain || OwnMembersMark.Find(changed.Span) is not null;
+        string? lastOwn = isMarked ? members.Keys.LastOrDefault() : null;
         foreach (UnknownMember unknown in Unknown)
         {
             JsonElement? kept = unknown.Holder is null ? unknown.Value : UnchangedMember(unknown.Holder, after);
-            bool isShared = kept is { } json && !_reading!.IsPlain && HasSharedObjects(json);
+            bool isShared = kept is { } json && !_reading.IsPlain && HasSharedObjects(json);
             members[unknown.Holder ?? unknown.Name] = kept is null || isShared ? throw WouldDrop(unknown) : kept.Value;
         }
 
@@ -130,13 +134,14 @@ internal readonly struct LoadedState
             foreach ((string name, JsonElement value) in members)
             {
                 writer.WritePropertyName(name);
-                writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(value), skipInputValidation: true);
+                ReadOnlySpan<byte> json = JsonMarshal.GetRawUtf8Value(value);
+                writer.WriteRawValue(name == lastOwn ? [.. json, OwnMembersMark.Tab] : json, skipInputValidation: true);
             }
 
             writer.WriteEndObject();
         }
 
-        output.Write((_reading!.IsPlain ? JsonTrailer.Of(changed.Span) : _reading.Trailer with { Form = JsonForm.Fields }).ToBytes());
+        output.Write((_reading.IsPlain ? JsonTrailer.Of(changed.Span) : _reading.Trailer with { Form = JsonForm.Fields }).ToBytes());
 
         // A member that is kept for the sake of what is inside it must mean the same under the new trailer.
         bool hasNewForm = JsonTrailer.Of(output.WrittenSpan) != _reading.Trailer;

@@ -82,7 +82,8 @@ internal sealed class StateIndex
         _ => value is not (Enum or Guid),
     };
 
-    public bool Matches(object state, byte[] wanted) => Contains(ValuesOf(_property.Value, _property.ValueIn(state)), wanted);
+    public bool Matches(object state, byte[] wanted) =>
+        _property.TryGetStoredValue(state, out object? value) && Contains(ValuesOf(_property.Value, value), wanted);
 
     /// <summary>False if the member alone shows that the state does not match. Then it does not matter whether the rest can be read.</summary>
     public bool MayMatch(ReadOnlySpan<byte> stored, byte[] wanted)
@@ -107,7 +108,9 @@ internal sealed class StateIndex
     private static StateIndex Describe(ValueCodec codec, MemberInfo declared) => codec.Root is StoredObject state
         && Array.Find(state.Properties, each => each.IsWritten && each.Member.Declaration!.Name == declared.Name) is { } property
             ? new StateIndex(state, property)
-            : throw new NotSupportedException($"{declared.Name} cannot be indexed, because it is computed or not stored.");
+            : throw new NotSupportedException(
+                $"{declared.Name} cannot be indexed, because it is computed or not stored. "
+                + "Store its value in the property itself, as with { get; private set; }.");
 
     private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
 

@@ -90,7 +90,7 @@ internal sealed class ValueCodec
     /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
     public object? Decode(ReadOnlySpan<byte> json, out ReadContext context)
     {
-        context = new ReadContext(Role, JsonTrailer.Of(json));
+        context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json) };
         try
         {
             bool hasNotes = Role == JsonRole.Request && DefaultsNote.MayBeIn(json);

@@ -54,6 +54,15 @@ internal abstract class CollectionKind
             ? type.GetProperty("Items", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(collection)!
             : collection;
 
+    /// <summary>The map or set behind read-only wrappers, which has their comparer; any other collection itself.</summary>
+    public static object BehindWrappers(object collection)
+    {
+        Type type = collection.GetType();
+        Type? definition = type.IsGenericType ? type.GetGenericTypeDefinition() : null;
+        string? inner = definition == typeof(ReadOnlyDictionary<,>) ? "Dictionary" : definition == typeof(ReadOnlySet<>) ? "Set" : null;
+        return inner is null ? collection : BehindWrappers(type.GetProperty(inner, TypeShape.Declared)!.GetValue(collection)!);
+    }
+
     /// <summary>Null for the default comparer.</summary>
     public object? ComparerOf(object collection) => _comparer?.GetValue(collection) is { } comparer && !IsDefault(comparer) ? comparer : null;
 

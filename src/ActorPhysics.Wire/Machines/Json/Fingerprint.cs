@@ -41,6 +41,9 @@ internal sealed class Fingerprint
     private readonly HashSet<object> _path = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<object> _untyped = new(ReferenceEqualityComparer.Instance);
     private readonly int _depthLimit;
+
+    // The sets and maps, each with the member that holds a read-only wrapper of it, or null if it is held itself.
+    private List<(object Collection, MemberHash? Wrapper)>? _keyed;
     private int _depth;
     private int _nesting;
 
@@ -56,6 +59,7 @@ internal sealed class Fingerprint
         var root = new MemberHash(TypeShape.NameOf(type), null);
         _members.Add(type, root);
         Walk(value, contract.ShapeOf(type), root);
+        MarkViews();
         _seen.Clear();
         _seen.TrimExcess();
     }
@@ -129,7 +133,14 @@ internal sealed class Fingerprint
         }
 
         member.Note = _depth >= _depthLimit ? TooDeep : member.Note;
+        object held = value;
+        value = _rules.SeesThroughWrappers && declared.Type.IsInterface ? CollectionKind.BehindWrappers(value) : value;
         TypeShape shape = ActualShape(value, declared, member);
+        if (_rules.SeesThroughWrappers && shape.Collection is { HasComparer: true })
+        {
+            (_keyed ??= []).Add((value, value == held ? null : member));
+        }
+
         switch (shape.Kind)
         {
             case ShapeKind.Scalar:
@@ -148,8 +159,21 @@ internal sealed class Fingerprint
                 member.Add(value is Delegate code ? code.Method.ToString() : value.ToString());
                 break;
             default:
-                WalkContainer(value, shape, member);
+                WalkContainer(value, shape, member, isWrapped: value != held);
                 break;
+        }
+    }
+
+    /// <summary>A member without a setter that wraps another member must go on showing it, which a copy of its items would not.</summary>
+    private void MarkViews()
+    {
+        foreach ((object collection, MemberHash? wrapper) in _keyed ?? Enumerable.Empty<(object, MemberHash?)>())
+        {
+            if (wrapper is { IsUnrestored: true } && _keyed!.Exists(each => each.Wrapper is null && each.Collection == collection))
+            {
+                wrapper.Add(-4);
+                wrapper.Note = "It is a view of another member. Make it in the constructor or in a getter.";
+            }
         }
     }
 
@@ -197,7 +221,7 @@ internal sealed class Fingerprint
         return _contract.ShapeOf(actual);
     }
 
-    private void WalkContainer(object value, TypeShape shape, MemberHash member)
+    private void WalkContainer(object value, TypeShape shape, MemberHash member, bool isWrapped)
     {
         bool isReference = !shape.Type.IsValueType;
         if (isReference && !_path.Add(value))
@@ -208,7 +232,7 @@ internal sealed class Fingerprint
             return;
         }
 
-        if (!isReference || !IsRepeated(value, shape, member))
+        if (!isReference || isWrapped || !IsRepeated(value, shape, member))
         {
             _depth++;
             if (shape.Kind != ShapeKind.Object)

@@ -26,6 +26,9 @@ internal sealed record JsonRules(ValueRole Role)
 
     /// <summary>Whether the getters that may fill a private cache are left alone.</summary>
     public bool SkipsGetters { get; init; }
+
+    /// <summary>Whether a read-only wrapper behind an interface counts as the map or set that it wraps, as for entities.</summary>
+    public bool SeesThroughWrappers { get; init; }
 }
 
 /// <summary>A value as JSON.</summary>
