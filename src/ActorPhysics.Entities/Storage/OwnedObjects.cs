@@ -40,7 +40,8 @@ internal static class OwnedObjects
             null or string or ValueType => false,
             Delegate code when field.DeclaringType!.GetEvent(field.Name, TypeShape.Declared) is null => code.Target == owner,
             Delegate code => code.GetInvocationList().Any(each => !Array.Exists(path, inside => inside == each.Target)),
-            var inner => !TypeShape.IsBaseLibrary(field.DeclaringType!) && path.Length < MaxSubscriberDepth && HasSubscribers(path: [.. path, inner], owner),
+            var inner => !TypeShape.IsBaseLibrary(field.DeclaringType!) && path.Length < MaxSubscriberDepth
+                && HasSubscribers(path: [.. path, inner], owner),
         });
 
     private static void Copy<T>(ICollection<T> target, ICollection<T> source, bool raisesEvents)
