@@ -76,7 +76,10 @@ public static partial class EntityHttpExtensions
         catch (Exception fault) when (fault is RequestException or ObjectDisposedException { ObjectName: nameof(ActorPhysicsClient) } && !http.Response.HasStarted)
         {
             RequestException failure = fault as RequestException ?? new OutcomeUnknownException(UnknownCause.ClientClosed, "The node has stopped.");
-            bool mayHaveTakenEffect = failure.MayHaveTakenEffect || earlier.MayHaveTakenEffect;
+
+            // What holds the key may be an earlier run of this very request.
+            bool isKeyReused = failure is EntityException { Failure: EntityFailure.KeyReused };
+            bool mayHaveTakenEffect = failure.MayHaveTakenEffect || earlier.MayHaveTakenEffect || isKeyReused;
             (int status, string detail) = ProblemOf(failure, mayHaveTakenEffect);
             if (status >= StatusCodes.Status500InternalServerError)
             {
@@ -84,7 +87,7 @@ public static partial class EntityHttpExtensions
             }
 
             http.Response.Headers.RetryAfter = status == StatusCodes.Status503ServiceUnavailable ? "1" : null;
-            http.Response.Headers[EffectHeaders.KeyReused] = failure is EntityException { Failure: EntityFailure.KeyReused } ? "true" : null;
+            http.Response.Headers[EffectHeaders.KeyReused] = isKeyReused ? "true" : null;
             await TypedResults.Problem(detail, statusCode: status, extensions: [new("mayHaveTakenEffect", mayHaveTakenEffect)])
                 .ExecuteAsync(http).ConfigureAwait(false);
         }

@@ -14,10 +14,12 @@ namespace ActorPhysics.Http.Idempotency;
 internal sealed record CallerIdentity(string Text, bool IsFromApplication)
 {
     // Claim types go by their last segment, in upper case and without punctuation.
-    private static readonly string[] Subjects = ["NAMEIDENTIFIER", "SUB", "OID", "OBJECTIDENTIFIER", "PRIMARYSID", "USERID", "UID", "ID"];
+    private static readonly string[] ObjectIds = ["OID", "OBJECTIDENTIFIER"];
+    private static readonly string[] Subjects = ["NAMEIDENTIFIER", "SUB", .. ObjectIds, "PRIMARYSID", "USERID", "UID", "ID"];
     private static readonly string[] Names = ["NAME", "UNIQUENAME", "USERNAME", "PREFERREDUSERNAME", "UPN", "EMAIL", "EMAILADDRESS"];
     private static readonly string[] Clients = ["CLIENTID", "AZP", "APPID", "CID"];
-    private static readonly string[] Realms = ["ISS", "IDP", "TID", "TENANT", "TENANTID", "ORG", "ORGID", "ORGANIZATION", "ORGANIZATIONID"];
+    private static readonly string[] Tenants = ["TID", "TENANT", "TENANTID", "ORG", "ORGID", "ORGANIZATION", "ORGANIZATIONID"];
+    private static readonly string[] Realms = ["ISS", "IDP", .. Tenants];
 
     // They describe a token or its rights, and may change when it is renewed.
     private static readonly string[] TokenDetails =
@@ -26,8 +28,14 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
         "ATHASH", "CHASH", "UTI", "AIO", "RH", "SCOPE", "SCP", "ROLE", "ROLES", "PERMISSIONS",
     ];
 
-    /// <summary>The unknown claims of a caller who is only a client. Each may name a user of that client, or may differ in every token.</summary>
+    // They change when a certificate is renewed, while its distinguished name stays.
+    private static readonly string[] CertificateDetails = ["THUMBPRINT", "SERIALNUMBER"];
+
+    /// <summary>The unknown claims of a caller without a subject. Each may tell two callers apart, or may differ in every token.</summary>
     public string UnknownClaims { get; private init; } = "";
+
+    /// <summary>The part of <see cref="Text"/> that any token of the caller has. Two callers with the same core may be one.</summary>
+    public string Core { get; private init; } = Text;
 
     public bool IsAnonymous => Text.Length == 0;
 
@@ -43,13 +51,16 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
                 "The Idempotency-Key is refused, because nothing tells this signed-in caller from others. See EntityHttpOptions.CallerOf.");
         }
 
-        return new CallerIdentity(text, IsFromApplication: callerOf is not null)
-        {
-            UnknownClaims = callerOf is null ? UnknownClaimsOf(http.User) : "",
-        };
+        return callerOf is null && text.Length > 0
+            ? new CallerIdentity(text, IsFromApplication: false) { UnknownClaims = UnknownClaimsOf(http.User), Core = CoreOf(http.User) }
+            : new CallerIdentity(text, IsFromApplication: callerOf is not null);
     }
 
-    public byte[] HashWith(params string[] parts) => SHA256.HashData(Encoding.UTF8.GetBytes(Join([Text, .. parts])));
+    public byte[] HashWith(params string[] parts) => Hash([Text, .. parts]);
+
+    public byte[] HashOfCore() => Hash([Core, UnknownClaims]);
+
+    private static byte[] Hash(string[] parts) => SHA256.HashData(Encoding.UTF8.GetBytes(Join(parts)));
 
     private static string TextOf(ClaimsPrincipal user)
     {
@@ -58,20 +69,51 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
         return TextOf(all);
     }
 
-    private static string TextOf(IEnumerable<Claim> claims) =>
-        Join(claims.Select(claim => Join([IssuerOf(claim), claim.Type, claim.Value])).Distinct().Order(StringComparer.Ordinal));
+    private static string TextOf(IEnumerable<Claim> claims) => JoinSet(claims.Select(claim => Join([IssuerOf(claim), claim.Type, claim.Value])));
 
+    /// <summary>Leaves out the types of claims, the identity provider, and the client of a user.</summary>
+    private static string CoreOf(ClaimsPrincipal user)
+    {
+        IEnumerable<string> tenants = user.Claims.Where(claim => Is(claim, Tenants)).Select(claim => claim.Value);
+        return Join([JoinSet(user.Identities.SelectMany(CoreOf)), JoinSet(tenants)]);
+    }
+
+    private static IEnumerable<string> CoreOf(ClaimsIdentity identity)
+    {
+        // An object id is unique by itself, and Entra's two versions of a token have different issuers.
+        Claim[] naming = [.. NamingClaimsOf(identity)];
+        if (Array.FindAll(naming, claim => Is(claim, ObjectIds)) is [_, ..] objectIds)
+        {
+            return objectIds.Select(claim => Join([claim.Value]));
+        }
+
+        Claim[] core = Array.FindAll(naming, claim => !Is(claim, Clients)) is [_, ..] user ? user : naming;
+        string? issuer = identity.Claims.FirstOrDefault(claim => Is(claim, ["ISS"]))?.Value;
+        return core.Select(claim => Join([issuer ?? IssuerOf(claim), claim.Value]));
+    }
+
+    /// <summary>An identity that names nobody, such as one that a claims transformation adds, belongs to the others.</summary>
     private static string UnknownClaimsOf(ClaimsPrincipal user)
     {
-        Claim[] naming = [.. user.Identities.SelectMany(NamingClaimsOf)];
-        bool isOnlyClient = naming is not [] && Array.TrueForAll(naming, claim => Is(claim, Clients));
-        return isOnlyClient ? TextOf(user.Claims.Where(claim => !Is(claim, Clients) && !Is(claim, Realms) && !Is(claim, TokenDetails))) : "";
+        bool hasSubject = user.Identities.Any(HasSubject);
+        return TextOf(user.Identities
+            .Where(identity => !HasSubject(identity) && (!hasSubject || NamingClaimsOf(identity).Any()))
+            .SelectMany(UnknownClaimsOf));
     }
+
+    private static IEnumerable<Claim> UnknownClaimsOf(ClaimsIdentity identity)
+    {
+        bool hasDistinguishedName = identity.Claims.Any(claim => Is(claim, ["X500DISTINGUISHEDNAME"]));
+        return identity.Claims.Except(NamingClaimsOf(identity))
+            .Where(claim => !Is(claim, Realms) && !Is(claim, TokenDetails) && !(hasDistinguishedName && Is(claim, CertificateDetails)));
+    }
+
+    private static bool HasSubject(ClaimsIdentity identity) => identity.Claims.Any(claim => Is(claim, Subjects));
 
     /// <summary>A name can change between a request and its repeat, so it counts only without a subject.</summary>
     private static IEnumerable<Claim> NamingClaimsOf(ClaimsIdentity identity)
     {
-        bool hasSubject = identity.Claims.Any(claim => Is(claim, Subjects));
+        bool hasSubject = HasSubject(identity);
         return identity.Claims.Where(claim => Is(claim, Subjects) || Is(claim, Clients) || (!hasSubject && IsName(claim)));
 
         bool IsName(Claim claim) => Is(claim, Names) || (claim.Type == identity.NameClaimType && claim.Value.Length > 0);
@@ -86,6 +128,8 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
         string kind = string.Concat(claim.Type[(claim.Type.LastIndexOfAny(['/', ':']) + 1)..].Where(char.IsLetterOrDigit));
         return claim.Value.Length > 0 && kinds.Contains(kind, StringComparer.OrdinalIgnoreCase);
     }
+
+    private static string JoinSet(IEnumerable<string> parts) => Join(parts.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal));
 
     private static string Join(IEnumerable<string> parts) => string.Concat(parts.Select(part => $"{part.Length}:{part}"));
 }

@@ -27,6 +27,7 @@ internal sealed class StoredResults(HttpContext http)
     private const char Fields = 'f';
     private const char Data = 'd';
     private const char Json = 'j';
+    private const char Problem = 'p';
 
     /// <summary>Whether a transaction can store values of the type by itself.</summary>
     public static bool IsPlain(Type type)
@@ -65,6 +66,9 @@ internal sealed class StoredResults(HttpContext http)
                 return Text + text;
             case IResult or IActionResult when declared.IsAssignableFrom(typeof(RecordedResult)):
                 return Response + JsonSerializer.Serialize(await RecordedResult.OfAsync(value, http).ConfigureAwait(false));
+            case ProblemDetails when declared == typeof(object):
+                // A controller chooses the content type by the class of the value.
+                return Problem + WriteJson(value, declared);
             case not null when IsResult(declared):
                 return Fields + await WriteFieldsAsync(value, declared).ConfigureAwait(false);
             case not null when IsPlain(declared):
@@ -108,6 +112,7 @@ internal sealed class StoredResults(HttpContext http)
         [Fields, .. var json] => ReadFields(json, declared),
         [Data, .. var json] => ValueCodec.Of(declared, JsonRole.Reply).Decode(Encoding.UTF8.GetBytes(json)),
         [Json, .. var json] => JsonSerializer.Deserialize(json, declared, JsonOf(http)),
+        [Problem, .. var json] => JsonSerializer.Deserialize<ProblemDetails>(json, JsonOf(http)),
         _ => throw new EntityException(EntityFailure.IncompatibleState, "Another build has stored the first result with another type."),
     };
 

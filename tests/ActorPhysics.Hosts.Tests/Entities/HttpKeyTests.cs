@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Security.Claims;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -35,6 +36,8 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
     [InlineData("sub=1 tenant_id=a", "sub=1 tenant_id=b")]
     [InlineData("client_id=a user_id=1", "client_id=a user_id=2")]
     [InlineData("", "client_id=a")]
+    [InlineData("sub=1 oid=a iss=a", "sub=1 oid=b iss=b")]
+    [InlineData("sub=1 oid=a tid=a", "sub=1 oid=a tid=b")]
     public async Task Each_caller_gets_the_reply_to_their_own_request(string one, string other)
     {
         List<long> replies = [];
@@ -79,6 +82,55 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
         }
 
         Assert.Equal(4, await Wallet.AskAsync(new Add(0), Request(hasKey: false)));
+    }
+
+    [Theory]
+    [InlineData("name=api x500distinguishedname=Acme thumbprint=1", "name=api x500distinguishedname=Globex thumbprint=2")]
+    [InlineData("name=api thumbprint=1", "name=api thumbprint=2")]
+    [InlineData("name=jo employee_no=1", "name=jo employee_no=2")]
+    [InlineData("name=jo | api_key_id=1", "name=jo | api_key_id=2")]
+    [InlineData("sub=gateway | name=jo employee_no=1", "sub=gateway | name=jo employee_no=2")]
+    [InlineData("sub=1 client_id=c idp=local", "sub=1 client_id=c")]
+    [InlineData("sub=1", "sub=1 azp=c idp=local")]
+    [InlineData("sub=1=https://a.example iss=https://a.example=https://a.example", "nameidentifier=1=https://a.example")]
+    [InlineData("sub=s=v1 oid=o=v1 appid=c=v1 iss=v1=v1", "sub=s=v2 oid=o=v2 azp=c=v2 iss=v2=v2")]
+    [InlineData("email=a idp=local", "email=a")]
+    [InlineData("appid=c", "azp=c")]
+    public async Task Who_may_or_may_not_be_the_first_caller_neither_gets_the_reply_nor_counts_again(string first, string second)
+    {
+        string mapped = second.Replace("nameidentifier", ClaimTypes.NameIdentifier, StringComparison.Ordinal);
+        await Wallet.AskAsync(new Add(1), Request(first));
+        await AddInTransactionAsync(Request(first), cents => cents);
+
+        await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => Wallet.AskAsync(new Add(1), Request(mapped)));
+        await EntityCluster.FailsAsync(EntityFailure.KeyReused, () => AddInTransactionAsync(Request(mapped), cents => cents));
+        Assert.Equal(1, await Wallet.AskAsync(new Add(1), Request(first)));
+    }
+
+    [Theory]
+    [InlineData("name=api x500distinguishedname=Acme thumbprint=1", "name=api x500distinguishedname=Acme thumbprint=2 serialnumber=2")]
+    [InlineData("name=jo employee_no=1 exp=1", "name=jo employee_no=1 exp=2 role=admin")]
+    [InlineData("sub=1 | sub=2", "sub=2 | sub=1")]
+    public async Task The_same_caller_gets_the_first_reply(string first, string repeat)
+    {
+        await Wallet.AskAsync(new Add(1), Request(first));
+
+        Assert.Equal(1, await Wallet.AskAsync(new Add(1), Request(repeat)));
+    }
+
+    [Fact]
+    public async Task A_receipt_whose_owner_has_the_earlier_form_gives_its_reply()
+    {
+        const string Caller = "19:16:6:Bearer3:sub1:1";
+        static byte[] Hash(string text) => SHA256.HashData(Encoding.UTF8.GetBytes(text));
+        ulong upper = BitConverter.ToUInt64(Hash(Caller)) & 0xFFFF_FFFF_0000_0000;
+        await Task.Run(() =>
+        {
+            KeyOwner.Enter(upper | BitConverter.ToUInt32(Hash(Caller + "0:")) | 1);
+            return Wallet.AskAsync(new Add(1), $"1\n{_id}", CancellationToken.None);
+        }, CancellationToken.None);
+
+        Assert.Equal(1, await Wallet.AskAsync(new Add(1), Request("sub=1")));
     }
 
     [Fact]
@@ -164,6 +216,32 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
 
         Assert.Equal(409, request.Response.StatusCode);
         Assert.Equal(mayHaveTakenEffect, JsonElement.Parse(BodyOf(request)).GetProperty("mayHaveTakenEffect").GetBoolean());
+    }
+
+    [Fact]
+    public async Task A_repeat_that_makes_other_calls_is_told_that_the_request_may_have_taken_effect()
+    {
+        IApplicationBuilder app = new ApplicationBuilder(Services).UseEntityProblemDetails();
+        app.Run(http => Wallet.AskAsync(new Add(2), http));
+        await Wallet.AskAsync(new Add(1), Request());
+        HttpContext repeat = Request();
+        await app.Build()(repeat);
+
+        Assert.Equal(422, repeat.Response.StatusCode);
+        Assert.True(JsonElement.Parse(BodyOf(repeat)).GetProperty("mayHaveTakenEffect").GetBoolean());
+    }
+
+    [Fact]
+    public async Task A_problem_of_a_controller_keeps_its_content_type_in_a_repeat()
+    {
+        static ObjectResult Problem(long cents) => new(new ProblemDetails { Status = 402, Detail = "no", Extensions = { ["cents"] = cents } });
+        foreach (HttpContext http in (HttpContext[])[Request(), Request()])
+        {
+            await RespondAsync(await AddInTransactionAsync(http, Problem), http);
+
+            Assert.StartsWith("application/problem+json", http.Response.ContentType, StringComparison.Ordinal);
+            Assert.Equal((402, """{"status":402,"detail":"no","cents":1}"""), (http.Response.StatusCode, BodyOf(http)));
+        }
     }
 
     [Fact]
@@ -276,14 +354,19 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
     private Task<T> AddInTransactionAsync<T>(HttpContext http, Func<long, T> respond) => Entities.TransactAsync(
         http, "", async transaction => respond(await transaction.Get<Wallet>(_id).AskAsync(new Add(1), cancellation: http.RequestAborted)));
 
-    /// <param name="claims">Each is TYPE=VALUE or TYPE=VALUE=ISSUER. Empty for an anonymous caller.</param>
-    private DefaultHttpContext Request(string claims = "", bool hasKey = true, IServiceProvider? services = null)
+    private static ClaimsIdentity IdentityOf(string claims)
     {
         IEnumerable<Claim> parsed = claims.Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(claim => claim.Split('='))
             .Select(parts => new Claim(parts[0], parts[1], valueType: null, parts.ElementAtOrDefault(2)));
+        return new ClaimsIdentity(parsed, claims.Length == 0 ? null : "Bearer");
+    }
+
+    /// <param name="claims">Each is TYPE=VALUE or TYPE=VALUE=ISSUER, and a bar begins another identity. Empty for an anonymous caller.</param>
+    private DefaultHttpContext Request(string claims = "", bool hasKey = true, IServiceProvider? services = null)
+    {
         var http = new DefaultHttpContext { RequestServices = services ?? Services, Response = { Body = new MemoryStream() } };
-        http.User = new ClaimsPrincipal(new ClaimsIdentity(parsed, claims.Length == 0 ? null : "Bearer"));
+        http.User = new ClaimsPrincipal(claims.Split('|').Select(IdentityOf));
         http.Request.Headers["Idempotency-Key"] = hasKey ? _id : null;
         return http;
     }
