@@ -10,10 +10,15 @@ namespace ActorPhysics.Entities.Services;
 /// <summary>Finds the members of a reply that would hold a default in place of what the other system said. See docs/entities-calls.md.</summary>
 internal sealed class ReplyCheck(JsonSerializerOptions options)
 {
-    private readonly StringComparer _names = options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+    // Protobuf's JSON leaves out the zero of an enum, which by its convention has such a name.
+    private static readonly string[] NamesOfNoValue = ["None", "Unknown", "Unspecified"];
 
+    private readonly StringComparer _names = options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+    private readonly NullabilityInfoContext _nullability = new();
+
+    /// <param name="declared">Says which items of a collection may be null. Without it, all may.</param>
     /// <exception cref="JsonException">Names the first such member.</exception>
-    public void Require(JsonElement json, Type type, string path)
+    public void Require(JsonElement json, Type type, NullabilityInfo? declared, string path)
     {
         JsonTypeInfo info = options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
         switch (info.Kind, json.ValueKind)
@@ -22,25 +27,63 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
                 RequireObject(json, info, path);
                 break;
             case (JsonTypeInfoKind.Enumerable, JsonValueKind.Array):
-                foreach (JsonElement item in json.EnumerateArray())
-                {
-                    Require(item, info.ElementType!, $"{path}[]");
-                }
-
+                RequireItems(json.EnumerateArray(), info.ElementType!, declared, $"{path}[]");
                 break;
             case (JsonTypeInfoKind.Dictionary, JsonValueKind.Object):
-                foreach (JsonProperty entry in json.EnumerateObject())
-                {
-                    Require(entry.Value, info.ElementType!, $"{path}[]");
-                }
-
+                RequireKeys(json, info.KeyType!, path);
+                RequireItems(json.EnumerateObject().Select(entry => entry.Value), info.ElementType!, declared, $"{path}[]");
                 break;
-            case (_, JsonValueKind.Number) when IsUndefinedEnum(json, info):
-                throw new JsonException($"{path} is {json}, which is no value of {info.Type.Name}.");
+            case (_, JsonValueKind.Number or JsonValueKind.String) when info.Type.IsEnum:
+                RequireOneValue(json.Deserialize(info), json.ToString(), path);
+                break;
             default:
                 break;
         }
     }
+
+    private void RequireItems(IEnumerable<JsonElement> items, Type type, NullabilityInfo? collection, string path)
+    {
+        NullabilityInfo? declared = collection?.ElementType ?? collection?.GenericTypeArguments.LastOrDefault(each => each.Type == type);
+        foreach (JsonElement item in items)
+        {
+            if (item.ValueKind == JsonValueKind.Null && !type.IsValueType && declared is { ReadState: NullabilityState.NotNull })
+            {
+                throw new JsonException($"{path} is null. If the service may send that, make the items nullable.");
+            }
+
+            Require(item, type, declared, path);
+        }
+    }
+
+    private static void RequireKeys(JsonElement json, Type type, string path)
+    {
+        foreach (JsonProperty entry in json.EnumerateObject())
+        {
+            if (type.IsEnum && Enum.TryParse(type, entry.Name, ignoreCase: true, out object? key))
+            {
+                RequireOneValue(key, entry.Name, $"A key of {path}");
+            }
+        }
+    }
+
+    /// <summary>System.Text.Json takes any number for an enum, also in quotes, and combines a list of names even if they are no flags.</summary>
+    private static void RequireOneValue(object? value, string said, string path)
+    {
+        if (value is not Enum || IsFlags(value.GetType()))
+        {
+            return;
+        }
+
+        Type type = value.GetType();
+        bool isListOfNames = said.Contains(',', StringComparison.Ordinal) && !HasOwnName(type, value, said);
+        if (isListOfNames || !Enum.IsDefined(type, value))
+        {
+            throw new JsonException($"{path} is {said}, which is no value of {type.Name}.");
+        }
+    }
+
+    private static bool HasOwnName(Type type, object value, string name) =>
+        type.GetField(value.ToString()!)?.GetCustomAttribute<JsonStringEnumMemberNameAttribute>()?.Name == name;
 
     private void RequireObject(JsonElement json, JsonTypeInfo declared, string path)
     {
@@ -52,6 +95,7 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
             .ToDictionary(each => each.Name, each => each.Value, _names);
         string[] unknown = [.. given.Keys.Except(members.Select(member => member.Name), _names)];
         bool isNothingKnown = unknown.Length == given.Count;
+        JsonElement[] unread = [.. unknown.Select(name => given[name])];
         foreach (JsonPropertyInfo member in members.Where(each => each is { Get: not null, IsExtensionData: false }))
         {
             string memberPath = $"{path}.{member.Name}";
@@ -63,7 +107,7 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
             {
                 throw new JsonException($"{memberPath} is missing, but '{alike}' is there. Name it with [JsonPropertyName], or set a naming policy.");
             }
-            else if (IsRead(member) && !MayBeMissing(member, value, hasUnknown: unknown.Length > 0, isNothingKnown))
+            else if (IsRead(member) && !MayBeMissing(member, value, unread, isNothingKnown))
             {
                 throw new JsonException($"{memberPath} is missing. If the service may leave it out, make it nullable.");
             }
@@ -79,12 +123,17 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
     {
         if (member.CustomConverter is not null)
         {
+            if (IsRead(member) && json.ValueKind is JsonValueKind.Number or JsonValueKind.String)
+            {
+                RequireOneValue(member.Get!(owner), json.ToString(), path);
+            }
+
             return;
         }
 
         if (IsRead(member))
         {
-            Require(json, member.PropertyType, path);
+            Require(json, member.PropertyType, NullabilityOf(member), path);
             return;
         }
 
@@ -96,33 +145,64 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
         }
     }
 
-    private static bool MayBeMissing(JsonPropertyInfo member, object owner, bool hasUnknown, bool isNothingKnown)
+    private NullabilityInfo? NullabilityOf(JsonPropertyInfo member) => member.AttributeProvider switch
     {
-        if (member.IsGetNullable || IsOmittedByDefault(member))
+        PropertyInfo property => _nullability.Create(property),
+        FieldInfo field => _nullability.Create(field),
+        _ => null,
+    };
+
+    /// <param name="unread">The values of the unknown members. Each may be the missing one under another name, or say why it is missing.</param>
+    private static bool MayBeMissing(JsonPropertyInfo member, object owner, JsonElement[] unread, bool isNothingKnown)
+    {
+        object? initial = member.Get!(owner);
+        bool isZero = initial is ValueType && initial.Equals(RuntimeHelpers.GetUninitializedObject(initial.GetType()));
+        bool isEmpty = initial is IEnumerable items && !isZero && !items.Cast<object>().Any();
+        bool isOptional = member.IsGetNullable || IsOmittedByDefault(member);
+        if (!isOptional && member.AssociatedParameter is { IsMemberInitializer: false } parameter)
         {
-            return true;
+            if (!parameter.HasDefaultValue)
+            {
+                return false;
+            }
+
+            isOptional = true;
         }
 
-        if (member.AssociatedParameter is { IsMemberInitializer: false } parameter)
+        if (isOptional)
         {
-            return parameter.HasDefaultValue;
+            return initial is null || isZero || isEmpty || (unread is [] && !isNothingKnown);
         }
 
-        if (isNothingKnown || member.Get!(owner) is not { } initial)
+        if (isNothingKnown || initial is null)
         {
             return false;
         }
 
-        bool isZero = member.PropertyType.IsValueType && initial.Equals(RuntimeHelpers.GetUninitializedObject(member.PropertyType));
         if (StructParameterOf(member) is { } skipped)
         {
             return skipped.HasDefaultValue && (skipped.DefaultValue?.Equals(initial) ?? isZero);
         }
 
-        // Some services leave out what is zero, false or empty. Beside an unknown member, it may as well have another name.
-        bool isEmpty = isZero || (initial is IEnumerable items && !items.Cast<object>().Any());
-        return !isEmpty || !hasUnknown;
+        if (isZero && initial is Enum first && !MeansNoValue(first))
+        {
+            return false;
+        }
+
+        // Some services leave out what is zero, false or empty. An unknown member that holds nothing cannot hold the items of a collection.
+        return isEmpty && initial is not string ? Array.TrueForAll(unread, HoldsNothing) : unread is [];
     }
+
+    private static bool HoldsNothing(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Object => json.GetPropertyCount() == 0,
+        JsonValueKind.Array => json.GetArrayLength() == 0,
+        _ => json.ValueKind == JsonValueKind.Null,
+    };
+
+    private static bool MeansNoValue(Enum zero) => IsFlags(zero.GetType())
+        || !Enum.IsDefined(zero.GetType(), zero)
+        || Array.Exists(NamesOfNoValue, name => zero.ToString().EndsWith(name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>System.Text.Json fills a struct without calling its constructor, so the defaults of its parameters do not apply either.</summary>
     private static ParameterInfo? StructParameterOf(JsonPropertyInfo member) =>
@@ -141,6 +221,5 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
 
     private static IEnumerable<char> LettersOf(string name) => name.Where(char.IsLetterOrDigit).Select(char.ToUpperInvariant);
 
-    private static bool IsUndefinedEnum(JsonElement json, JsonTypeInfo info) =>
-        info.Type.IsEnum && !info.Type.IsDefined(typeof(FlagsAttribute), inherit: false) && !Enum.IsDefined(info.Type, json.Deserialize(info)!);
+    private static bool IsFlags(Type type) => type.IsDefined(typeof(FlagsAttribute), inherit: false);
 }

@@ -53,7 +53,7 @@ internal static class ServiceAnswers
 
         try
         {
-            return ReplyIn<TReply>(AnswerBody.Of(result), json, mayBeNull: true) is { } reply ? Done(reply) : result;
+            return ReplyIn<TReply>(AnswerBody.Of(result), json, mayBeNull: true, declared: null) is { } reply ? Done(reply) : result;
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
@@ -97,15 +97,15 @@ internal static class ServiceAnswers
     /// <param name="answer">A handler's parameter.</param>
     public static Func<Message, object> ReaderFor(ParameterInfo answer)
     {
-        bool mayBeNull = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1].ReadState == NullabilityState.Nullable;
-        Func<Message, bool, object> decode = typeof(ServiceAnswers).GetMethod(nameof(Decode))!
+        NullabilityInfo reply = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1];
+        Func<Message, bool, NullabilityInfo?, object> decode = typeof(ServiceAnswers).GetMethod(nameof(Decode))!
             .MakeGenericMethod(answer.ParameterType.GenericTypeArguments)
-            .CreateDelegate<Func<Message, bool, object>>();
-        return message => decode(message, mayBeNull);
+            .CreateDelegate<Func<Message, bool, NullabilityInfo?, object>>();
+        return message => decode(message, reply.ReadState == NullabilityState.Nullable, reply);
     }
 
     /// <exception cref="EntityException">This build cannot read the request. A reply that it cannot read is an answer in doubt.</exception>
-    public static Answer<TRequest, TReply> Decode<TRequest, TReply>(Message message, bool mayBeNull)
+    public static Answer<TRequest, TReply> Decode<TRequest, TReply>(Message message, bool mayBeNull, NullabilityInfo? declared = null)
         where TRequest : IRequest<TReply>
     {
         var answer = new Answer<TRequest, TReply>((TRequest)ServiceRequests.Read(typeof(TRequest), message.Json.Memory), Reply: default);
@@ -120,7 +120,7 @@ internal static class ServiceAnswers
         var body = AnswerBody.Decode(stored.Body);
         try
         {
-            return answer with { Reply = ReplyIn<TReply>(body, ServiceJson.Default, mayBeNull) };
+            return answer with { Reply = ReplyIn<TReply>(body, ServiceJson.Default, mayBeNull, declared) };
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
@@ -128,20 +128,22 @@ internal static class ServiceAnswers
         }
     }
 
-    private static TReply? ReplyIn<TReply>(AnswerBody body, ServiceJson json, bool mayBeNull)
+    private static TReply? ReplyIn<TReply>(AnswerBody body, ServiceJson json, bool mayBeNull, NullabilityInfo? declared)
     {
         ReadOnlySpan<byte> bytes = body.Bytes.Span;
         if (bytes.IsEmpty)
         {
             bool saysNull = body.Status is null || (body.Status == (int)HttpStatusCode.NoContent && default(TReply) is null);
-            return saysNull || mayBeNull || json.NeedsNoData(typeof(TReply)) ? default : throw new JsonException("It is empty.");
+            return saysNull || mayBeNull || json.NeedsNoData(typeof(TReply))
+                ? default
+                : throw new JsonException("It is empty. If that is a success, make the reply nullable in the handler's Answer.");
         }
 
         object? reply = body.Form switch
         {
             BodyForm.Stored => ServiceRequests.Read(typeof(TReply), body.Bytes),
             BodyForm.Text when typeof(TReply) == typeof(string) && bytes[0] != '"' => StrictUtf8.GetString(bytes),
-            _ => json.ReadWhole(bytes, typeof(TReply)),
+            _ => json.ReadWhole(bytes, typeof(TReply), declared),
         };
         return reply is not null || mayBeNull || body.Status is null ? (TReply?)reply : throw new JsonException("It is null.");
     }

@@ -25,12 +25,13 @@ internal sealed class ServiceJson(JsonSerializerOptions options)
     public bool NeedsNoData(Type reply) =>
         reply == typeof(string) || reply == typeof(object) || _reading.GetTypeInfo(reply) is { Kind: JsonTypeInfoKind.Object, Properties.Count: 0 };
 
+    /// <param name="declared">Says which items of a collection may be null. Without it, all may.</param>
     /// <exception cref="JsonException">The value would say something else than the JSON does. The type's own code may throw anything.</exception>
-    public object? ReadWhole(ReadOnlySpan<byte> json, Type type)
+    public object? ReadWhole(ReadOnlySpan<byte> json, Type type, NullabilityInfo? declared)
     {
         JsonElement root = JsonSerializer.Deserialize<JsonElement>(json, _reading);
         object? value = root.Deserialize(type, _reading);
-        new ReplyCheck(_reading).Require(root, type, "$");
+        new ReplyCheck(_reading).Require(root, type, declared, "$");
         return value;
     }
 

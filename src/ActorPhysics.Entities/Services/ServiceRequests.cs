@@ -15,7 +15,7 @@ internal static class ServiceRequests
     public static Message ToMessage(string name, object request)
     {
         ValueCodec codec = CodecOf(request.GetType());
-        ByteString stored = codec.Encode(request);
+        ByteString stored = Store(request, codec);
         ByteString ordinary = ToOrdinaryJson(request);
         return ordinary == stored || HoldsAllData(ordinary, stored, codec)
             ? new Message { Name = name, Json = ordinary }
@@ -67,6 +67,20 @@ internal static class ServiceRequests
 
     /// <summary>This role writes every member, also one that has its default.</summary>
     private static ValueCodec CodecOf(Type request) => ValueCodec.Of(request, JsonRole.Reply);
+
+    /// <summary>The codec names a value by its role, and a call borrows that of a reply.</summary>
+    private static ByteString Store(object request, ValueCodec codec)
+    {
+        const string Role = "The reply ";
+        try
+        {
+            return codec.Encode(request);
+        }
+        catch (EntityException fault) when (fault.Message.StartsWith(Role, StringComparison.Ordinal))
+        {
+            throw new EntityException(fault.Failure, $"The request {fault.Message[Role.Length..]}", fault.InnerException);
+        }
+    }
 
     private static bool HoldsAllData(ByteString ordinary, ByteString stored, ValueCodec codec)
     {

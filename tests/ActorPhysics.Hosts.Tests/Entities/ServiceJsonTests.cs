@@ -48,9 +48,59 @@ public sealed class ServiceJsonTests
     [InlineData("""{"errors":[],"state":"declined"}""", true)]
     [InlineData("""{"status":"ok","faults":["stolen"]}""", true)]
     [InlineData("""{"status":"ok"}""", false)]
-    [InlineData("""{"status":"ok","errors":[],"more":1}""", false)]
-    public void An_empty_initial_value_is_no_default_beside_an_unknown_member(string body, bool isInDoubt) =>
+    [InlineData("""{"status":"ok","errors":[],"more":1}""", true)]
+    [InlineData("""{"status":"ok","currency":"USD","errors":[],"more":1}""", false)]
+    [InlineData("""{"status":"ok","currency":"USD","meta":{},"links":[],"next":null}""", false)]
+    [InlineData("""{"status":"ok","currency":"USD","meta":{"fault":"stolen"}}""", true)]
+    [InlineData("""{"status":"ok","errors":[],"meta":{}}""", true)]
+    public void An_initial_value_is_no_default_beside_an_unknown_member(string body, bool isInDoubt) =>
         Assert.Equal(isInDoubt, Read<Initialized>(body).IsInDoubt);
+
+    [Theory]
+    [InlineData("""{"id":"p","error":"declined"}""", true)]
+    [InlineData("""{"id":"p"}""", false)]
+    [InlineData("""{"id":"p","ok":false,"error":"declined"}""", false)]
+    public void No_kind_of_default_turns_a_decline_into_a_payment(string body, bool isInDoubt)
+    {
+        Assert.Equal(isInDoubt, Read<Hopeful>(body).IsInDoubt);
+        Assert.Equal(isInDoubt, Read<HopefulNullable>(body).IsInDoubt);
+        Assert.Equal(isInDoubt, Read<HopefulRecord>(body).IsInDoubt);
+    }
+
+    [Theory]
+    [InlineData("""{"day":"9"}""", "$.day")]
+    [InlineData("""{"day":"monday, tuesday"}""", "$.day")]
+    [InlineData("""{"ids":[]}""", "$.day")]
+    [InlineData("""{"day":"monday","converted":"9"}""", "$.converted")]
+    [InlineData("""{"day":"monday","hours":{"9":1}}""", "$.hours")]
+    [InlineData("""{"day":"monday","ids":["a",null]}""", "$.ids[]")]
+    [InlineData("""{"day":"monday","groups":{"a":[null]}}""", "$.groups[][]")]
+    public void A_value_that_the_member_cannot_hold_is_in_doubt(string body, string named) =>
+        Assert.Contains(named, Read<Schedule>(body).Failure, StringComparison.Ordinal);
+
+    [Fact]
+    public void Flags_combine_and_nullable_items_may_be_null()
+    {
+        Schedule reply = Read<Schedule>("""{"day":"1","share":"read, write","notes":[null]}""").Reply!;
+
+        Assert.Equal((DayOfWeek.Monday, FileShare.ReadWrite, null), (reply.Day, reply.Share, reply.Notes.Single()));
+        Assert.Null(Read<Schedule>("""{"day":"sunday"}""").Failure);
+    }
+
+    [Fact]
+    public void The_handler_says_whether_the_items_of_a_reply_may_be_null()
+    {
+        Message message = MessageOf<string[]>(ServiceAnswers.Encode(DeliveryResult.Delivered with { Answer = "[null]"u8.ToArray(), Status = 200 }));
+        bool IsInDoubt(Delegate handler) =>
+            ((Answer<Ask<string[]>, string[]>)ServiceAnswers.ReaderFor(handler.Method.GetParameters()[0])(message)).IsInDoubt;
+
+        Assert.True(IsInDoubt((Answer<Ask<string[]>, string[]> answer) => answer));
+        Assert.False(IsInDoubt((Answer<Ask<string?[]>, string?[]> answer) => answer));
+    }
+
+    [Fact]
+    public void A_request_that_cannot_be_written_is_called_a_request() => Assert.StartsWith(
+        "The request ", Assert.Throws<EntityException>(() => ServiceRequests.ToMessage("m", new Charge(new('x', 300_000)))).Message);
 
     [Fact]
     public void Members_without_a_public_setter_are_read()
@@ -134,6 +184,34 @@ public sealed class ServiceJsonTests
         public string Status { get; set; } = "";
         public string Currency { get; set; } = "EUR";
         public List<string> Errors { get; } = [];
+    }
+
+    public sealed class Hopeful
+    {
+        public string Id { get; set; } = "";
+        public bool Ok { get; set; } = true;
+    }
+
+    public sealed class HopefulNullable
+    {
+        public string Id { get; set; } = "";
+        public bool? Ok { get; set; } = true;
+    }
+
+    public sealed record HopefulRecord(string Id, bool Ok = true);
+
+    public sealed class Schedule
+    {
+        public DayOfWeek Day { get; set; }
+        public FileShare Share { get; set; }
+        public DateTimeKind Kind { get; set; }
+        public List<string> Ids { get; } = [];
+        public List<string?> Notes { get; } = [];
+        public Dictionary<string, string[]> Groups { get; } = [];
+        public Dictionary<DayOfWeek, int> Hours { get; } = [];
+
+        [JsonConverter(typeof(JsonStringEnumConverter))]
+        public DayOfWeek? Converted { get; set; }
     }
 
     public sealed class Guarded
