@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 
@@ -15,24 +16,45 @@ internal static class HttpAnswers
 
     private const int MaxDetailCharacters = 200;
 
-    /// <param name="maxAnswerBytes">0 if nobody reads the answer. Of a longer one, one byte more is returned.</param>
+    private static readonly string[] MarksOfStoredAnswers = [EffectHeaders.Stored, "Idempotency-Replayed", "Idempotent-Replayed"];
+
+    /// <summary>Of a success that is longer than the delivery allows, one byte more is returned.</summary>
     public static async Task<DeliveryResult> ReadAsync(
-        HttpResponseMessage response, Uri? requested, int maxAnswerBytes, CancellationToken cancellation)
+        HttpResponseMessage response, Uri? requested, EffectDelivery delivery, CancellationToken cancellation)
     {
-        bool isSuccess = response.IsSuccessStatusCode;
-        if (isSuccess && maxAnswerBytes == 0)
+        // The body may never arrive, and a 302 or 303 often follows finished work.
+        if (response.IsSuccessStatusCode || response.StatusCode is HttpStatusCode.Found or HttpStatusCode.SeeOther)
+        {
+            delivery.History?.NoteAccepted();
+        }
+
+        int maxAnswerBytes = delivery.MaxAnswerBytes;
+        if (response.IsSuccessStatusCode && maxAnswerBytes == 0)
         {
             return DeliveryResult.Delivered;
         }
 
-        int limit = isSuccess ? maxAnswerBytes + 1 : MaxErrorBytes;
+        int limit = response.IsSuccessStatusCode ? maxAnswerBytes + 1 : MaxErrorBytes;
         ReadOnlyMemory<byte> body = await ReadStartAsync(response.Content, limit, cancellation).ConfigureAwait(false);
-        DeliveryResult result = isSuccess
-            ? DeliveryResult.Delivered
-            : FailureOf(response, requested, body) with { RetryAfter = RetryAfterOf(response) };
+        MediaTypeHeaderValue? type = response.Content.Headers.ContentType;
+        DeliveryResult result;
+        if (response.IsSuccessStatusCode)
+        {
+            result = SuccessOf(response.Content.Headers, body, maxAnswerBytes);
+        }
+        else
+        {
+            string? compression = BodyText.CompressionOf(body.Span, response.Content.Headers);
+            body = compression is null ? BodyText.ToUtf8(body, type, isStrict: false) : body;
+            EntityProblem? problem = EntityProblem.In(body);
+            string detail = compression ?? problem?.Detail ?? Encoding.UTF8.GetString(body.Span);
+            result = FailureOf(response, ReasonOf(response, requested, detail), problem);
+            result = WithEarlierAttempts(result, response, problem, delivery) with { RetryAfter = RetryAfterOf(response), Answer = body };
+        }
+
         return maxAnswerBytes == 0
-            ? result
-            : result with { Answer = body, Status = (int)response.StatusCode, MediaType = response.Content.Headers.ContentType?.MediaType };
+            ? result with { Answer = default }
+            : result with { Status = (int)response.StatusCode, MediaType = type?.MediaType };
     }
 
     public static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
@@ -56,25 +78,48 @@ internal static class HttpAnswers
         return start.WrittenMemory;
     }
 
-    private static DeliveryResult FailureOf(HttpResponseMessage response, Uri? requested, ReadOnlyMemory<byte> body)
+    private static DeliveryResult SuccessOf(HttpContentHeaders headers, ReadOnlyMemory<byte> body, int maxAnswerBytes)
+    {
+        // In UTF-8, the start of a body that is too long might pass for a whole one.
+        if (body.Length > maxAnswerBytes)
+        {
+            return DeliveryResult.Delivered with { Answer = body };
+        }
+
+        if (BodyText.CompressionOf(body.Span, headers) is { } compression)
+        {
+            return DeliveryResult.InDoubt($"The request was accepted, but {compression}") with { Answer = body };
+        }
+
+        try
+        {
+            return DeliveryResult.Delivered with { Answer = BodyText.ToUtf8(body, headers.ContentType, isStrict: true) };
+        }
+        catch (DecoderFallbackException fault)
+        {
+            return DeliveryResult.InDoubt($"The request was accepted, but the body is not in its charset: {fault.Message}") with { Answer = body };
+        }
+    }
+
+    private static string ReasonOf(HttpResponseMessage response, Uri? requested, string detail)
     {
         int status = (int)response.StatusCode;
-        EntityProblem? problem = EntityProblem.In(body);
-        string detail = problem?.Detail ?? Encoding.UTF8.GetString(body.Span);
         if (status is >= 300 and < 400 && response.Headers.Location is { } location)
         {
             detail = RedirectTo(Uri.TryCreate(requested, location, out Uri? target) ? target : location);
         }
 
-        string reason = $"{status} {response.ReasonPhrase}: {detail[..Math.Min(detail.Length, MaxDetailCharacters)]}";
+        return $"{status} {response.ReasonPhrase}: {detail[..Math.Min(detail.Length, MaxDetailCharacters)]}";
+    }
+
+    private static DeliveryResult FailureOf(HttpResponseMessage response, string reason, EntityProblem? problem)
+    {
         if (response.StatusCode == HttpStatusCode.PreconditionFailed)
         {
             return DeliveryResult.Fenced(reason);
         }
 
-        // Other services answer 409 while an earlier attempt under the key is still running.
-        bool isRefusalOfEntity = response.StatusCode == HttpStatusCode.Conflict && problem is not null;
-        if (EffectStatus.IsRetryable(status) && !isRefusalOfEntity)
+        if (EffectStatus.IsRetryable((int)response.StatusCode) && !IsRefusalOfEntity(response, problem))
         {
             return DeliveryResult.Failed(reason);
         }
@@ -84,6 +129,38 @@ internal static class HttpAnswers
             || problem is { MayHaveTakenEffect: true };
         return mayHaveTakenEffect ? DeliveryResult.InDoubt(reason) : DeliveryResult.Refused(reason);
     }
+
+    /// <summary>Other services answer 409 while an earlier attempt under the key is still running.</summary>
+    private static bool IsRefusalOfEntity(HttpResponseMessage response, EntityProblem? problem) =>
+        response.StatusCode == HttpStatusCode.Conflict && problem is not null;
+
+    /// <summary>A gateway, or a check before the lookup of the key, refuses without knowing what an earlier attempt has done.</summary>
+    private static DeliveryResult WithEarlierAttempts(
+        DeliveryResult result, HttpResponseMessage response, EntityProblem? problem, EffectDelivery delivery)
+    {
+        if (delivery.History is not { } history)
+        {
+            return result;
+        }
+
+        bool isRefused = result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
+        bool isTurnedAway = problem is null ? (int)response.StatusCode is 401 or 403 or 404 or 421 or 425 or 429 : !problem.MayHaveTakenEffect;
+        if (isRefused || isTurnedAway)
+        {
+            history.Settle();
+        }
+
+        bool speaksForKey = response.StatusCode == HttpStatusCode.PaymentRequired
+            || IsRefusalOfEntity(response, problem)
+            || Array.Exists(MarksOfStoredAnswers, name => IsSet(response, name));
+        bool isEarlierUnknown = history.HasUnsettled || !delivery.IsUnderFirstLeader;
+        return isRefused && (history.WasAccepted || (isEarlierUnknown && !speaksForKey))
+            ? DeliveryResult.InDoubt($"{result.Reason} (an earlier attempt may have been carried out)")
+            : result;
+    }
+
+    private static bool IsSet(HttpResponseMessage response, string header) =>
+        response.Headers.TryGetValues(header, out IEnumerable<string>? values) && values.Contains("true", StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A date is compared with the response's own, so that the two machines' clocks need not agree.</summary>
     private static TimeSpan RetryAfterOf(HttpResponseMessage response)

@@ -25,6 +25,7 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
         request.Headers.Add(EffectHeaders.FencingToken, delivery.Token.ToString());
         request.Headers.Add(EffectHeaders.EmittedAt, delivery.Effect.EmittedAt.UnixMilliseconds.ToString(CultureInfo.InvariantCulture));
         request.Headers.Add(EffectHeaders.Certificate, Convert.ToBase64String(ExternalizationProof.Encode(delivery.Certificate, delivery.Configuration)));
+        delivery.History?.Begin();
         try
         {
             using HttpResponseMessage response =
@@ -32,12 +33,26 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
 
             // A client that follows a 301, 302 or 303 changes the method, even if the target is the same URL.
             return response.RequestMessage is { } answered && answered.Method != HttpMethod.Post
-                ? DeliveryResult.Failed(HttpAnswers.RedirectTo(answered.RequestUri))
-                : await HttpAnswers.ReadAsync(response, request.RequestUri, delivery.MaxAnswerBytes, cancellation).ConfigureAwait(false);
+                ? Redirected(delivery, answered.RequestUri)
+                : await HttpAnswers.ReadAsync(response, request.RequestUri, delivery, cancellation).ConfigureAwait(false);
         }
         catch (HttpRequestException) when (request.Method != HttpMethod.Post)
         {
-            return DeliveryResult.Failed(HttpAnswers.RedirectTo(request.RequestUri));
+            return Redirected(delivery, request.RequestUri);
         }
+        catch (HttpRequestException fault) when (WasNotSent(fault))
+        {
+            delivery.History?.Settle();
+            throw;
+        }
+    }
+
+    private static bool WasNotSent(HttpRequestException fault) =>
+        fault.HttpRequestError is HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError;
+
+    private static DeliveryResult Redirected(EffectDelivery delivery, Uri? target)
+    {
+        delivery.History?.NoteAccepted();
+        return DeliveryResult.Failed(HttpAnswers.RedirectTo(target));
     }
 }

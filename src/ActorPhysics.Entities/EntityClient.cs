@@ -72,7 +72,16 @@ public sealed class EntityClient
         // The name of an anonymous type changes from build to build.
         Type type = request.GetType();
         RequestFingerprint? keyed = idempotencyKey is null ? null : new(idempotencyKey, type.Name.StartsWith('<') ? "" : type.Name, request);
-        return await new TransactionRunner<T>(this, body, keyed?.NewOrigin(), cancellation) { Fingerprint = keyed }.RunAsync().ConfigureAwait(false);
+        var runner = new TransactionRunner<T>(this, body, keyed?.NewOrigin(), cancellation) { Fingerprint = keyed };
+        try
+        {
+            return await runner.RunAsync().ConfigureAwait(false);
+        }
+        catch (RefusedException refusal)
+        {
+            refusal.IsReply = true;
+            throw;
+        }
     }
 
     /// <inheritdoc cref="TransactAsync{T}(string, object, Func{EntityTransaction, Task{T}}, CancellationToken)"/>

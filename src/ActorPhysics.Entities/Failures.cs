@@ -13,6 +13,9 @@ public sealed class RefusedException(string message) : RequestException(message)
     }
 
     public override bool MayHaveTakenEffect => false;
+
+    /// <summary>Whether it is the reply of an entity or transaction, and so says nothing about what its caller has done before.</summary>
+    internal bool IsReply { get; set; }
 }
 
 /// <summary>Why a call failed. The numbers are stored.</summary>

@@ -21,7 +21,7 @@ public sealed class MiddlewareTests : IDisposable
     {
         await using Database database = await Database.CreateAsync(kind);
         await using WebApplication service = await StartAsync(database);
-        foreach (int status in (int[])[408, 409, 429, 425, 412, 401, 403, 404, 302, 307, 503, 201])
+        foreach (int status in (int[])[408, 409, 429, 425, 421, 423, 460, 499, 412, 401, 403, 404, 302, 307, 503, 201])
         {
             _status = status;
             Assert.Equal(status, await StatusAsync(service, "k"));
@@ -41,6 +41,7 @@ public sealed class MiddlewareTests : IDisposable
         Assert.All([first, replay], response => Assert.Equal("/payouts?id=7&at=a%20b", response.Headers.Location?.OriginalString));
         Assert.All([first, replay], response => Assert.Equal(["<a>", "<b>"], response.Headers.GetValues("Link")));
         Assert.Equal((true, false), (first.Headers.Contains("Set-Cookie"), replay.Headers.Contains("Set-Cookie")));
+        Assert.All([first, replay], response => Assert.True(response.Headers.Contains("Idempotency-Stored")));
         Assert.Equal(["2"], replay.Headers.GetValues("Request-Number"));
         Assert.Equal("paid", await replay.Content.ReadAsStringAsync(CancellationToken.None));
     }
@@ -78,7 +79,10 @@ public sealed class MiddlewareTests : IDisposable
     public async Task Receipts_of_the_first_release_are_replayed_unless_they_are_retryable_errors(string kind)
     {
         (string Key, int Stored, int Expected)[] receipts =
-            [("a", 200, 200), ("\"b\"", 200, 200), ("c", 402, 402), ("d", 303, 303), ("e", 408, 201), ("f", 409, 201), ("\"g\"", 429, 201)];
+        [
+            ("a", 200, 200), ("\"b\"", 200, 200), ("c", 402, 402), ("d", 303, 303), ("e", 408, 201), ("f", 409, 201), ("\"g\"", 429, 201),
+            ("h", 423, 423),
+        ];
         string hash = Convert.ToHexString(SHA256.HashData("pay"u8));
         (string blob, string hex) = kind == "sqlite" ? ("BLOB", "x'") : ("BYTEA", @"'\x");
         await using Database database = await Database.CreateAsync(kind);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
@@ -17,6 +18,9 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
     private readonly LoopQueue<(Action<DeliveryResult> Ended, DeliveryResult Result)> _ended = new(node.Loop, static each => each.Ended(each.Result));
     private readonly Dictionary<(GroupId, string), ServiceCalls> _services = [];
 
+    // The outbox passes the same effect to every attempt, and lets go of it when the call has ended.
+    private readonly ConditionalWeakTable<OutboundEffect, AttemptHistory> _histories = [];
+
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
     {
         EntityCall call = EntityCall.Parser.ParseFrom(delivery.Effect.Payload.Span);
@@ -27,7 +31,8 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
         }
 
         var outgoing = new OutgoingCall(call, _types.Find(call.Key.Span));
-        CallService(outgoing.ToDelivery(delivery), result =>
+        AttemptHistory? history = outgoing.WantsAnswer ? _histories.GetOrCreateValue(delivery.Effect) : null;
+        CallService(outgoing.ToDelivery(delivery) with { History = history }, result =>
         {
             bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || delivery.Attempt >= policy.MostAttempts;
             _ = EndAsync(call, outgoing.WantsAnswer && isFinal ? AnswerAsync(call, outgoing.Judge(result)) : Task.FromResult(result), ended);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 
@@ -26,18 +27,7 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     }
 
     public void AddFunction<TRequest, TReply>(Func<TRequest, string, CancellationToken, Task<TReply>> function) =>
-        Add(typeof(TRequest), async (delivery, cancellation) =>
-        {
-            try
-            {
-                TReply reply = await function(RequestOf<TRequest>(delivery), delivery.IdempotencyKey.ToString(), cancellation).ConfigureAwait(false);
-                return delivery.MaxAnswerBytes == 0 ? DeliveryResult.Delivered : ServiceAnswers.Done(reply);
-            }
-            catch (RefusedException refusal)
-            {
-                return DeliveryResult.Refused(refusal.Message);
-            }
-        });
+        Add(typeof(TRequest), (delivery, cancellation) => CallAsync(function, delivery, cancellation));
 
     public void AddWebService<TRequest, TReply>(HttpEffectDeliverer service, JsonSerializerOptions? options)
     {
@@ -69,6 +59,38 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
         // An earlier leader may have had a build that took the request, and a build that does not know the request may soon be replaced.
         bool isUnknownToBuild = delivery is { MaxAnswerBytes: > 0, Request.Type: null };
         return Task.FromResult(delivery.IsUnderFirstLeader && !isUnknownToBuild ? DeliveryResult.Refused(reason) : DeliveryResult.Failed(reason));
+    }
+
+    private static async Task<DeliveryResult> CallAsync<TRequest, TReply>(
+        Func<TRequest, string, CancellationToken, Task<TReply>> function, EffectDelivery delivery, CancellationToken cancellation)
+    {
+        AttemptHistory history = delivery.History ?? new AttemptHistory();
+        var watch = EffectWatch.Begin();
+        RefusedException refusal;
+        history.Begin();
+        try
+        {
+            TReply reply = await function(RequestOf<TRequest>(delivery), delivery.IdempotencyKey.ToString(), cancellation).ConfigureAwait(false);
+            history.NoteAccepted();
+            return delivery.MaxAnswerBytes == 0 ? DeliveryResult.Delivered : ServiceAnswers.Done(reply);
+        }
+        catch (RefusedException thrown)
+        {
+            refusal = thrown;
+        }
+        finally
+        {
+            if (watch.MayHaveTakenEffect)
+            {
+                history.NoteChangedEntities();
+            }
+
+            history.Settle();
+        }
+
+        // The function's own refusal speaks for its changes, which it may have undone. It cannot speak for an attempt that is still running.
+        bool isInDoubt = history.HasUnsettled || history.WasAccepted || (refusal.IsReply && history.HasChangedEntities);
+        return isInDoubt ? DeliveryResult.InDoubt(refusal.Message) : DeliveryResult.Refused(refusal.Message);
     }
 
     private static TRequest RequestOf<TRequest>(EffectDelivery delivery) => delivery.Request is { } typed

@@ -32,7 +32,9 @@ internal static class Outcomes
     {
         if (reply.Kind != ReplyKind.Done)
         {
-            throw reply.Kind == ReplyKind.Refused ? new RefusedException(reply.Reason) : new EntityException((EntityFailure)reply.Failure, reply.Reason);
+            throw reply.Kind == ReplyKind.Refused
+                ? new RefusedException(reply.Reason) { IsReply = true }
+                : new EntityException((EntityFailure)reply.Failure, reply.Reason);
         }
 
         try

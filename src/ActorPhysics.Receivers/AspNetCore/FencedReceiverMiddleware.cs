@@ -63,8 +63,12 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
         await AnswerAsync(context, receipt).ConfigureAwait(false);
     }
 
-    /// <summary>Version 0.1.0 stored retryable answers. Its redirects are still replayed, because a 303 usually follows finished work.</summary>
-    private static bool IsStale(EffectAnswer stored) => stored.Status >= StatusCodes.Status400BadRequest && EffectStatus.IsRetryable(stored.Status);
+    /// <summary>
+    /// Version 0.1.0 stored retryable answers. Its redirects are still replayed, because a 303 usually follows finished work. So are the statuses
+    /// that were final up to release 0.3.0, whose work is committed.
+    /// </summary>
+    private static bool IsStale(EffectAnswer stored) =>
+        stored.Status is >= StatusCodes.Status400BadRequest and not (421 or 423 or 460 or 499) && EffectStatus.IsRetryable(stored.Status);
 
     /// <summary>Runs the endpoint with its response held back until the transaction has committed.</summary>
     private async Task<EffectAnswer> RunAsync(HttpContext context, ReadOnlyMemory<byte> body, IReceiptTransaction transaction)
@@ -84,6 +88,7 @@ internal sealed class FencedReceiverMiddleware(RequestDelegate next, FencedRecei
                 context.Response.Headers["Idempotency-Replayed"] = "true";
             }
 
+            context.Response.Headers[EffectHeaders.Stored] = "true";
             await RecordedResponse.WriteAsync(context, answer).ConfigureAwait(false);
             return;
         }

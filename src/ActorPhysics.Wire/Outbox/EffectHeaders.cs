@@ -17,4 +17,7 @@ public static class EffectHeaders
 
     /// <summary>In a response: the key came with another request before, which may have been carried out.</summary>
     public const string KeyReused = "Idempotency-Key-Reused";
+
+    /// <summary>In a response: it is the answer that the receiver keeps for the key, so it holds for every attempt.</summary>
+    public const string Stored = "Idempotency-Stored";
 }

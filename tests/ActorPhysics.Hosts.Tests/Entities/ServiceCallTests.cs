@@ -52,6 +52,10 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
     [InlineData("409", 409, true, 3, "the end")]
     [InlineData("410", 410, true, 1, "the end")]
     [InlineData("412", 412, true, 3, "the end")]
+    [InlineData("421", 421, true, 3, "the end")]
+    [InlineData("423", 423, true, 3, "the end")]
+    [InlineData("460", 460, true, 3, "the end")]
+    [InlineData("499", 499, true, 3, "the end")]
     [InlineData("500", 500, true, 3, "the end")]
     [InlineData("refused", 409, false, 1, "no money")]
     [InlineData("reused", 422, true, 1, "another request")]
@@ -64,6 +68,67 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         Assert.Equal((status, isInDoubt, attempts), (told.Status, told.IsInDoubt, shop.Attempts[script]));
         Assert.Contains(body, told.Body);
     }
+
+    [Theory]
+    [InlineData("cut, 402", true)]
+    [InlineData("cut, refused", true)]
+    [InlineData("303, 402", true)]
+    [InlineData("dropped, 400", true)]
+    [InlineData("504, 405", true)]
+    [InlineData("504, 429, 422", true)]
+    [InlineData("504, 402", false)]
+    [InlineData("504, refused", false)]
+    [InlineData("504, replayed", false)]
+    [InlineData("504, stored", false)]
+    [InlineData("429, 401, 400", false)]
+    [InlineData("unavailable, 400", false)]
+    public async Task A_refusal_is_certain_only_if_it_speaks_for_the_earlier_attempts_too(string script, bool isInDoubt)
+    {
+        Told told = await shop.CallAsync("web", script);
+
+        Assert.Equal((isInDoubt, script.Split(", ").Length), (told.IsInDoubt, shop.Attempts[script]));
+        Assert.InRange(told.Status!.Value, 400, 499);
+    }
+
+    [Theory]
+    [InlineData("400", true)]
+    [InlineData("429, 402", false)]
+    public async Task An_earlier_leader_may_have_made_an_attempt(string script, bool isInDoubt) =>
+        Assert.Equal(isInDoubt, (await shop.CallAsync("inherited", script)).IsInDoubt);
+
+    [Theory]
+    [InlineData("change, escape", true)]
+    [InlineData("change, transaction", true)]
+    [InlineData("change, fail, escape", true)]
+    [InlineData("escape", false)]
+    [InlineData("change, refuse", false)]
+    public async Task A_refusal_that_escapes_a_function_is_in_doubt_after_a_change(string script, bool isInDoubt)
+    {
+        Told told = await shop.CallAsync("wallets", script);
+
+        Assert.Equal((isInDoubt, "not enough money"), (told.IsInDoubt, told.Failure));
+    }
+
+    [Theory]
+    [InlineData("text 200 iso-8859-1 iso-8859-1", "Müller")]
+    [InlineData("text 200 windows-1252 iso-8859-1", "Müller")]
+    [InlineData("text 200 utf-16 utf-16", "Müller")]
+    [InlineData("text 200 utf-16 utf-16BE", "Müller")]
+    [InlineData("text 200 iso-8859-1 utf-8", "Müller")]
+    [InlineData("text 200 unheard-of utf-8", "Müller")]
+    [InlineData("text 402 iso-8859-1 iso-8859-1", "Müller")]
+    [InlineData("text 200 us-ascii iso-8859-1", null)]
+    [InlineData("long utf-16", null)]
+    public async Task A_body_is_read_in_its_charset(string script, string? text)
+    {
+        Told told = await shop.CallAsync("web", script);
+
+        Assert.Equal(text, told.IsInDoubt ? null : told.Reply ?? told.Body);
+    }
+
+    [Fact]
+    public async Task A_compressed_body_is_named_as_such() =>
+        Assert.Contains("compressed (gzip)", (await shop.CallAsync("web", "gzip")).Failure, StringComparison.Ordinal);
 
     [Fact]
     public async Task A_web_service_gets_ordinary_json_under_its_options()
@@ -141,6 +206,8 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
     {
         private static readonly JsonSerializerOptions SnakeCase = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
+        private static readonly HttpClient Http = new();
+
         private WebApplication _provider = null!;
         private HostCluster _cluster = null!;
 
@@ -161,10 +228,13 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         {
             _provider = await LoopbackService.StartAsync(app => app.MapPost("/", Serve));
             var address = new Uri(_provider.Urls.Single());
+            var web = new HttpEffectDeliverer(Http, address);
             _cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
             {
-                Machines = (_, machines) => machines.AddEntity<Buyer>("buyer"),
+                Machines = (_, machines) => machines.AddEntity<Buyer>("buyer").AddEntity<Wallet>("wallet"),
                 Effects = (_, effects) => effects
+                    .Add("inherited", (delivery, cancellation) => web.DeliverAsync(Inherited(delivery), cancellation))
+                    .AddService<Debit, string>("wallets", (debit, _, cancellation) => UseWalletAsync(debit.Script, cancellation))
                     .AddWebService("web", address)
                     .AddWebService<Debit, string>("snake", address, SnakeCase)
                     .AddService<Debit, string>("careless", (debit, _, _) => ForgetAwaitAsync(debit.Script))
@@ -189,6 +259,54 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
             }
         });
 
+        /// <summary>The call as a leader sees it who has not emitted it.</summary>
+        private static EffectDelivery Inherited(EffectDelivery delivery) =>
+            delivery with { Effect = delivery.Effect with { Id = delivery.Effect.Id with { Origin = default } } };
+
+        private static IResult Bytes(HttpContext http, int status, string contentType, byte[] body, (string Name, string Value)? header = null)
+        {
+            http.Response.StatusCode = status;
+            if (header is var (name, value))
+            {
+                http.Response.Headers[name] = value;
+            }
+
+            return Results.Bytes(body, contentType);
+        }
+
+        /// <summary>Promises more bytes than it sends, so that the server closes the connection.</summary>
+        private static IResult Cut(HttpContext http) => Results.Stream(async body =>
+        {
+            http.Response.ContentLength = 100;
+            await body.WriteAsync("\"paid"u8.ToArray(), http.RequestAborted);
+        });
+
+        private static IResult Dropped(HttpContext http)
+        {
+            http.Abort();
+            return Results.Empty;
+        }
+
+        private async Task<string> UseWalletAsync(string script, CancellationToken cancellation)
+        {
+            EntityClient entities = _cluster.EntitiesOf(1);
+            bool isFirst = Attempts.AddOrUpdate(script, 1, (_, before) => before + 1) == 1;
+            foreach (string step in script.Split(", ").Skip(isFirst ? 0 : 2))
+            {
+                await (step switch
+                {
+                    "change" => entities.Get<Wallet>(script).AskAsync(new Add(1), cancellation: cancellation),
+                    "escape" => entities.Get<Wallet>(script).AskAsync(new Add(-5), cancellation: cancellation),
+                    "transaction" => entities.TransactAsync(
+                        transaction => transaction.Get<Wallet>(script).AskAsync(new Add(-5), cancellation: cancellation), cancellation),
+                    "refuse" => throw new RefusedException("not enough money"),
+                    _ => throw new IOException("lost"),
+                });
+            }
+
+            return "done";
+        }
+
         private async Task<string> ForgetAwaitAsync(string script)
         {
             Attempts.AddOrUpdate(script, 1, (_, before) => before + 1);
@@ -204,15 +322,29 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         private IResult Serve(JsonElement request, HttpContext http)
         {
             string script = request.GetProperty("script").GetString()!;
-            Attempts.AddOrUpdate(script, 1, (_, before) => before + 1);
-            return script switch
+            int attempt = Attempts.AddOrUpdate(script, 1, (_, before) => before + 1);
+            string step = script.Split(", ").Take(attempt).Last();
+            if (step.Split(' ') is ["text", var status, var declared, var actual])
             {
+                byte[] text = Encoding.GetEncoding(actual).GetBytes("Müller");
+                return Bytes(http, JsonSerializer.Deserialize<int>(status), $"text/plain; charset={declared}", text);
+            }
+
+            return step switch
+            {
+                "cut" => Cut(http),
+                "dropped" => Dropped(http),
+                "replayed" => Bytes(http, 400, "text/plain", [], ("Idempotency-Replayed", "true")),
+                "stored" => Bytes(http, 422, "text/plain", [], ("Idempotency-Stored", "true")),
+                "unavailable" => throw new EntityException(EntityFailure.UnknownRequest, "another build"),
+                "gzip" => Bytes(http, 200, "application/json", [0x1F, 0x8B, 0x08], ("Content-Encoding", "gzip")),
+                "long utf-16" => Bytes(http, 200, "text/plain; charset=utf-16", Encoding.Unicode.GetBytes(new string('x', 200_000))),
                 "echo" => Results.Text(request.GetRawText()),
                 "refused" => throw new RefusedException("no money"),
                 "reused" => throw new EntityException(EntityFailure.KeyReused, "another request"),
                 "endless" => Endless(http, 200),
                 "endless error" => Endless(http, 400),
-                _ => Results.Text("the end".PadLeft(5000), statusCode: JsonSerializer.Deserialize<int>(script)),
+                _ => Results.Text("the end".PadLeft(5000), statusCode: JsonSerializer.Deserialize<int>(step)),
             };
         }
     }
