@@ -96,6 +96,14 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
     public async Task An_earlier_leader_may_have_made_an_attempt(string script, bool isInDoubt) =>
         Assert.Equal(isInDoubt, (await shop.CallAsync("inherited", script)).IsInDoubt);
 
+    [Fact]
+    public async Task An_attempt_without_a_connection_leaves_a_refusal_certain()
+    {
+        Told told = await shop.CallAsync("late", "422");
+
+        Assert.Equal((422, false), (told.Status, told.IsInDoubt));
+    }
+
     [Theory]
     [InlineData("change, escape", true)]
     [InlineData("change, transaction", true)]
@@ -107,6 +115,23 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         Told told = await shop.CallAsync("wallets", script);
 
         Assert.Equal((isInDoubt, "not enough money"), (told.IsInDoubt, told.Failure));
+    }
+
+    [Fact]
+    public async Task A_function_cannot_refuse_for_an_attempt_that_is_still_running_or_has_returned()
+    {
+        var slow = new TaskCompletionSource<string>();
+        int attempts = 0;
+        var routes = new ServiceRoutes("cards");
+        routes.AddFunction<Debit, string>((_, _, _) => attempts++ == 0 ? slow.Task : throw new RefusedException("duplicate"));
+        var effect = new OutboundEffect(default, "cards", "", """{"script":"s"}"""u8.ToArray(), default, null);
+        var delivery = new EffectDelivery(effect, 1, null!, null!) { History = new AttemptHistory() };
+
+        Task<DeliveryResult> first = routes.DeliverAsync(delivery, CancellationToken.None);
+        Assert.True((await routes.DeliverAsync(delivery, CancellationToken.None)).IsInDoubt);
+        slow.SetResult("paid");
+        await first;
+        Assert.True((await routes.DeliverAsync(delivery, CancellationToken.None)).IsInDoubt);
     }
 
     [Theory]
@@ -207,6 +232,7 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         private static readonly JsonSerializerOptions SnakeCase = new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
         private static readonly HttpClient Http = new();
+        private static readonly HttpClient Unconnected = new(new SocketsHttpHandler { ConnectCallback = (_, _) => throw new IOException("down") });
 
         private WebApplication _provider = null!;
         private HostCluster _cluster = null!;
@@ -229,11 +255,13 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
             _provider = await LoopbackService.StartAsync(app => app.MapPost("/", Serve));
             var address = new Uri(_provider.Urls.Single());
             var web = new HttpEffectDeliverer(Http, address);
+            var down = new HttpEffectDeliverer(Unconnected, address);
             _cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { max-attempts = 3, min-backoff = 10 ms, timeout = 5 m }")
             {
                 Machines = (_, machines) => machines.AddEntity<Buyer>("buyer").AddEntity<Wallet>("wallet"),
                 Effects = (_, effects) => effects
                     .Add("inherited", (delivery, cancellation) => web.DeliverAsync(Inherited(delivery), cancellation))
+                    .Add("late", (delivery, cancellation) => (delivery.Attempt == 1 ? down : web).DeliverAsync(delivery, cancellation))
                     .AddService<Debit, string>("wallets", (debit, _, cancellation) => UseWalletAsync(debit.Script, cancellation))
                     .AddWebService("web", address)
                     .AddWebService<Debit, string>("snake", address, SnakeCase)
