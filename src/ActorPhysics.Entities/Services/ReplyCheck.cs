@@ -109,7 +109,7 @@ internal sealed class ReplyCheck(JsonSerializerOptions options)
             }
             else if (IsRead(member) && !MayBeMissing(member, value, unread, isNothingKnown))
             {
-                throw new JsonException($"{memberPath} is missing. If the service may leave it out, make it nullable.");
+                throw new JsonException($"{memberPath} is missing. If the service may leave it out, make it nullable and give it no default.");
             }
         }
 
