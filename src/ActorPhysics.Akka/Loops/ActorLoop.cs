@@ -18,7 +18,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     private const int MostTurns = 64;
 
     [ThreadStatic]
-    private static ActorLoop? s_current;
+    private static ActorLoop? _current;
 
     private readonly RunQueue _runs = new();
     private readonly TimerQueue _timers = new();
@@ -30,15 +30,15 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
     private bool _turnTold;
 
     /// <summary>When the iteration under way began; whoever asks from another loop is told the time.</summary>
-    public MonotonicTime Now => s_current == this ? _now : BootClock.Read();
+    public MonotonicTime Now => _current == this ? _now : BootClock.Read();
 
-    public bool IsCurrent => s_current is not null && GroupLoop.Current is null;
+    public bool IsCurrent => _current is not null && GroupLoop.Current is null;
 
     /// <summary>Runs something of the Akka actor's as one iteration of the loop: the handling of a message, or of its having persisted something.</summary>
     public void Iterate<T>(Action<T> handle, T argument)
     {
-        ActorLoop? outer = s_current;
-        s_current = this;
+        ActorLoop? outer = _current;
+        _current = this;
         _now = BootClock.Read();
         try
         {
@@ -47,7 +47,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
         finally
         {
             Settle();
-            s_current = outer;
+            _current = outer;
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class ActorLoop(IActorRef self, IScheduler scheduler, ILoggingAd
 
     public void Post(ILoopWork work)
     {
-        if (s_current == this)
+        if (_current == this)
         {
             _posted.Enqueue(work);
         }

@@ -22,10 +22,10 @@ internal sealed class BlockingExecutor : ExecutorService
     private static readonly TimeSpan MaxDeferral = TimeSpan.FromMilliseconds(1);
 
     [ThreadStatic]
-    private static Queue<ILoopWork>? s_deferred;
+    private static Queue<ILoopWork>? _deferred;
 
     [ThreadStatic]
-    private static long s_deferredSince;
+    private static long _deferredSince;
 
     private readonly Lock _gate = new();
     private readonly Queue<IRunnable> _work = new();
@@ -46,9 +46,9 @@ internal sealed class BlockingExecutor : ExecutorService
     /// <returns>False if the thread is of another executor.</returns>
     public static bool TryRunWhenIdle(ILoopWork work)
     {
-        s_deferredSince = s_deferred is { Count: 0 } ? Stopwatch.GetTimestamp() : s_deferredSince;
-        s_deferred?.Enqueue(work);
-        return s_deferred is not null;
+        _deferredSince = _deferred is { Count: 0 } ? Stopwatch.GetTimestamp() : _deferredSince;
+        _deferred?.Enqueue(work);
+        return _deferred is not null;
     }
 
     public override void Execute(IRunnable run)
@@ -78,11 +78,11 @@ internal sealed class BlockingExecutor : ExecutorService
     private void Run()
     {
         using var nap = ThreadNap.Create();
-        Queue<ILoopWork> deferred = s_deferred = new();
+        Queue<ILoopWork> deferred = _deferred = new();
         while (Take(nap) is { } work)
         {
             RunGuarded(work, static each => each.Run());
-            if (deferred.Count > 0 && (IsIdle() || Stopwatch.GetElapsedTime(s_deferredSince) >= MaxDeferral))
+            if (deferred.Count > 0 && (IsIdle() || Stopwatch.GetElapsedTime(_deferredSince) >= MaxDeferral))
             {
                 while (deferred.TryDequeue(out ILoopWork? late))
                 {

@@ -16,7 +16,7 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     private const long MaxOutputBytes = 128 * 1024 * 1024;
 
     [ThreadStatic]
-    private static GroupLoop? s_current;
+    private static GroupLoop? _current;
 
     private readonly NodeLoop _node;
     private readonly INetworkLoop _network;
@@ -39,12 +39,12 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     }
 
     /// <summary>The loop whose thread this is; null on any other thread.</summary>
-    public static GroupLoop? Current => s_current;
+    public static GroupLoop? Current => _current;
 
     public MonotonicTime Now { get; private set; } = MonotonicClock.Read();
 
     /// <summary>Also true for the node loop during a pause.</summary>
-    public bool IsCurrent => s_current == this || (_node.IsCurrent && _node.IsPaused);
+    public bool IsCurrent => _current == this || (_node.IsCurrent && _node.IsPaused);
 
     public LoopGate Gate { get; } = new();
 
@@ -164,7 +164,7 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
 
     private void RunThread()
     {
-        s_current = this;
+        _current = this;
         while (Gate.AwaitIteration())
         {
             Now = MonotonicClock.Read();

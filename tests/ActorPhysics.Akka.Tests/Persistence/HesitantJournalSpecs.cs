@@ -30,17 +30,17 @@ public sealed class HesitantJournalSpecs
 /// <summary>Keeps one message of a number, in memory, and refuses to be read as often as it is told to.</summary>
 public sealed class HesitantJournal : MemoryJournal
 {
-    private static int s_refusals;
+    private static int _refusals;
 
     public static int Refusals
     {
-        get => Volatile.Read(ref s_refusals);
-        set => Volatile.Write(ref s_refusals, value);
+        get => Volatile.Read(ref _refusals);
+        set => Volatile.Write(ref _refusals, value);
     }
 
     /// <summary>Every reading begins with it.</summary>
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        Interlocked.Decrement(ref s_refusals) >= 0
+        Interlocked.Decrement(ref _refusals) >= 0
             ? Task.FromException<long>(new IOException("busy"))
             : base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, cancellationToken);
 

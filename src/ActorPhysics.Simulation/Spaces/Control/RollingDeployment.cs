@@ -4,7 +4,6 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Randomness;
-using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces.Control;
