@@ -63,6 +63,86 @@ public sealed class SubscriptionTests
     public void A_callback_that_subscribes_again_gets_each_event_once() =>
         Assert.Equal(2, Read<Rewired>(After<Rewired>(state => state.Items.Add(2), After<Rewired>(state => state.Items.Add(1)))).Changes);
 
+    [Fact]
+    public void A_callback_that_subscribes_to_a_read_only_member_replaces_the_constructors_subscription()
+    {
+        string json = After<RewiredReadOnly>(state => state.Add(2), After<RewiredReadOnly>(state => state.Add(1)));
+
+        RewiredReadOnly copy = Read<RewiredReadOnly>(json);
+
+        Assert.Equal((3, 2, 2), (copy.Total, copy.InnerChanges, copy.OtherChanges));
+    }
+
+    [Fact]
+    public void A_member_that_is_not_stored_hears_nothing_of_the_loading()
+    {
+        Pending copy = Copy<Pending>(state =>
+        {
+            state.Items.Add(1);
+            state.Inner.Items.Add(2);
+        });
+
+        Assert.Empty(copy.Added);
+        copy.Items.Add(3);
+        copy.Inner.Items.Add(4);
+        Assert.Equal([3, 4], copy.Added);
+    }
+
+    [Fact]
+    public void A_view_of_a_parameter_follows_it() =>
+        Assert.Equal([1, 2], Read<Open<Lines>>(After<Open<Lines>>(
+            state => state.Value.Items.Add(2), After<Open<Lines>>(state => state.Value = new Lines([1])))).Value.View);
+
+    public sealed record Lines(List<int> Items)
+    {
+        public IReadOnlyList<int> View { get; } = Items.AsReadOnly();
+    }
+
+    public sealed class Pending
+    {
+        public Pending()
+        {
+            Items.CollectionChanged += (_, change) => Added.AddRange(change.NewItems!.Cast<int>());
+            Inner.Items.CollectionChanged += (_, change) => Added.AddRange(change.NewItems!.Cast<int>());
+        }
+
+        public ObservableCollection<int> Items { get; } = [];
+        public Inner Inner { get; set; } = new();
+
+        [JsonIgnore]
+        public List<int> Added { get; } = [];
+    }
+
+    public sealed class RewiredReadOnly : IJsonOnDeserialized
+    {
+        public RewiredReadOnly()
+        {
+            Items.CollectionChanged += (_, change) => Total += change.NewItems!.Cast<int>().Sum();
+            Inner.Items.CollectionChanged += (_, _) => InnerChanges++;
+            Others.CollectionChanged += (_, _) => OtherChanges++;
+        }
+
+        public int Total { get; set; }
+        public int InnerChanges { get; set; }
+        public int OtherChanges { get; set; }
+        public ObservableCollection<int> Items { get; } = [];
+        public ObservableCollection<int> Others { get; } = [];
+        public Inner Inner { get; } = new();
+
+        public void OnDeserialized()
+        {
+            Items.CollectionChanged += (_, change) => Total += change.NewItems!.Cast<int>().Sum();
+            Inner.Items.CollectionChanged += (_, _) => InnerChanges++;
+        }
+
+        public void Add(int item)
+        {
+            Items.Add(item);
+            Others.Add(item);
+            Inner.Items.Add(item);
+        }
+    }
+
     public sealed class Inner
     {
         public ObservableCollection<int> Items { get; set; } = [];

@@ -49,8 +49,10 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
     }
 
     /// <summary>Whether the object is a view, and has these very items.</summary>
-    public bool AreShownBy(object? view) =>
-        view is not null && CollectionKind.Of(view.GetType()) is null && type.Kind.EntriesOf(view)!.SequenceEqual(entries);
+    /// <remarks>A wrapper of a shared list does not count, because it is built around that list again.</remarks>
+    public bool AreShownBy(object? view) => view is not null
+        && (CollectionKind.Of(view.GetType()) is null || (id == 0 && CollectionKind.Unwrap(view) != view))
+        && type.Kind.EntriesOf(view)!.SequenceEqual(entries);
 
     private object Create(CollectionKind kind, object? comparer, ReadContext context)
     {

@@ -23,9 +23,6 @@ internal sealed class InstanceFactory
         _subscribes = OwnCode.Subscribes(constructor);
         UsesMembers = constructor is not null && type.Properties.Any(each => each.Field?.Field.FieldType.IsValueType == false)
             && (_subscribes || ConstructorCode.UsesMembers(type.Shape.Type));
-        CallbackSubscribes = type.Info.OnDeserialized is not null && TypeShape.Lineage(type.Shape.Type)
-            .SelectMany(each => each.GetMethods(TypeShape.Declared))
-            .Any(each => each.Name.EndsWith("OnDeserialized", StringComparison.Ordinal) && OwnCode.Subscribes(each));
     }
 
     /// <summary>For each parameter, the index of its property or -1, and the argument if the document lacks that property.</summary>
@@ -36,8 +33,8 @@ internal sealed class InstanceFactory
     /// <summary>Whether the constructor may have tied something to the objects in its members, so that they must stay.</summary>
     public bool UsesMembers { get; }
 
-    /// <summary>Whether <c>OnDeserialized</c> subscribes to events, so that the constructor's subscriptions would count twice.</summary>
-    public bool CallbackSubscribes { get; }
+    /// <summary>Whether the constructor may have made a view of a member, or of an argument that becomes one.</summary>
+    public bool MayMakeViews => UsesMembers || Parameters.Length > 0;
 
     /// <summary>Another new instance, if the constructor has no parameters. What an instance shares with it is static.</summary>
     public object Twin => field ??= Create([], isComplete: false);

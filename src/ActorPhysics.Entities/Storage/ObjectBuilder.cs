@@ -101,6 +101,12 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         object instance = target?.Instance ?? type.Factory.Create(arguments, isComplete);
         type.Info.OnDeserializing?.Invoke(instance);
         OwnedObject?[]? owned = target is not null || type.Factory.UsesMembers ? FindOwned(instance, target, arguments) : null;
+        int pausedBefore = owned is null ? 0 : context.Subscriptions.Count;
+        foreach (OwnedObject own in owned?.OfType<OwnedObject>() ?? [])
+        {
+            context.Subscriptions.Pause(own.Instance);
+        }
+
         Fill(instance, owned, isComplete);
         if (type.HasSetters)
         {
@@ -119,6 +125,13 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         context.InCallbackOf = type.Shape;
         type.Info.OnDeserialized?.Invoke(instance);
         context.InCallbackOf = null;
+
+        // The owner of a target may have subscribed to its members too, and has yet to run its own callback.
+        if (owned is not null && target is null)
+        {
+            context.Subscriptions.ResumeTo(pausedBefore);
+        }
+
         return instance;
     }
 
@@ -148,7 +161,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     private bool HasInitialValue(StoredProperty property) =>
         type.Factory.RunsInitializers || ConstructorCode.InitializerOf(property.Field!.Field) is not null;
 
-    /// <summary>Gives the members their values, phase by phase. Each phase ends by undoing what setters and subscribers did to the fields.</summary>
+    /// <summary>Gives the members their values, phase by phase. Each phase ends by undoing what setters did to the fields.</summary>
     private void Fill(object instance, OwnedObject?[]? owned, bool isComplete)
     {
         Span<Phase> phases = stackalloc Phase[_values.Length];
@@ -213,7 +226,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     private Phase PhaseOf(int index, object instance, OwnedObject? own)
     {
         StoredProperty property = type.Properties[index];
-        if (Has(index) && type.Factory.UsesMembers && property is { IsFixed: true, Value: StoredCollection } && IsView(property.ValueIn(instance)))
+        if (Has(index) && type.Factory.MayMakeViews && property is { IsFixed: true, Value: StoredCollection } && IsView(property.ValueIn(instance)))
         {
             return Phase.Views;
         }
@@ -270,7 +283,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
 
         // A handler may have replaced any other object, so it is kept only for a plain reason. Refilling a collection loses nothing.
         bool mayHaveView = property is { Value: StoredCollection, Setter: null };
-        return OwnedObjects.HasSubscribers(own, instance) ? !type.Factory.CallbackSubscribes : mayHaveView;
+        return mayHaveView || OwnedObjects.HasSubscribers(own, instance);
     }
 
     /// <summary>Keeps the constructor's own object in a member, so that its subscribers and views go on working.</summary>
@@ -291,7 +304,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         if (property.Value is StoredCollection && !isOthers && ValueOf(index, instance) is { } read
             && OwnedObjects.CanRefill(own.Instance, read) && context.TryClaim(own.Instance))
         {
-            OwnedObjects.Refill(own.Instance, read, raisesEvents: true);
+            OwnedObjects.Refill(own.Instance, read);
             context.ShareInstead(read, own.Instance);
             _values[index] = new RefilledCollection(own.Instance, read);
         }
@@ -301,8 +314,20 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
         && type.Types.PlainDocuments.IsRebuilt(unread.Json, context.Trailer, shown, instance);
 
     /// <summary>Whether the constructor's view of another member, such as a query or a dictionary's keys, shows what was stored.</summary>
-    private bool IsLiveView(int index, object instance) => type.Factory.UsesMembers && type.Properties[index].IsFixed
-        && _values[index] is CollectionItems items && items.AreShownBy(type.Properties[index].ValueIn(instance));
+    private bool IsLiveView(int index, object instance)
+    {
+        if (!type.Factory.MayMakeViews || type.Properties[index] is not { IsFixed: true, Value: StoredCollection } property)
+        {
+            return false;
+        }
+
+        if (_values[index] is UnreadValue unread)
+        {
+            Read(index, unread.Json);
+        }
+
+        return _values[index] is CollectionItems items && items.AreShownBy(property.ValueIn(instance));
+    }
 
     private object?[] Arguments()
     {
@@ -421,7 +446,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
     {
         if (_values[index] is RefilledCollection refilled && refilled.HasChanged)
         {
-            OwnedObjects.Refill(refilled.Own, refilled.Stored, raisesEvents: false);
+            OwnedObjects.Refill(refilled.Own, refilled.Stored);
         }
 
         if (!IsRebuilt(index, instance) && !IsLiveView(index, instance))
@@ -459,7 +484,7 @@ internal readonly struct ObjectBuilder(StoredObject type, ReadContext context)
 
     private sealed record RefilledCollection(object Own, object Stored)
     {
-        /// <summary>A setter, or a subscriber of another member, may have changed it.</summary>
+        /// <summary>A setter may have changed it.</summary>
         public bool HasChanged => CollectionKind.Of(Own.GetType()) is { } kind && !kind.EntriesOf(Own)!.SequenceEqual(kind.EntriesOf(Stored)!);
     }
 }

@@ -1,4 +1,3 @@
-using System.Collections.ObjectModel;
 using System.Reflection;
 using ActorPhysics.Wire.Machines.Json;
 
@@ -22,13 +21,12 @@ internal static class OwnedObjects
         && CollectionKind.Of(target.GetType()) is { } kind && Equals(kind.ComparerOf(target), kind.ComparerOf(source))
         && target.GetType().GetInterface("ICollection`1")?.GetProperty("IsReadOnly")!.GetValue(target) is false;
 
-    /// <param name="raisesEvents">Subscribers may keep a cache, or subscribe to each item.</param>
-    public static void Refill(object target, object source, bool raisesEvents)
+    public static void Refill(object target, object source)
     {
         if (target != source)
         {
             CopyMethod.MakeGenericMethod(target.GetType().GetInterface("ICollection`1")!.GenericTypeArguments)
-                .Invoke(null, BindingFlags.DoNotWrapExceptions, binder: null, [target, source, raisesEvents], culture: null);
+                .Invoke(null, BindingFlags.DoNotWrapExceptions, binder: null, [target, source], culture: null);
         }
     }
 
@@ -38,40 +36,22 @@ internal static class OwnedObjects
         .Any(field => field.GetValue(path[^1]) switch
         {
             null or string or ValueType => false,
-            Delegate code when field.DeclaringType!.GetEvent(field.Name, TypeShape.Declared) is null => code.Target == owner,
+            Delegate code when !PausedSubscriptions.IsEvent(field) => code.Target == owner,
             Delegate code => code.GetInvocationList().Any(each => !Array.Exists(path, inside => inside == each.Target)),
             var inner => !TypeShape.IsBaseLibrary(field.DeclaringType!) && path.Length < MaxSubscriberDepth
                 && HasSubscribers(path: [.. path, inner], owner),
         });
 
-    private static void Copy<T>(ICollection<T> target, ICollection<T> source, bool raisesEvents)
+    private static void Copy<T>(ICollection<T> target, ICollection<T> source)
     {
-        if (!raisesEvents && target is ObservableCollection<T>)
-        {
-            target = (ICollection<T>)typeof(Collection<T>).GetProperty("Items", TypeShape.Declared)!.GetValue(target)!;
-        }
-
         if (target.Count > 0)
         {
-            Change(target.Clear);
+            target.Clear();
         }
 
         foreach (T item in source)
         {
-            Change(() => target.Add(item));
-        }
-
-        // A subscriber's rule for changes, such as a limit, does not hold for loading. It runs after the change.
-        void Change(Action change)
-        {
-            if (target is ObservableCollection<T>)
-            {
-                _ = RoundTrip.Attempt(change);
-            }
-            else
-            {
-                change();
-            }
+            target.Add(item);
         }
     }
 }

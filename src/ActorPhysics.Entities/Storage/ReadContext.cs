@@ -20,6 +20,8 @@ internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : Document
 
     public JsonTrailer Trailer => trailer;
 
+    public PausedSubscriptions Subscriptions => field ??= new();
+
     public bool IsPlain => trailer.Form == JsonForm.Plain;
 
     /// <summary>Whether the document's form holds no private fields. See <see cref="PlainDocuments"/>.</summary>
