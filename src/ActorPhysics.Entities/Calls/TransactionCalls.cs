@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using ActorPhysics.Client;
 using ActorPhysics.Entities.Flows;
 
 namespace ActorPhysics.Entities.Calls;
@@ -21,7 +22,7 @@ internal sealed class TransactionCalls(Flow body)
     public Task<T> Track<T>(Task<T> call)
     {
         // The simulator has one thread, on which a body could not block for a later step.
-        if (call.IsCompletedSuccessfully && body.IsSimulated)
+        if (call.IsCompletedSuccessfully && body is { IsSimulated: true, HasEnded: false })
         {
             return call;
         }
@@ -71,6 +72,28 @@ internal sealed class TransactionCalls(Flow body)
         Suspect(Array.TrueForAll(unseen, TaskObservation.HasUnseenFailure) ? [] : heirs);
     }
 
+    /// <summary>
+    /// Waits for the tasks that have used the calls and outlive the body, since one of them may yet fail or make another call. It returns early
+    /// once the transaction cannot commit anyway.
+    /// </summary>
+    public async Task WaitForLeftTasksAsync(TimeLimit limit, TimeProvider clock, CancellationToken cancellation)
+    {
+        while (!limit.IsPast && FindLeftTask() is { } left)
+        {
+            // An await of the task itself would count as seeing its failure.
+            var ended = new TaskCompletionSource();
+            _ = left.ContinueWith(_ => Signal(ended), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            await ended.Task.WaitAsync(limit.Remaining, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+        }
+
+        static void Signal(TaskCompletionSource ended)
+        {
+            using var scope = ContextScope.None();
+            ended.SetResult();
+        }
+    }
+
     /// <summary>Throws the first failure that the body has not seen. Call it after the body has ended.</summary>
     public void ThrowUnseenFailure()
     {
@@ -82,14 +105,23 @@ internal sealed class TransactionCalls(Flow body)
                 ExceptionDispatchInfo.Throw(failed.Exception!.Flatten().InnerException ?? failed.Exception);
             }
 
-            if (isUnderWay)
+            // An open call has a message of its own.
+            if (isUnderWay && !HasOpenCalls)
             {
-                throw new InvalidOperationException("The transaction's body has returned before a task that uses its calls. Await every task.");
+                throw new InvalidOperationException("A task that has used the transaction's calls did not end in time. Await every task.");
             }
         }
     }
 
     private static Task[] Unfinished(object continuation) => [.. TaskObservation.WithDependents(continuation).Where(each => !each.IsCompleted)];
+
+    private Task? FindLeftTask()
+    {
+        lock (_suspects)
+        {
+            return HasOpenCalls || _suspects.Exists(TaskObservation.HasUnseenFailure) ? null : _suspects.Find(task => !task.IsCompleted);
+        }
+    }
 
     private void Suspect(Task[] tasks)
     {

@@ -90,6 +90,10 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
             T? result = default;
             _ = StartAsync(flow, async () => result = await body(attempt).ConfigureAwait(true), isOnCallersThread);
             await flow.WaitAsync().ConfigureAwait(false);
+
+            // The other half is left for the commit.
+            var patience = new TimeLimit(Caller.Clock, TimeLimit.Finite(_deadline.Remaining) / 2);
+            await attempt.Calls.WaitForLeftTasksAsync(patience, Caller.Clock, cancellation).ConfigureAwait(false);
             attempt.Calls.ThrowUnseenFailure();
             return (result, null);
         }

@@ -86,17 +86,17 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
     [Fact]
     public async Task A_refusal_that_has_yet_to_leave_its_task_undoes_the_transaction()
     {
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Entities.TransactAsync(async transaction =>
+        await Assert.ThrowsAsync<RefusedException>(() => Entities.TransactAsync(async transaction =>
         {
             Task debit = DebitAsync(transaction.Get<Wallet>("empty"));
-            _ = CleanUpForeverAsync(debit);
+            _ = CleanUpAsync(debit, transaction);
             await Task.WhenAny(debit);
             await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
         }));
 
         Assert.Null(await CentsAsync());
 
-        static async Task CleanUpForeverAsync(Task debit)
+        static async Task CleanUpAsync(Task debit, EntityTransaction transaction)
         {
             try
             {
@@ -104,7 +104,7 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
             }
             finally
             {
-                await new TaskCompletionSource().Task;
+                await UntilBodyEndsAsync(transaction);
             }
         }
     }
@@ -170,8 +170,53 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
         {
             await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
             debited.SetResult();
+            await UntilBodyEndsAsync(transaction);
+            await Record.ExceptionAsync(() => transaction.Get<Wallet>("empty").AskAsync(new Add(0)));
+        }
+    }
+
+    [Fact]
+    public async Task A_task_that_only_follows_a_call_is_waited_for()
+    {
+        Task log = Task.CompletedTask;
+
+        await Entities.TransactAsync(async transaction =>
+        {
+            Task credit = transaction.Get<Wallet>(_id).AskAsync(new Add(7));
+            log = LogAsync(credit, transaction);
+            await credit;
+        });
+
+        Assert.True(log.IsCompletedSuccessfully);
+        Assert.Equal(7, await CentsAsync());
+
+        static async Task LogAsync(Task call, EntityTransaction transaction)
+        {
+            await call;
+            await UntilBodyEndsAsync(transaction);
+        }
+    }
+
+    [Fact]
+    public async Task A_method_that_has_made_a_call_and_never_ends_undoes_the_transaction()
+    {
+        var credited = new TaskCompletionSource();
+
+        Exception? failure = await Record.ExceptionAsync(() => Entities.WithTimeout(TimeSpan.FromSeconds(4)).TransactAsync(async transaction =>
+        {
+            _ = HangAsync(transaction);
+            await credited.Task;
+        }));
+
+        // On a busy machine the time may run out first.
+        Assert.True(failure is InvalidOperationException or RequestException, failure?.ToString());
+        Assert.Null(await CentsAsync());
+
+        async Task HangAsync(EntityTransaction transaction)
+        {
+            await transaction.Get<Wallet>(_id).AskAsync(new Add(1));
+            credited.SetResult();
             await new TaskCompletionSource().Task;
-            await transaction.Get<Wallet>("empty").AskAsync(new Add(-1));
         }
     }
 
@@ -294,6 +339,8 @@ public sealed class AsyncTransactionTests(AsyncTransactionTests.OneNode node) : 
     }
 
     private static void BlockOnDebit(EntityRef wallet) => DebitAsync(wallet).Wait();
+
+    private static Task UntilBodyEndsAsync(EntityTransaction transaction) => HostCluster.UntilAsync(() => Task.FromResult(transaction.Body.HasEnded));
 
     private static async Task DebitAsync(EntityRef wallet) => await wallet.AskAsync(new Add(-1));
 
