@@ -21,6 +21,9 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     private static readonly string[] Tenants = ["TID", "TENANT", "TENANTID", "ORG", "ORGID", "ORGANIZATION", "ORGANIZATIONID"];
     private static readonly string[] Realms = ["ISS", "IDP", .. Tenants];
 
+    // A claim with such a word in its type may name a tenant, or only describe one.
+    private static readonly string[] TenantWords = ["TENANT", "COMPANY", "ORGANIZATION", "ORGANISATION", "WORKSPACE", "CUSTOMER"];
+
     // They describe a token or its rights, and may change when it is renewed.
     private static readonly string[] TokenDetails =
     [
@@ -31,7 +34,7 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     // They change when a certificate is renewed, while its distinguished name stays.
     private static readonly string[] CertificateDetails = ["THUMBPRINT", "SERIALNUMBER"];
 
-    /// <summary>The unknown claims of a caller without a subject. Each may tell two callers apart, or may differ in every token.</summary>
+    /// <summary>The claims that may tell two callers apart, or may differ in every token. Beside a subject, only those about a tenant.</summary>
     public string UnknownClaims { get; private init; } = "";
 
     /// <summary>The part of <see cref="Text"/> that any token of the caller has. Two callers with the same core may be one.</summary>
@@ -96,9 +99,10 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     private static string UnknownClaimsOf(ClaimsPrincipal user)
     {
         bool hasSubject = user.Identities.Any(HasSubject);
-        return TextOf(user.Identities
+        IEnumerable<Claim> ofOthers = user.Identities
             .Where(identity => !HasSubject(identity) && (!hasSubject || NamingClaimsOf(identity).Any()))
-            .SelectMany(UnknownClaimsOf));
+            .SelectMany(UnknownClaimsOf);
+        return TextOf(ofOthers.Concat(user.Claims.Where(MayNameTenant)));
     }
 
     private static IEnumerable<Claim> UnknownClaimsOf(ClaimsIdentity identity)
@@ -123,11 +127,12 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
     private static string IssuerOf(Claim claim) =>
         claim.Issuer == ClaimsIdentity.DefaultIssuer ? claim.Subject?.AuthenticationType ?? "" : claim.Issuer;
 
-    private static bool Is(Claim claim, string[] kinds)
-    {
-        string kind = string.Concat(claim.Type[(claim.Type.LastIndexOfAny(['/', ':']) + 1)..].Where(char.IsLetterOrDigit));
-        return claim.Value.Length > 0 && kinds.Contains(kind, StringComparer.OrdinalIgnoreCase);
-    }
+    private static bool MayNameTenant(Claim claim) => claim.Value.Length > 0 && !Is(claim, Tenants)
+        && Array.Exists(TenantWords, word => KindOf(claim).Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    private static bool Is(Claim claim, string[] kinds) => claim.Value.Length > 0 && kinds.Contains(KindOf(claim), StringComparer.OrdinalIgnoreCase);
+
+    private static string KindOf(Claim claim) => string.Concat(claim.Type[(claim.Type.LastIndexOfAny(['/', ':']) + 1)..].Where(char.IsLetterOrDigit));
 
     private static string JoinSet(IEnumerable<string> parts) => Join(parts.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal));
 

@@ -96,6 +96,9 @@ public sealed class HttpKeyTests(HttpKeyTests.OneNode node) : IClassFixture<Http
     [InlineData("sub=s=v1 oid=o=v1 appid=c=v1 iss=v1=v1", "sub=s=v2 oid=o=v2 azp=c=v2 iss=v2=v2")]
     [InlineData("email=a idp=local", "email=a")]
     [InlineData("appid=c", "azp=c")]
+    [InlineData("sub=1 CompanyId=1", "sub=1 CompanyId=2")]
+    [InlineData("sub=1 extension_TenantId=a", "sub=1 extension_TenantId=b")]
+    [InlineData("sub=1 | tenant_name=a", "sub=1 | tenant_name=b")]
     public async Task Who_may_or_may_not_be_the_first_caller_neither_gets_the_reply_nor_counts_again(string first, string second)
     {
         string mapped = second.Replace("nameidentifier", ClaimTypes.NameIdentifier, StringComparison.Ordinal);
