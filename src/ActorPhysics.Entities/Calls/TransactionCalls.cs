@@ -78,7 +78,7 @@ internal sealed class TransactionCalls(Flow body)
     /// </summary>
     public async Task WaitForLeftTasksAsync(TimeLimit limit, TimeProvider clock, CancellationToken cancellation)
     {
-        while (!limit.IsPast && FindLeftTask() is { } left)
+        while (!limit.IsPast && LeftTasks() is [var left, ..])
         {
             // An await of the task itself would count as seeing its failure.
             var ended = new TaskCompletionSource();
@@ -115,11 +115,11 @@ internal sealed class TransactionCalls(Flow body)
 
     private static Task[] Unfinished(object continuation) => [.. TaskObservation.WithDependents(continuation).Where(each => !each.IsCompleted)];
 
-    private Task? FindLeftTask()
+    private Task[] LeftTasks()
     {
         lock (_suspects)
         {
-            return HasOpenCalls || _suspects.Exists(TaskObservation.HasUnseenFailure) ? null : _suspects.Find(task => !task.IsCompleted);
+            return HasOpenCalls || _suspects.Exists(TaskObservation.HasUnseenFailure) ? [] : [.. _suspects.Where(task => !task.IsCompleted)];
         }
     }
 
