@@ -21,6 +21,7 @@ internal static class Sdk
     /// <summary>The assemblies of the framework and of the packages that mutated projects use. Some of Akka.NET's dependencies redefine the compiler's attributes.</summary>
     public static IEnumerable<string> PlatformAssemblies() => ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
         .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+        .Where(path => Path.GetFileName(path) != "System.Linq.Async.dll") // It repeats the framework's operators, which makes their calls ambiguous.
         .Where(path => Path.GetFileName(path).Split('.')[0] is "System" or "Microsoft" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib");
 
     /// <summary>The generators that a project's sources need: those of the framework, and one more if it writes logs.</summary>
