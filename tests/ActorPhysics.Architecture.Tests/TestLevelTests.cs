@@ -31,6 +31,6 @@ public sealed partial class TestLevelTests
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(Repository.Root, file));
 
-    [GeneratedRegex(@"Trait\(""Level""|Trait\(TestLevel\.Name, [^T]|\[(Fact|Theory)\(Skip = ""[^""]*""\)", RegexOptions.NonBacktracking)]
+    [GeneratedRegex(@"Trait\(""Level""|Trait\(TestLevel\.Name, [^T]|\[\w*(Fact|Theory)\([^\]]*Skip = ", RegexOptions.NonBacktracking)]
     private static partial Regex Escape();
 }

@@ -56,7 +56,8 @@ internal sealed class NextProbe(ProbeHistory history) : ProbeOf<NextProbeState>(
     protected override void SendToPeer(string id, ProbeMessage message) => Send<NextProbe>(id, message);
 }
 
-/// <summary>An entity that does something else each time that a handler runs, and records it. A state names its run, so clients see which runs took effect.</summary>
+/// <summary>An entity that does something else each time that a handler runs, and records it.</summary>
+/// <remarks>A state names its run, so clients see which runs took effect.</remarks>
 internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
     where TState : ProbeState, new()
 {
