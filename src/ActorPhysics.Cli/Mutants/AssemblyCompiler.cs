@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.IO.Hashing;
+using System.Text;
 
 namespace ActorPhysics.Cli.Mutants;
 
@@ -8,7 +10,12 @@ namespace ActorPhysics.Cli.Mutants;
 /// </summary>
 internal sealed class AssemblyCompiler(Checkout checkout)
 {
+    private const int ServerIdleSeconds = 60;
+
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+
+    /// <summary>A compiler that keeps running is several times faster. A checkout's mutants have their own, which no other build can block.</summary>
+    private string ServerName => $"actorphysics-mutants-{XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(checkout.Root)):x8}";
 
     /// <param name="replaced">Texts of source files, by their path from the root.</param>
     /// <param name="binaries">Holds the assemblies that the project refers to.</param>
@@ -32,8 +39,8 @@ internal sealed class AssemblyCompiler(Checkout checkout)
             string response = Path.Combine(scratch.FullName, "options.rsp");
             await File.WriteAllLinesAsync(response, options, cancellation);
 
-            // Not through the compiler server: all builds on the machine share it, and a stuck one never answers.
-            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, ["-noconfig", "@" + response], Patience, cancellation);
+            string[] arguments = [$"-shared:{ServerName}", $"-keepalive:{ServerIdleSeconds}", "-noconfig", "@" + response];
+            ChildOutcome compiler = await ChildProcess.RunAsync(Sdk.Compiler, arguments, Patience, cancellation);
             if (compiler.ExitCode != 0)
             {
                 throw new MutantException($"{project} does not compile: {compiler.Output.Trim()} {compiler.Errors.Trim()}");
