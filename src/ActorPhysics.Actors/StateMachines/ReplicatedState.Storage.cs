@@ -19,9 +19,9 @@ public sealed partial class ReplicatedState
     /// <summary>Restores one of the replica's snapshots.</summary>
     internal static ReplicatedState RestoreSnapshot(StateMachineDefinition definition, ISnapshotReader snapshot)
     {
-        Checkpoint? checkpoint = (snapshot as CheckpointReader)?.Checkpoint;
-        using Stream input = checkpoint is null ? new SnapshotInput(snapshot) : File.OpenRead(checkpoint.PathOf(Checkpoint.StateFile));
-        return ReplicatedStateFormat.Read(definition, input, out _, checkpoint);
+        var files = snapshot as CheckpointReader;
+        using Stream input = files?.OpenState() ?? new SnapshotInput(snapshot);
+        return ReplicatedStateFormat.Read(definition, input, out _, files?.Checkpoint);
     }
 
     /// <summary>As <see cref="Capture"/>, for bytes that other replicas need not reproduce. They must be read whole.</summary>
@@ -43,11 +43,5 @@ public sealed partial class ReplicatedState
     }
 
     /// <summary>Deletes the working files of a state that is no longer used. It does not block.</summary>
-    internal void Close()
-    {
-        if (Database is { } database)
-        {
-            ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), database, preferLocal: false);
-        }
-    }
+    internal void Close() => Database?.Close();
 }

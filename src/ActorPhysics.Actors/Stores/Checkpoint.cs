@@ -31,16 +31,17 @@ internal sealed record Checkpoint(string Folder, CheckpointManifest Manifest)
 
     /// <summary>Says which file differs from the manifest; null if none does.</summary>
     /// <param name="readsInFull">Whether to hash the file of this name. Of the others only the length is checked.</param>
-    public string? FindDamage(Func<string, bool> readsInFull)
+    public string? FindDamage(StoreFiles files, Func<string, bool> readsInFull)
     {
         foreach (CheckpointFile file in Manifest.Files)
         {
-            var found = new FileInfo(PathOf(file.Name));
+            string path = Path.GetFullPath(PathOf(file.Name));
             try
             {
-                if (!found.Exists || found.Length != file.LengthBytes || (readsInFull(file.Name) && StoreFiles.Measure(found.FullName) != file))
+                long? lengthBytes = files.LengthOf(path);
+                if (lengthBytes != file.LengthBytes || (readsInFull(file.Name) && files.Measure(path) != file))
                 {
-                    return $"'{found.FullName}' is {(found.Exists ? "damaged" : "missing")}";
+                    return $"'{path}' is {(lengthBytes is null ? "missing" : "damaged")}";
                 }
             }
             catch (IOException fault) when (fault.HResult == MediumError)

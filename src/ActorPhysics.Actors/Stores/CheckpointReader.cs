@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Boundaries;
-using Microsoft.Win32.SafeHandles;
 
 namespace ActorPhysics.Actors.Stores;
 
@@ -8,7 +7,7 @@ namespace ActorPhysics.Actors.Stores;
 internal sealed class CheckpointReader(NodeStore node, ISnapshotReader stored, byte[] manifest, Checkpoint checkpoint) : ISnapshotReader
 {
     private readonly Lock _gate = new();
-    private readonly List<SafeFileHandle> _handles = [];
+    private readonly List<Stream> _handles = [];
 
     public Checkpoint Checkpoint { get; } = checkpoint;
 
@@ -20,6 +19,9 @@ internal sealed class CheckpointReader(NodeStore node, ISnapshotReader stored, b
 
     public long LengthBytes { get; } = manifest.Length + checkpoint.Manifest.FileBytes;
 
+    /// <summary>Opens <see cref="Checkpoint.StateFile"/>.</summary>
+    public Stream OpenState() => node.Files.OpenRead(Checkpoint.PathOf(Checkpoint.StateFile));
+
     public int Read(long offsetBytes, Span<byte> destination)
     {
         lock (_gate)
@@ -27,7 +29,7 @@ internal sealed class CheckpointReader(NodeStore node, ISnapshotReader stored, b
             // All at the first read: newer snapshots replace this one long before it is sent.
             foreach (CheckpointFile file in Checkpoint.Manifest.Files.AsSpan()[_handles.Count..])
             {
-                _handles.Add(StoreFiles.OpenRead(Checkpoint.PathOf(file.Name)));
+                _handles.Add(node.Files.OpenRead(Checkpoint.PathOf(file.Name)));
             }
 
             if (offsetBytes >= manifest.Length)
@@ -60,7 +62,8 @@ internal sealed class CheckpointReader(NodeStore node, ISnapshotReader stored, b
                 throw new InvalidDataException($"'{Checkpoint.PathOf(file.Name)}' is damaged.");
             }
 
-            return RandomAccess.Read(_handles[i], destination, offsetBytes);
+            _handles[i].Position = offsetBytes;
+            return _handles[i].Read(destination);
         }
 
         return 0;

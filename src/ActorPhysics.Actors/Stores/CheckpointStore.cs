@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
@@ -13,6 +12,8 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
 {
     private const string RepairFile = "repair";
     private const string IncomingFolder = "incoming";
+
+    public StoreFiles Files => node.Files;
 
     public ISnapshotWriter Create(SnapshotName name, ReadOnlyMemory<byte> header) => new CheckpointWriter(this, name, manifests.Create(name, header));
 
@@ -35,7 +36,7 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
         input.ReadExactly(bytes);
         var checkpoint = Checkpoint.In(node.Folder, name, CheckpointManifest.Decode(bytes));
         bool isSuspect = node.IsSuspect(name.Group);
-        if (checkpoint.FindDamage(readsInFull: file => isSuspect || !NodeStore.Engine.IsImmutable(file)) is { } damage)
+        if (checkpoint.FindDamage(Files, readsInFull: file => isSuspect || !node.Engine.IsImmutable(file)) is { } damage)
         {
             node.MarkSuspect(name.Group);
             return new SnapshotOpening(null, [new SnapshotNotice(name, damage)]);
@@ -49,7 +50,7 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
     {
         SnapshotOpening opening = Open(name);
         string folder = node.FolderOf(name.Group, name.Replica), consent = Path.Combine(node.Folder, RepairFile);
-        if (opening.Reader is not null || Directory.Exists(folder) || File.Exists(consent))
+        if (opening.Reader is not null || Files.HasFolder(folder) || Files.LengthOf(consent) is not null)
         {
             return opening;
         }
@@ -83,32 +84,39 @@ internal sealed class CheckpointStore(NodeStore node, ISnapshotStore manifests) 
     public string CreateIncomingFolder(SnapshotName name)
     {
         node.Claim();
-        return Directory.CreateDirectory(Path.Combine(node.FolderOf(name.Group, name.Replica), IncomingFolder)).FullName;
+        string folder = Path.Combine(node.FolderOf(name.Group, name.Replica), IncomingFolder);
+        Files.CreateFolder(folder);
+        return folder;
     }
 
     /// <summary>Moves fsynced files to the snapshot's folder, durably.</summary>
     public void Publish(SnapshotName name, Checkpoint checkpoint)
     {
         string target = Checkpoint.In(node.Folder, name, checkpoint.Manifest).Folder, parent = Path.GetDirectoryName(target)!;
-        bool mayBeNew = List(name.Group, name.Replica).Count == 0 || !Directory.Exists(parent) || Path.GetDirectoryName(checkpoint.Folder) == parent;
-        Directory.CreateDirectory(parent);
-        StoreFiles.Delete(target);
-        Directory.Move(checkpoint.Folder, target);
-        foreach (string folder in (mayBeNew ? FileSync.ParentsToSync(target) : [parent]).Prepend(target))
+        bool mayBeNew = List(name.Group, name.Replica).Count == 0 || !Files.HasFolder(parent) || Path.GetDirectoryName(checkpoint.Folder) == parent;
+        Files.CreateFolder(parent);
+        Files.DeleteFolder(target);
+        Files.MoveFolder(checkpoint.Folder, target);
+        Files.SyncFolder(target);
+        if (mayBeNew)
         {
-            FileSync.SyncFolder(folder);
+            Files.SyncParents(target);
+        }
+        else
+        {
+            Files.SyncFolder(parent);
         }
     }
 
     private void DeleteUnlisted(GroupId group, ReplicaId replica)
     {
-        var folder = new DirectoryInfo(node.FolderOf(group, replica));
+        string folder = node.FolderOf(group, replica);
         string[] kept = [.. List(group, replica).Select(Checkpoint.PrefixOf), .. ListUnfinished(group, replica).Select(_ => IncomingFolder)];
-        foreach (DirectoryInfo checkpoint in folder.Exists ? folder.GetDirectories() : [])
+        foreach (string checkpoint in Files.HasFolder(folder) ? Files.FoldersIn(folder) : [])
         {
-            if (!kept.Any(prefix => checkpoint.Name.StartsWith(prefix, StringComparison.Ordinal)))
+            if (!kept.Any(prefix => Path.GetFileName(checkpoint).StartsWith(prefix, StringComparison.Ordinal)))
             {
-                checkpoint.Delete(recursive: true);
+                Files.DeleteFolder(checkpoint);
             }
         }
     }

@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Boundaries;
 
@@ -16,7 +15,7 @@ internal sealed class CheckpointWriter(CheckpointStore store, SnapshotName name,
     private byte[] _manifest = new byte[CheckpointManifest.HeadBytes];
     private Checkpoint? _checkpoint;
     private int _nextFile;
-    private FileStream? _part;
+    private Stream? _part;
 
     public SnapshotName Name { get; } = name;
 
@@ -87,9 +86,10 @@ internal sealed class CheckpointWriter(CheckpointStore store, SnapshotName name,
         else if (LengthBytes == _manifest.Length)
         {
             _checkpoint = new Checkpoint(store.CreateIncomingFolder(Name), CheckpointManifest.Decode(_manifest));
-            foreach (string stale in Directory.GetFiles(_checkpoint.Folder).Except(_checkpoint.Manifest.Files.Select(file => _checkpoint.PathOf(file.Name)), StringComparer.Ordinal))
+            IEnumerable<string> wanted = _checkpoint.Manifest.Files.Select(file => _checkpoint.PathOf(file.Name));
+            foreach (string stale in store.Files.FilesIn(_checkpoint.Folder).Except(wanted, StringComparer.Ordinal))
             {
-                File.Delete(stale);
+                store.Files.DeleteFile(stale);
             }
         }
     }
@@ -98,7 +98,7 @@ internal sealed class CheckpointWriter(CheckpointStore store, SnapshotName name,
     {
         CheckpointFile file = HasAllFiles ? throw new InvalidDataException("The checkpoint goes on after its last file.") : checkpoint.Manifest.Files[_nextFile];
         string path = checkpoint.PathOf(PartFile);
-        _part ??= new FileStream(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read, bufferSize: 0);
+        _part ??= store.Files.CreateFile(path);
         int taken = (int)Math.Min(bytes.Length, file.LengthBytes - _part.Position);
         _part.Write(bytes[..taken]);
         LengthBytes += taken;
@@ -107,14 +107,14 @@ internal sealed class CheckpointWriter(CheckpointStore store, SnapshotName name,
             return;
         }
 
-        if (StoreFiles.Measure(file.Name, _part.SafeFileHandle) != file)
+        if (StoreFiles.Measure(file.Name, _part) != file)
         {
             throw new InvalidDataException($"{file.Name} of the checkpoint arrived damaged.");
         }
 
-        FileSync.SyncFile(_part.SafeFileHandle, path);
+        store.Files.SyncFile(_part);
         _part.Dispose();
-        File.Move(path, checkpoint.PathOf(file.Name), overwrite: true);
+        store.Files.MoveFile(path, checkpoint.PathOf(file.Name));
         (_part, _nextFile) = (null, _nextFile + 1);
     }
 
@@ -128,7 +128,7 @@ internal sealed class CheckpointWriter(CheckpointStore store, SnapshotName name,
             {
                 TakeFile(_checkpoint, []);
             }
-            else if (File.Exists(path) && StoreFiles.Measure(path) == file)
+            else if (store.Files.LengthOf(path) == file.LengthBytes && store.Files.Measure(path) == file)
             {
                 LengthBytes += file.LengthBytes;
                 _nextFile++;

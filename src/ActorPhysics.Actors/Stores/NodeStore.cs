@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using ActorPhysics.Actors.Platform;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
@@ -9,7 +8,7 @@ namespace ActorPhysics.Actors.Stores;
 /// <summary>The folder and the memory that a node's replicas with <c>storage = disk</c> share (docs/design/disk-storage.md). Callable from any thread.</summary>
 /// <param name="folder">Created when the first such replica starts.</param>
 /// <param name="memoryBytes">Half is for the engine, and half for the log entries that replicas keep.</param>
-internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
+internal sealed class NodeStore(string folder, long memoryBytes, StorePorts ports) : IDisposable
 {
     private const long MinLogBytes = 256 * 1024;
 
@@ -21,7 +20,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     private readonly ConditionalWeakTable<IReplicatedStateMachine, StateDatabase> _byMachine = [];
     private volatile int _openCount;
     private Task _lastRewrite = Task.CompletedTask;
-    private FileLock? _lock;
+    private IDisposable? _lock;
     private bool _isDisposed;
 
     /// <summary>Why this process cannot keep state on disk; null if it can.</summary>
@@ -30,7 +29,11 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     /// <summary>Whether the application has the engine's package, whose native library may still fail to load.</summary>
     public static bool IsReferenced => Installed.Value is not null;
 
-    public static IStoreEngine Engine => Installed.Value ?? throw new NotSupportedException(Obstacle);
+    public IStoreEngine Engine => ports.Engine ?? Installed.Value ?? throw new NotSupportedException(Obstacle);
+
+    public StorePorts Ports => ports;
+
+    public StoreFiles Files => ports.Files;
 
     public string Folder { get; } = Path.GetFullPath(folder);
 
@@ -50,12 +53,12 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (_lock is null)
             {
-                Directory.CreateDirectory(Folder);
-                _lock = FileLock.Take(Path.Combine(Folder, "lock"));
-                StoreFiles.TryDelete(WorkFolder);
+                Files.CreateFolder(Folder);
+                _lock = Files.Lock(Path.Combine(Folder, "lock"));
+                Files.TryDeleteFolder(WorkFolder);
             }
 
-            Directory.CreateDirectory(WorkFolder);
+            Files.CreateFolder(WorkFolder);
         }
     }
 
@@ -63,7 +66,7 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     public string NewWorkPath()
     {
         Claim();
-        return Path.Combine(WorkFolder, Guid.NewGuid().ToString("N"));
+        return Path.Combine(WorkFolder, ports.NewId().ToString("N"));
     }
 
     /// <summary>Where a replica's checkpoints are.</summary>
@@ -115,13 +118,13 @@ internal sealed class NodeStore(string folder, long memoryBytes) : IDisposable
     }
 
     /// <summary>Whether a file of the group has failed, so that all must be read in full before they are trusted again. It outlives the process.</summary>
-    public bool IsSuspect(GroupId group) => File.Exists(SuspectPath(group));
+    public bool IsSuspect(GroupId group) => Files.LengthOf(SuspectPath(group)) is not null;
 
-    public void MarkSuspect(GroupId group) => StoreFiles.Attempt(() => File.WriteAllBytes(SuspectPath(group), []));
+    public void MarkSuspect(GroupId group) => StoreFiles.Attempt(() => Files.CreateFile(SuspectPath(group)).Dispose());
 
-    public void ClearSuspect(GroupId group) => StoreFiles.Attempt(() => File.Delete(SuspectPath(group)));
+    public void ClearSuspect(GroupId group) => StoreFiles.Attempt(() => Files.DeleteFile(SuspectPath(group)));
 
-    public void Delete(JournalStreamId replica) => StoreFiles.Delete(FolderOf(replica.Group, replica.Replica));
+    public void Delete(JournalStreamId replica) => Files.DeleteFolder(FolderOf(replica.Group, replica.Replica));
 
     public void Dispose()
     {

@@ -14,8 +14,6 @@ internal sealed class StateDatabase : IDisposable
     public const int TableCount = 3;
     public const string Usable = "StoreUsable";
 
-    private const long UsualBatchBytes = 512 * 1024;
-
     // More than a file takes for an entry besides its key and value.
     private const int EntryOverheadBytes = 32;
 
@@ -37,19 +35,19 @@ internal sealed class StateDatabase : IDisposable
         _measured = ImmutableFilesOf(source?.Manifest.Files ?? []);
         try
         {
-            Directory.CreateDirectory(_folder);
+            Files.CreateFolder(_folder);
             foreach (CheckpointFile file in source?.Manifest.Files.Where(file => file.Name != Checkpoint.StateFile) ?? [])
             {
-                Action<string, string> take = _measured.ContainsKey(file.Name) ? StoreFiles.Share : File.Copy;
+                Action<string, string> take = _measured.ContainsKey(file.Name) ? Files.ShareFile : Files.CopyFile;
                 take(source!.PathOf(file.Name), Path.Combine(_folder, file.Name));
             }
 
-            _database = NodeStore.Engine.Open(_folder, isNew: source is null, node.CacheBytes);
+            _database = node.Engine.Open(_folder, isNew: source is null, node.CacheBytes);
         }
         catch (IOException)
         {
             node.MarkSuspect(group);
-            StoreFiles.TryDelete(_folder);
+            Files.TryDeleteFolder(_folder);
             throw;
         }
 
@@ -71,6 +69,8 @@ internal sealed class StateDatabase : IDisposable
     /// <summary>The size of the last checkpoint's table files.</summary>
     public long FileBytes => _measured.Values.Sum(file => file.LengthBytes);
 
+    private StoreFiles Files => _node.Files;
+
     private IEmbeddedDatabase Sound => _fault is { } fault ? throw fault : _database;
 
     /// <summary>Passes the changes that wait in memory to the database.</summary>
@@ -84,31 +84,35 @@ internal sealed class StateDatabase : IDisposable
     {
         _pending?.CreateFiles();
         WriteChanges();
-        return _pending = new PendingCheckpoint(this, $"{_folder}-{Guid.NewGuid():N}", [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
+        string folder = $"{_folder}-{_node.Ports.NewId():N}";
+        return _pending = new PendingCheckpoint(this, folder, [.. _tables.Select(table => new TableSize(table.Count, table.SizeBytes))]);
     }
+
+    /// <summary>Disposes without blocking.</summary>
+    public void Close() => _node.Ports.DisposeLater(this);
 
     public void Dispose()
     {
         lock (_closing)
         {
             _database.Dispose();
-            StoreFiles.TryDelete(_folder);
+            Files.TryDeleteFolder(_folder);
         }
 
         _node.OnClosed(this);
     }
 
-    private static Dictionary<string, CheckpointFile> ImmutableFilesOf(ImmutableArray<CheckpointFile> files) =>
-        files.Where(file => NodeStore.Engine.IsImmutable(file.Name)).ToDictionary(file => file.Name, StringComparer.Ordinal);
+    private Dictionary<string, CheckpointFile> ImmutableFilesOf(ImmutableArray<CheckpointFile> files) =>
+        files.Where(file => _node.Engine.IsImmutable(file.Name)).ToDictionary(file => file.Name, StringComparer.Ordinal);
 
     private ImmutableArray<CheckpointFile> Measure(string folder)
     {
         bool isSuspect = _node.IsSuspect(_group);
         ImmutableArray<CheckpointFile> files =
         [
-            .. Directory.GetFiles(folder).Order(StringComparer.Ordinal).Select(path =>
-                !_measured.TryGetValue(Path.GetFileName(path), out CheckpointFile known) ? StoreFiles.Measure(path)
-                : !isSuspect || StoreFiles.Measure(path) == known ? known
+            .. Files.FilesIn(folder).Order(StringComparer.Ordinal).Select(path =>
+                !_measured.TryGetValue(Path.GetFileName(path), out CheckpointFile known) ? Files.Measure(path)
+                : !isSuspect || Files.Measure(path) == known ? known
                 : throw Fail($"{known.Name} is damaged")),
         ];
         if (isSuspect && _fault is null)
@@ -158,8 +162,8 @@ internal sealed class StateDatabase : IDisposable
                 throw new IOException(_failure);
             }
 
-            StoreFiles.WriteDurably(Path.Combine(folder, Checkpoint.StateFile), writeState);
-            return new Checkpoint(folder, new CheckpointManifest(Guid.NewGuid(), tables, owner.Measure(folder)));
+            owner.Files.WriteDurably(Path.Combine(folder, Checkpoint.StateFile), writeState);
+            return new Checkpoint(folder, new CheckpointManifest(owner._node.Ports.NewId(), tables, owner.Measure(folder)));
         }
 
         /// <summary>Deletes the files, unless a snapshot has taken them.</summary>
@@ -170,13 +174,13 @@ internal sealed class StateDatabase : IDisposable
                 _holdsWrites = false;
             }
 
-            StoreFiles.TryDelete(folder);
+            owner.Files.TryDeleteFolder(folder);
         }
     }
 
     private sealed class Table(StateDatabase owner, byte number, IDisposable? pin) : IStoreTable
     {
-        public long BatchBytes => owner._pending is { HoldsWrites: true } ? owner._node.LogBytesPerSnapshot / 2 : UsualBatchBytes;
+        public long BatchBytes => owner._pending is { HoldsWrites: true } ? owner._node.LogBytesPerSnapshot / 2 : owner._node.Ports.BatchBytes;
 
         public byte[]? Get(ReadOnlySpan<byte> key)
         {

@@ -9,11 +9,11 @@ namespace ActorPhysics.Hosting.Nodes;
 
 /// <summary>The machines that this node can run, in memory and on disk.</summary>
 /// <param name="defaultFolder">Used without <c>store.dir</c>; null if the host has no local files.</param>
-internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry machines, string? defaultFolder) : IDisposable
+internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry machines, string? defaultFolder, StorePorts ports) : IDisposable
 {
     /// <summary>Null on a node that has no folder for it.</summary>
     public NodeStore? Store { get; } = (options.Store.Dir ?? defaultFolder) is { } folder
-        ? new NodeStore(Path.Combine(folder, $"{Uri.EscapeDataString(options.Cluster.Id)}-{options.Node.Id.Value}"), options.Store.MemoryBytes)
+        ? new NodeStore(Path.Combine(folder, $"{Uri.EscapeDataString(options.Cluster.Id)}-{options.Node.Id.Value}"), options.Store.MemoryBytes, ports)
         : null;
 
     public IReadOnlyCollection<string> Names => machines.Names;
@@ -28,7 +28,9 @@ internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry m
             return definition is null ? null : WithSettings(definition);
         }
 
-        string? obstacle = definition.ObstacleToDisk() ?? NodeStore.Obstacle ?? (Store is null ? "the node's journal is not in a local file, and store.dir is not set" : null);
+        string? obstacle = definition.ObstacleToDisk()
+            ?? (ports.Engine is { } engine ? engine.Obstacle : NodeStore.Obstacle)
+            ?? (Store is null ? "the node's journal is not in a local file, and store.dir is not set" : null);
         complaint = obstacle is null ? null : $"storage = disk is not possible, because {obstacle}";
         return complaint is null ? WithSettings(definition.OnDisk(Store!)) : null;
     }
@@ -52,7 +54,7 @@ internal sealed class MachineCatalog(NodeOptions options, StateMachineRegistry m
     /// <exception cref="NodeStartException">Another process has it.</exception>
     public void ClaimStore()
     {
-        if (Store is not null && Directory.Exists(Store.Folder) && StoreFiles.Attempt(Store.Claim) is { } reason)
+        if (Store is not null && Store.Files.HasFolder(Store.Folder) && StoreFiles.Attempt(Store.Claim) is { } reason)
         {
             throw new NodeStartException($"the store '{Store.Folder}' cannot be used: {reason}");
         }

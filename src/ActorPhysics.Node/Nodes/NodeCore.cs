@@ -46,7 +46,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public NodeCore(NodeOptions options, LocalNode local, StateMachineRegistry machines, EffectDeliverers registered, EffectDeliverers configured, NodePorts ports)
     {
         (Options, Local, Machines, Ports) = (options, local, machines, ports);
-        Catalog = new MachineCatalog(options, machines, ports.StoreFolder);
+        Catalog = new MachineCatalog(options, machines, ports.StoreFolder, ports.Store);
         StartupChecks.Run(options, Catalog, ports.Logger);
         Origins = new GroupOrigins(options, ports.Registry);
         LogCache = new LogCache(options.Limits.LogCacheBytes, ports.Pool);

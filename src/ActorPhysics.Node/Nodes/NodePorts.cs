@@ -4,6 +4,7 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Actors.Replicas.Paging;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Core.Coordinates;
@@ -65,6 +66,8 @@ internal sealed record NodePorts(
 
     /// <summary>The default of <c>store.dir</c>; null if the node has no local files.</summary>
     public string? StoreFolder { get; init; }
+
+    public StorePorts Store { get; init; } = StorePorts.Local;
 
     /// <summary>Never 0; callable from any thread. From the operating system, so that two copies of a virtual machine draw different ones.</summary>
     public Func<ulong> NewIdentity { get; init; } = static () => Math.Max(1, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));

@@ -23,7 +23,7 @@ internal static class CheckpointCheck
             return state with { Damage = $"its checkpoint is missing from '{storeFolder}'" };
         }
 
-        if (checkpoint.FindDamage(readsInFull: _ => true) is { } damage)
+        if (checkpoint.FindDamage(LocalStoreFiles.Instance, readsInFull: _ => true) is { } damage)
         {
             return state with { Damage = damage };
         }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Capacity;
@@ -22,6 +23,9 @@ namespace ActorPhysics.Simulation.Processes;
 internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarrier, IRandomSource, IDisposable
 {
     private const long Plenty = 1L << 40;
+
+    // Small, so that most reads reach the engine.
+    private const long StoreBatchBytes = 1024;
 
     // A writer that waited for its reader would stop the simulation's only thread.
     private static readonly PipeOptions UnboundedPipe = new(readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false);
@@ -52,6 +56,15 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
             ExportPipe = UnboundedPipe,
             RestoreFolderAt = _ => cluster.RestoreFolder,
             Resources = this,
+            StoreFolder = "/store",
+            Store = new StorePorts
+            {
+                Files = node.Disk.Files,
+                Engine = new SimulatedEngine(node.Disk.Files),
+                NewId = () => new Guid([.. BitConverter.GetBytes(NextBits()), .. BitConverter.GetBytes(NextBits())]),
+                DisposeLater = closed => pool.Start(new BlockingJob(closed.Dispose, static _ => { }), Loop),
+                BatchBytes = StoreBatchBytes,
+            },
             Effects = (this, [EmittingMachine.Destination]),
         };
         ports = cluster.Watchers.Aggregate(ports, (adjusted, watcher) => watcher.Adjust(node, adjusted));
@@ -124,6 +137,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
 
         Network.Reset();
         Dispose();
+        Node.Disk.Files.Crash(_random);
     }
 
     public void Dispose() => Core.Dispose();

@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
-using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Processes;
@@ -33,7 +32,7 @@ internal sealed class SimulatedWorker(NodeProcess process, bool isSerial) : IBac
         {
             job.Run();
         }
-        catch (Exception fault) when (fault is SimulatedStorageException or InvalidDataException)
+        catch (Exception fault) when (fault is IOException or InvalidDataException)
         {
             job.Failed(fault);
         }

@@ -35,6 +35,9 @@ public sealed record SpacePlan(
     /// <summary>If set, the space is <c>entities</c>, and this creates its application.</summary>
     internal Func<SpaceRun, EntityWorkload>? Entities { get; init; }
 
+    /// <summary>Where the space keeps its state. On disk, a crash loses all of it but the checkpoints.</summary>
+    internal StateStorage Storage { get; init; }
+
     /// <summary>Above 0, the space has assigned authority. The other spaces of the run stay elected.</summary>
     public int MinInSync { get; init; }
 

@@ -169,6 +169,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     {
         Name = Entities is null ? SpaceName : EntityRequests.Name,
         Specification = Entities is null ? "kv" : EntityRequests.Name,
+        Storage = Plan.Storage,
         Sharding = Plan.Kind,
         InitialShards = Plan.Shards,
         InitialSplits = Plan.Kind == ShardingKind.Hash ? [] : [.. SpaceGroups.SplitsOf(Plan)],

@@ -4,13 +4,15 @@ using ActorPhysics.Hosting.Nodes;
 
 namespace ActorPhysics.Simulation.Storage;
 
-/// <summary>All that a node stores: its registry in the shipped encoding, and the journal and snapshots of each replica.</summary>
+/// <summary>All that a node stores: its registry in the shipped encoding, each replica's journal and snapshots, and its store's files.</summary>
 internal sealed class NodeDisk(DiskCondition condition)
 {
     private readonly OrderedDictionary<JournalStreamId, SimulatedDisk> _streams = [];
     private ImmutableList<byte[]> _registry = [];
 
     public IEnumerable<SimulatedDisk> Streams => _streams.Values;
+
+    public SimulatedFiles Files { get; } = new(condition);
 
     public SimulatedDisk Of(JournalStreamId stream) => _streams.TryGetValue(stream, out SimulatedDisk? disk) ? disk : _streams[stream] = new SimulatedDisk(condition, watcher: null);
 
@@ -31,6 +33,7 @@ internal sealed class NodeDisk(DiskCondition condition)
     public void CopyFrom(NodeDisk other)
     {
         _registry = other._registry;
+        Files.CopyFrom(other.Files);
         foreach (JournalStreamId stream in _streams.Keys.Union(other._streams.Keys).ToArray())
         {
             Of(stream).CopyFrom(other.Of(stream));

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Configuration.Hocon;
 using ActorPhysics.Hosting.Nodes;
@@ -59,7 +60,9 @@ public sealed class LostSettingsTests
         NodeOptions options = NodeOptions.FromText(
             "actorphysics { config.group = 1, groups = [ { id = 1, name = c, machine = config, members = [1] } ], spaces = [ { name = a, machine = vk } ] }");
 
-        var refusal = Assert.Throws<NodeStartException>(() => StartupChecks.Run(options, new MachineCatalog(options, StateMachineRegistry.WithBuiltIns(), defaultFolder: null), NullLogger.Instance));
+        using var catalog = new MachineCatalog(options, StateMachineRegistry.WithBuiltIns(), defaultFolder: null, StorePorts.Local);
+
+        var refusal = Assert.Throws<NodeStartException>(() => StartupChecks.Run(options, catalog, NullLogger.Instance));
 
         Assert.EndsWith("did you mean `kv`?", refusal.Message, StringComparison.Ordinal);
     }

@@ -17,7 +17,7 @@ internal sealed class DiskReplica : IDisposable
 
     public DiskReplica()
     {
-        Node = new NodeStore(_folder.FullName, 8 * 1024 * 1024);
+        Node = new NodeStore(_folder.FullName, 8 * 1024 * 1024, StorePorts.Local);
         State = new ReplicatedState(KvMachine.Definition.OnDisk(Node), Group, SessionLimits.Default);
         Snapshots = State.Definition.SnapshotsIn(new MemorySnapshotStore());
     }

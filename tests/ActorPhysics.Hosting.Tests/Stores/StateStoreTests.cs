@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.BuiltIn;
+using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Configuration;
@@ -162,7 +163,7 @@ public sealed class StateStoreTests
     public void What_cannot_run_on_disk_is_refused_with_the_reason(string machine, string? folder, string reason)
     {
         StateMachineRegistry machines = StateMachineRegistry.WithBuiltIns().Add(StateMachineDefinition.OnStore("elsewhere", 1, _ => KvMachine.Definition.Create()));
-        using var catalog = new MachineCatalog(NodeOptions.Default(), machines, folder);
+        using var catalog = new MachineCatalog(NodeOptions.Default(), machines, folder, StorePorts.Local);
 
         Assert.Null(catalog.Find(new MachineName(machine, StateStorage.Disk).ToString(), keys: null, out string? complaint));
         Assert.Contains(reason, complaint, StringComparison.Ordinal);

@@ -12,6 +12,7 @@ internal static class EntitySwarm
 {
     private const ulong Purpose = 110;
     private const ulong WorkloadPurpose = 111;
+    private const ulong StoragePurpose = 119;
 
     // A timer waits for the slowest clock, so the minutes of other runs would only add idle time.
     private const int ClockErrorDivisor = 30;
@@ -31,6 +32,7 @@ internal static class EntitySwarm
         },
         Kind = ShardingKind.Hash,
         MinInSync = 0,
+        Storage = DrawStorage(plan.World.Seed),
         Entities = run => new ProbeWorkload(run, SeededRandom.For(plan.World.Seed, WorkloadPurpose)),
     };
 
@@ -77,9 +79,14 @@ internal static class EntitySwarm
         return new SpacePlan(WithSmallClockErrors(world), ShardingKind.Hash, shards, Replicas: 3, Changes: [], pieceBytes, control)
         {
             HasReliableClients = random.OneIn(3),
+            Storage = DrawStorage(seed),
             Entities = run => workload(run, SeededRandom.For(seed, WorkloadPurpose)),
         };
     }
+
+    /// <summary>Mostly the disk, which is the default.</summary>
+    private static StateStorage DrawStorage(ulong seed) =>
+        SeededRandom.For(seed, StoragePurpose).OneIn(3) ? StateStorage.Memory : StateStorage.Disk;
 
     private static SimulationPlan WithSmallClockErrors(SimulationPlan world) => world with
     {

@@ -1,0 +1,21 @@
+namespace ActorPhysics.Actors.Stores;
+
+/// <summary>What a <see cref="NodeStore"/> needs of its machine. The simulator replaces all of it.</summary>
+internal sealed record StorePorts
+{
+    public static StorePorts Local { get; } = new();
+
+    public StoreFiles Files { get; init; } = LocalStoreFiles.Instance;
+
+    /// <summary>Null for the engine that the application references.</summary>
+    public IStoreEngine? Engine { get; init; }
+
+    public Func<Guid> NewId { get; init; } = Guid.NewGuid;
+
+    /// <summary>Disposes without blocking the caller.</summary>
+    public Action<IDisposable> DisposeLater { get; init; } =
+        static closed => ThreadPool.QueueUserWorkItem(static closed => closed.Dispose(), closed, preferLocal: false);
+
+    /// <summary>How many bytes of changes are collected for one write to the engine.</summary>
+    public long BatchBytes { get; init; } = 512 * 1024;
+}
