@@ -47,6 +47,18 @@ public sealed class StagedPlacementTests
     });
 
     [Fact]
+    public void A_versioned_machine_is_split_although_a_member_of_the_taker_is_dead() =>
+        StagedWorld.Play(new GroupShape(3), voters: 3, hasStreams: true, plot: world =>
+        {
+            world.Pass(TimeSpan.FromSeconds(5));
+            (string name, SpaceRecord streams) = Assert.Single(world.State.Spaces);
+            Shard shard = streams.Map.Shards[0];
+            FollowerOf(world, shard.Group).Crash();
+
+            Assert.Equal(ControlOutcome.Done, world.Await(new ControlClient(world.Connect(world.Leader)).SplitAsync(name, shard.Id)).Outcome);
+        });
+
+    [Fact]
     public void A_stopping_node_passes_on_a_leadership_that_it_is_handed() => StagedWorld.Play(new GroupShape(3), voters: 3, world =>
     {
         SimulatedNode stopping = world.Run.Nodes.First(node => node != world.Leader);

@@ -31,14 +31,16 @@ internal sealed class StagedWorld(SpaceRun run)
     public SimulatedNode Leader => run.LeaderOf(SpaceRun.ConfigGroup)!.Node;
 
     /// <summary>Plays the plot once all nodes but the spares are registered.</summary>
-    public static void Play(GroupShape nodes, int voters, Action<StagedWorld> plot, bool hasReliableClients = true, bool quiesces = false)
+    public static void Play(
+        GroupShape nodes, int voters, Action<StagedWorld> plot, bool hasReliableClients = true, bool quiesces = false, bool hasStreams = false)
     {
         var policy = new ConfigPolicy { AbsentAfter = 2 * RequestTimeout };
         var control = new ControlPlan(voters, TimeSpan.FromMilliseconds(500), IsOfPolicy: false, policy, CourierBytesPerSecond: 1 << 20, Changes: []);
         SimulationPlan calm = Calm.Plan(seed: 1, nodes);
         calm = quiesces ? calm with { Options = calm.Options with { QuiesceAfter = calm.Options.HeartbeatInterval * 3 } } : calm;
         var plan = new SpacePlan(calm, ShardingKind.Hash, Shards: 1, Replicas: 3, Changes: [], PieceBytes: 1024, control);
-        var world = new StagedWorld(new SpaceRun(plan with { HasReliableClients = hasReliableClients }, trace: null));
+        plan = plan with { HasReliableClients = hasReliableClients, HasSecondStreamSpace = hasStreams };
+        var world = new StagedWorld(new SpaceRun(plan, trace: null));
         using SimulatedCluster cluster = world.Run.Cluster;
         cluster.Events.RunIsolated(() =>
         {
