@@ -26,6 +26,7 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
         var deadline = new TimeLimit(clock, timeout);
         while (true)
         {
+            LogIndex announced = survey.AcceptedAt;
             await survey.RepeatAsync(cancellation).ConfigureAwait(false);
             if (FindAccepted() is not { } accepted)
             {
@@ -37,7 +38,7 @@ internal sealed class AcceptanceRun(ReplicaSurvey survey, GroupId group, LogInde
                     ? SplitReason(chosen)
                     : $"a transaction that was prepared earlier commits with other results in entry {chosen.DiffersAt.Value}. Accept that entry too, or roll the build back."));
             }
-            else if (deadline.IsPast || survey.Reports.Values.All(report => report.DiffersAt == LogIndex.Zero))
+            else if (deadline.IsPast || (announced == survey.AcceptedAt && survey.Reports.Values.All(report => report.DiffersAt == LogIndex.Zero)))
             {
                 return accepted;
             }

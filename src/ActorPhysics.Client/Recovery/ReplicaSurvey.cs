@@ -24,9 +24,12 @@ internal sealed class ReplicaSurvey(QuarantineSender send, LogIndex entry, IEnum
     /// <summary>Why a node last gave no report.</summary>
     public ConcurrentDictionary<NodeId, string> Troubles { get; } = new();
 
+    /// <summary>The newest committed acceptance that a replica has reported. Each round passes it on to the others.</summary>
+    public LogIndex AcceptedAt { get; private set; }
+
     public async Task RepeatAsync(CancellationToken cancellation)
     {
-        var inspect = new QuarantineOrder(QuarantineStep.Inspect, entry);
+        var inspect = new QuarantineOrder(QuarantineStep.Inspect, entry) { AcceptedAt = AcceptedAt };
         QuarantineReport?[] answers = await Task.WhenAll(_nodes.Select(node => AskAsync(node, inspect, cancellation))).ConfigureAwait(false);
         Reports.Clear();
         foreach ((NodeId node, QuarantineReport? answer) in _nodes.Zip(answers))
@@ -34,6 +37,7 @@ internal sealed class ReplicaSurvey(QuarantineSender send, LogIndex entry, IEnum
             if (answer is not null)
             {
                 Reports.Add(node, answer);
+                AcceptedAt = LogIndex.Max(AcceptedAt, answer.Accepted.At);
             }
         }
 

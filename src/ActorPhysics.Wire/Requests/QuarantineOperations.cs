@@ -22,11 +22,14 @@ internal sealed record QuarantineOrder(QuarantineStep Step, LogIndex Entry, Entr
 {
     public ReplicaId Replica { get; init; }
 
+    public LogIndex AcceptedAt { get; init; }
+
     public static QuarantineOrder? Decode(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(Protos.QuarantineOrder.Parser, bytes, out Protos.QuarantineOrder? message) && Enum.IsDefined((QuarantineStep)message.Step)
             ? new QuarantineOrder((QuarantineStep)message.Step, new LogIndex(message.Entry), new EntryOrdinal(message.Ordinal), new LogIndex(message.Proposal))
             {
                 Replica = new ReplicaId(message.Replica),
+                AcceptedAt = new LogIndex(message.AcceptedAt),
             }
             : null;
 
@@ -37,6 +40,7 @@ internal sealed record QuarantineOrder(QuarantineStep Step, LogIndex Entry, Entr
         Ordinal = Ordinal.Value,
         Proposal = Proposal.Value,
         Replica = Replica.Value,
+        AcceptedAt = AcceptedAt.Value,
     }.ToByteArray();
 }
 

@@ -24,6 +24,7 @@ internal sealed class QuarantineRequests(ReplicaId self, ReplicaEngine engine, R
     public void Answer(QuarantineMail mail)
     {
         engine.Dispatch();
+        engine.Results?.OnToldOfAcceptance(mail.Order.AcceptedAt);
         if (engine.Role == LineRole.Leader && mail.Order.Step == QuarantineStep.Accept)
         {
             Accept(mail.Order.Replica);

@@ -20,6 +20,8 @@ internal sealed class ReplicaResults
     private LogIndex _offered;
     private LogIndex? _replaysThrough;
     private MonotonicTime _differedAt;
+    private LogIndex _lastDiffering;
+    private LogIndex _acceptedAt;
 
     public ReplicaResults(ReplicaEngine engine, ReplicaId self, ResultCheckSettings settings, QuarantineIndex orders)
     {
@@ -87,17 +89,27 @@ internal sealed class ReplicaResults
     /// <summary>An operator has decided, so there is nothing left to report.</summary>
     public void OnAccepted() => Differed = null;
 
+    /// <summary>A replica that takes the accepted state from a snapshot may never see the acceptance in its log.</summary>
+    public void OnToldOfAcceptance(LogIndex at)
+    {
+        _acceptedAt = LogIndex.Max(_acceptedAt, at);
+        if (_lastDiffering <= _acceptedAt && Differed is { IsKept: false })
+        {
+            OnAccepted();
+        }
+    }
+
     private void Remember(Difference difference)
     {
         bool isKept = !Check.Settings.Halts && !difference.IsHalfApplied;
-        if (difference.IsOverruled && !isKept)
+        if ((difference.IsOverruled || difference.Entry <= _acceptedAt) && !isKept)
         {
             return;
         }
 
         DifferenceRecord? known = Differed;
         Differed = known is null ? new DifferenceRecord(difference, _engine.Ports.Clock.WallTime, Count: 1, isKept) : known with { Count = known.Count + 1 };
-        _differedAt = _engine.Ports.Clock.Now;
+        (_differedAt, _lastDiffering) = (_engine.Ports.Clock.Now, difference.Entry);
         if (known is null && isKept)
         {
             (_engine.Ports.Observer as IHaltObserver)?.KeptDifference(difference.Description);
