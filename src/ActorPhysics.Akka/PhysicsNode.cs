@@ -305,7 +305,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         return ActorOnce($"region-{space}-{region.Path.Uid}", () => Props.Create<RegionGateway>(_client, space, region));
     }
 
-    private async Task<T> AskCoreAsync<T>(Action<NodeCore, Action<T>> ask, TimeSpan timeout)
+    internal async Task<T> AskCoreAsync<T>(Action<NodeCore, Action<T>> ask, TimeSpan timeout)
     {
         await Started.ConfigureAwait(false);
         var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -8,6 +8,7 @@ using Microsoft.Data.Sqlite;
 namespace ActorPhysics.Akka.Tests;
 
 /// <summary>Edited settings and restored databases lose nothing.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class OperatorMistakeSpecs
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

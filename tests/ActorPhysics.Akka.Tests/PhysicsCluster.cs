@@ -50,12 +50,7 @@ internal sealed class PhysicsCluster(TestClusterOptions options) : TestCluster(o
     public async Task<ActorSystem> StartTwinAsync(int node)
     {
         ActorSystem twin = await StartDuplicateAsync(node);
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while ((await ActorPhysics.Get(twin).ReplicaAsync(Group)).Incarnation == 0)
-        {
-            await Task.Delay(20, deadline.Token);
-        }
-
+        await Eventually.HoldsAsync(async () => (await ActorPhysics.Get(twin).ReplicaAsync(Group)).Incarnation != 0);
         return twin;
     }
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using ActorPhysics.Client;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 

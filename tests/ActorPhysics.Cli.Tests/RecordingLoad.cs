@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Tests;

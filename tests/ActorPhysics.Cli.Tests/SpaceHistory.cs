@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Cli.Tests;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 

@@ -5,10 +5,12 @@ using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class AkkaLoopsTests
 {
     [Fact]

@@ -15,6 +15,7 @@ namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>With two nodes, every write needs both. The TestKit's partitions cut only Akka.Remote.</summary>
 [Collection(nameof(Alone))]
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class DirectLinkTests : IDisposable
 {
     private readonly CertificateMaker _certificates = new();

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
@@ -9,13 +9,13 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Logging;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 using CoordinatedShutdown = Akka.Actor.CoordinatedShutdown;
+using StandaloneCluster = ActorPhysics.Hosting.Tests.Nodes.TestCluster;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -41,9 +41,6 @@ public sealed class BothHostsAttribute : Xunit.Sdk.DataAttribute
 /// <param name="settings">HOCON inside the section <c>actorphysics</c>.</param>
 internal sealed class HostCluster(Host host, int nodes = 3, string settings = "") : IAsyncDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-hosts-");
-    private readonly int[] _ports = LoopbackPorts.Find(nodes);
-    private readonly Dictionary<int, Node> _standalone = [];
     private readonly List<ActorPhysicsClient> _clients = [];
     private TestCluster? _akka;
 
@@ -55,32 +52,28 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     public Func<int, string> Overrides { get; set; } = _ => "";
 
     /// <summary>Deleted with the cluster.</summary>
-    public string Folder => _folder.FullName;
+    public string Folder => Standalone.Folder;
 
     private IEnumerable<int> All => Enumerable.Range(1, nodes);
 
-    public static async Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
-    {
-        using var deadline = new CancellationTokenSource(CommandLine.Patience);
-        while (!await condition())
-        {
-            Assert.False(deadline.IsCancellationRequested, $"This never came true: {text}");
-            await Task.Delay(TimeSpan.FromMilliseconds(20), CancellationToken.None);
-        }
-    }
+    /// <summary>On Akka.NET it only supplies the folder and the client ports.</summary>
+    private StandaloneCluster Standalone => field ??= new StandaloneCluster(nodes, machines: MachinesOf) { EffectsOf = EffectsOf };
+
+    public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
+        Eventually.HoldsAsync(condition, text: text);
 
     /// <summary>Makes a node the leader of a group. A single transfer fails while that node has not yet connected to the leader.</summary>
     public static Task UntilLeadsAsync(ActorPhysicsClient client, GroupId group, NodeId node) =>
         UntilAsync(async () => await Record.ExceptionAsync(() => client.TransferLeadershipAsync(group, node)) is null);
 
-    public NodeAddress AddressOf(int node) => new("127.0.0.1", _ports[node - 1]);
+    public NodeAddress AddressOf(int node) => new("127.0.0.1", Standalone.PortOf(node));
 
     public global::Akka.Actor.ActorSystem SystemOf(int node) => _akka![node];
 
-    public Node StandaloneOf(int node) => _standalone[node];
+    public Node StandaloneOf(int node) => Standalone[node];
 
     /// <summary>A node's data folder, or its database.</summary>
-    public string DataOf(int node) => _akka?.DatabaseOf(node) ?? Path.Combine(Folder, $"n{node}");
+    public string DataOf(int node) => _akka?.DatabaseOf(node) ?? Standalone.FolderOf(node);
 
     public async Task<HostCluster> StartAsync()
     {
@@ -109,27 +102,22 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
             return _akka.StartNodeAsync(node);
         }
 
-        (StateMachineRegistry machines, EffectDeliverers effects) = (StateMachineRegistry.WithBuiltIns(), new EffectDeliverers());
-        Machines?.Invoke(node, machines);
-        Effects?.Invoke(node, effects);
+        IEnumerable<string> listed = All.Select(each => $"{{ id = {each}, name = node-{each}, address = \"{AddressOf(each)}\" }}");
         string text = SettingsWith($$"""
-            cluster { id = specs, nodes = [ {{string.Join(", ", All.Select(each => $"{{ id = {each}, name = node-{each}, address = \"{AddressOf(each)}\" }}"))}} ] }
-            node { id = {{node}}, data-dir = {{JsonSerializer.Serialize(Path.Combine(Folder, $"n{node}"))}} }
+            cluster { id = specs, nodes = [ {{string.Join(", ", listed)}} ] }
             node.loops = {{(host == Host.SeveralLoops ? "3" : TestLoops.Count)}}
-            journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
             """);
-        _standalone.Add(node, new Node(NodeOptions.FromText($"{text}\n{Overrides(node)}", $"n{node}"), machines, NullLoggerFactory.Instance, effects: effects));
-        return _standalone[node].StartAsync();
+        return Standalone.BeginStartAsync(node, $"{text}\n{Overrides(node)}");
     }
 
-    public Task KillAsync(int node) => _standalone.Remove(node, out Node? running) ? running.KillAsync() : _akka!.KillAsync(node);
+    public Task KillAsync(int node) => _akka?.KillAsync(node) ?? Standalone.KillAsync(node);
 
     /// <summary>Stops a node as SIGTERM does.</summary>
     public async Task StopAsync(int node)
     {
-        if (_standalone.Remove(node, out Node? running))
+        if (_akka is null)
         {
-            await running.StopAsync();
+            await Standalone.StopAsync(node);
             return;
         }
 
@@ -137,9 +125,19 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
         await KillAsync(node);
     }
 
-    public Task<NodeStatus> StatusAsync(int node) => _akka?[node].GetActorPhysics().GetStatusAsync() ?? _standalone[node].GetStatusAsync();
+    public Task<NodeStatus> StatusAsync(int node) => _akka?[node].GetActorPhysics().GetStatusAsync() ?? Standalone[node].GetStatusAsync();
 
-    public EntityClient EntitiesOf(int node) => (_akka?[node].GetActorPhysics().Entities ?? _standalone[node].Entities).WithTimeout(CommandLine.Patience);
+    public EntityClient EntitiesOf(int node) =>
+        (_akka?[node].GetActorPhysics().Entities ?? Standalone[node].Entities).WithTimeout(CommandLine.Patience);
+
+    /// <summary>Keeps a running node at these points until it is restarted or released with <see cref="PausePoint.None"/>.</summary>
+    public async Task HoldAsync(int node, PausePoint points)
+    {
+        NodeCore core = _akka is null
+            ? Standalone[node].Core
+            : await _akka[node].GetActorPhysics().AskCoreAsync<NodeCore>((own, answer) => answer(own), CommandLine.Patience);
+        core.Pauses.Held = points;
+    }
 
     public long DiskBytesOf(int node)
     {
@@ -197,9 +195,27 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
-        await Task.WhenAll(_standalone.Values.Select(node => node.KillAsync()));
         await (_akka?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _folder.Delete(recursive: true);
+        await Standalone.DisposeAsync();
+        if (_akka is null)
+        {
+            string file = ProcessLogsAttribute.FileOf(Standalone.PortOf(1));
+            await File.WriteAllLinesAsync(file, Standalone.Log.Lines.Where(line => line.Level >= LogLevel.Information).Select(line => line.Line));
+        }
+    }
+
+    private StateMachineRegistry MachinesOf(int node)
+    {
+        StateMachineRegistry machines = StateMachineRegistry.WithBuiltIns();
+        Machines?.Invoke(node, machines);
+        return machines;
+    }
+
+    private EffectDeliverers EffectsOf(int node)
+    {
+        var effects = new EffectDeliverers();
+        Effects?.Invoke(node, effects);
+        return effects;
     }
 
     private string SettingsWith(string own)

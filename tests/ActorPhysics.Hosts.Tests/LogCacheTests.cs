@@ -1,9 +1,11 @@
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class LogCacheTests
 {
     private const int Writes = 60;

@@ -5,9 +5,11 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NodeRemovalTests
 {
     private static readonly NodeId Third = new(3);

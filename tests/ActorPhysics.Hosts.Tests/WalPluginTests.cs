@@ -5,11 +5,13 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Testing;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests;
 
 /// <summary>The two ways between the stores of the Akka.NET host that its refusal describes.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class WalPluginTests
 {
     private const string Settings = "snapshots.every-entries = 4\nwal { segment-bytes = 8 MiB, disk-reserve-bytes = 0 }\n";

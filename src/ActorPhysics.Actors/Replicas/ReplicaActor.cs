@@ -49,6 +49,8 @@ public sealed record ReplicaHost(
 
     /// <summary>For a <see cref="MemberSearch"/>; null for none. Called on the replica's loop.</summary>
     internal Func<IEnumerable<NodeId>>? KnownNodes { get; init; }
+
+    internal PausePoints? Pauses { get; init; }
 }
 
 /// <summary>
@@ -69,6 +71,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly CheckedSnapshots? _checkedSnapshots;
     private readonly QuarantineRequests _quarantines;
     private readonly CatchUpWatch _catchUp;
+    private readonly PausePoints? _pauses;
     private readonly IReplicaClock _clock;
     private readonly ReplicaLoad? _load;
     private readonly ITransport<LineMessage> _transport;
@@ -90,6 +93,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         host = host with { Snapshots = replica.Machine.SnapshotsIn(host.Snapshots) };
         _clock = host.Clock;
         _transport = host.Transport;
+        _pauses = host.Pauses;
         Replica = replica.Self;
         Group = recovered.Replica.Configuration.Group;
         var stream = new JournalStreamId(Group, Replica);
@@ -316,6 +320,8 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _mayNeedCompaction |= message is not (PeerMail or JournalMail);
         switch (message)
         {
+            case PeerMail peer when _pauses?.Holds(peer.Message) == true:
+                break;
             case PeerMail peer:
                 // A fresh reading, taken after the bytes were read: a lease promise that began before its heartbeat was sent would end too early.
                 _engine.OnMessage(new MessageArrived(_clock.Now, peer.Message), peer.From);

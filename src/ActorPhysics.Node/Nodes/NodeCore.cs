@@ -116,6 +116,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public NodePorts Ports { get; }
 
+    public PausePoints Pauses { get; } = new();
+
     public NodeId Id => Local.Node;
 
     public IEventLoop Loop => Ports.Loop;

@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Tests.Configuration;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.TestKit.TestActors;
@@ -12,6 +13,7 @@ using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
 
 namespace ActorPhysics.Akka.Tests.Clustering;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class FormationSpecs
 {
     [Fact]

@@ -1,6 +1,7 @@
 using ActorPhysics.Akka.Testing;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -10,6 +11,7 @@ using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
 
 namespace ActorPhysics.Akka.Tests.Clustering;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ResolverSpecs
 {
     private const string Settings = $"{Brisk}\nakka.cluster.split-brain-resolver.stable-after = 5 s";

@@ -26,14 +26,7 @@ internal sealed class HostedNodes : IAsyncDisposable
     public static async Task<HealthStatus> HealthAsync(IHost host, string tag) =>
         Assert.Single((await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Name == $"actorphysics.{tag}" && check.Tags.Contains(tag))).Entries).Value.Status;
 
-    public static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var deadline = new CancellationTokenSource(Patience);
-        while (!await condition())
-        {
-            await Task.Delay(50, deadline.Token);
-        }
-    }
+    public static Task UntilAsync(Func<Task<bool>> condition) => Eventually.HoldsAsync(condition);
 
     public static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
 

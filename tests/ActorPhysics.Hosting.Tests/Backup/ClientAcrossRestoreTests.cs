@@ -6,7 +6,6 @@ using ActorPhysics.Hosting.Tests.Nodes;
 
 namespace ActorPhysics.Hosting.Tests.Backup;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class ClientAcrossRestoreTests : IAsyncLifetime
 {
     private static readonly string[] Keys = [.. Enumerable.Range(0, 20).Select(key => $"key {key}")];

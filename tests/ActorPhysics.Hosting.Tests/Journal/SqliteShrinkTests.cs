@@ -3,7 +3,6 @@ using ActorPhysics.Hosting.Tests.Nodes;
 
 namespace ActorPhysics.Hosting.Tests.Journal;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class SqliteShrinkTests
 {
     private const int Mebibyte = 1024 * 1024;

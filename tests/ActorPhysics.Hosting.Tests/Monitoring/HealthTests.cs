@@ -5,7 +5,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Monitoring;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class HealthTests
 {
     [Theory]

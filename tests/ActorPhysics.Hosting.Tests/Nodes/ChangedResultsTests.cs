@@ -16,7 +16,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A deployment changes what logged commands result in.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class ChangedResultsTests : IAsyncLifetime
 {
     private readonly TillBuild[] _builds = new TillBuild[4];

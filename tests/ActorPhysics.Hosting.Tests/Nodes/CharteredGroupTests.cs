@@ -8,7 +8,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Groups that no settings name: founded by order, there again after a restart, over for ever when they are over.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.1")]
 public sealed class CharteredGroupTests
 {

@@ -6,7 +6,6 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>An edit of the settings is harmless or refused. It never loses or forks data.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class EditedSettingsTests
 {
     [Theory]

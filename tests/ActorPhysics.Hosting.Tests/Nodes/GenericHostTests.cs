@@ -12,7 +12,6 @@ using Microsoft.Extensions.Logging;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A node as part of somebody's own host.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class GenericHostTests
 {
     [Fact]

@@ -9,7 +9,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class HaltedGroupTests
 {
     private static GroupId Group => TestCluster.FirstGroup;

@@ -15,7 +15,6 @@ using ActorPhysics.Wire.Space;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Keys change their group between real nodes: handed out here, fetched there, released.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.1")]
 public sealed class HandoffCourierNodeTests
 {

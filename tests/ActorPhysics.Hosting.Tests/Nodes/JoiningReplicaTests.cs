@@ -11,7 +11,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Replicas that hold nothing yet: which id they get, and what they mean for their node's health.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class JoiningReplicaTests
 {
     private const string OnFirstNode = "groups = [ { id = 1, name = main, members = [1] } ]";

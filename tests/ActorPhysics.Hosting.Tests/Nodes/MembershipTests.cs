@@ -10,7 +10,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>The members of a running group change: five nodes, three of which founded it.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.1")]
 public sealed class MembershipTests
 {

@@ -18,7 +18,6 @@ using NodeReport = ActorPhysics.Protocol.ControlPlane.NodeReport;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Nodes report to the leader of the config group, wherever it is, and learn from it where the others are.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.1")]
 public sealed class NodeReportTests
 {

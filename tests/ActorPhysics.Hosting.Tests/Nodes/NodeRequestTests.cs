@@ -11,7 +11,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>What nodes ask each other, over the connection that their groups share.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class NodeRequestTests
 {
     private static readonly NodeId First = new(1);

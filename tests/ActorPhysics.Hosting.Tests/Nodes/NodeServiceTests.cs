@@ -12,7 +12,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Nodes that are well: what they serve, what they keep, how they leave.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class NodeServiceTests
 {
     [Fact]

@@ -9,7 +9,6 @@ using ActorPhysics.Testing;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>What keeps a node from starting: each time one clear sentence, nothing changed, and a good start afterwards.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class NodeStartTests
 {
     [Fact]

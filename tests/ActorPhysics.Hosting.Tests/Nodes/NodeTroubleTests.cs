@@ -7,7 +7,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Replicas that are unwell, and what their group and their node make of it.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class NodeTroubleTests
 {
     private const string TwoGroups = "groups = [ { id = 1, name = fragile, machine = fragile }, { id = 2, name = sound } ]";

@@ -13,7 +13,6 @@ using ActorPhysics.Wire.Outbox;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Effects leave real nodes, whoever of them leads.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.5")]
 public sealed class OutboxTests
 {

@@ -9,7 +9,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class QuarantineTests : IAsyncLifetime
 {
     private readonly bool[] _isFixed = new bool[5];

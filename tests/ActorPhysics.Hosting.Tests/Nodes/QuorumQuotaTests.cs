@@ -4,7 +4,6 @@ using ActorPhysics.Wire.Machines;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class QuorumQuotaTests
 {
     [Fact]

@@ -10,7 +10,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A group of which no quorum is left begins anew from its best survivor, because somebody accepts the loss.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Pitfall", "39")]
 public sealed class RecoverGroupTests
 {

@@ -9,7 +9,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class RequestLimitTests
 {
     private const int Limit = 64;

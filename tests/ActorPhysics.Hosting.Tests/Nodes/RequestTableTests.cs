@@ -12,7 +12,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class RequestTableTests
 {
     private const string Everybody = "none read:other write:other admin:other read:main write:main admin:main read consume write admin open node";

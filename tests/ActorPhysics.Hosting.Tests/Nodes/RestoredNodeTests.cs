@@ -7,7 +7,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>A node whose data folder went back stops voting, says so, and rejoins every group under a new replica id.</summary>
-[Collection(NodeTestCollection.Name)]
 public sealed class RestoredNodeTests
 {
     private const string Settings = """

@@ -5,7 +5,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class SeveralLoopsTests
 {
     private static readonly ulong[] Groups = [1, 2, 3, 4];

@@ -15,7 +15,6 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Spaces on real nodes: founded, split, merged and moved by the config group while they serve.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.1.1")]
 public sealed class SpaceTests
 {

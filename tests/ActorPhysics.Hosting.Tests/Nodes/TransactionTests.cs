@@ -17,7 +17,6 @@ using ActorPhysics.Wire.Transactions;
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
 /// <summary>Transactions over the shards of a space on real nodes.</summary>
-[Collection(NodeTestCollection.Name)]
 [Trait("Seed", "5.5")]
 public sealed class TransactionTests : IAsyncLifetime
 {

@@ -9,7 +9,6 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class UndecodableCommandTests
 {
     private static readonly (string Word, string Reason)[] Undecodable = [("garbled", "a bug in the codec"), ("unknown", "not a known word")];

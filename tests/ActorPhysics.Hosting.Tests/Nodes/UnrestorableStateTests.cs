@@ -6,7 +6,6 @@ using ActorPhysics.Hosting.Nodes;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-[Collection(NodeTestCollection.Name)]
 public sealed class UnrestorableStateTests
 {
     private const string Settings = "groups = [ { id = 1, name = sum, machine = sum } ], snapshots.every-entries = 5";

@@ -3,11 +3,13 @@ using ActorPhysics.Client.Backup;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Bft;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Bft;
 
 namespace ActorPhysics.Hosts.Tests.Bft;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ByzantineBackupTests : IDisposable
 {
     private static readonly GroupId Signed = new(1);

@@ -89,7 +89,7 @@ public sealed class DashboardAccessTests : IDisposable
         });
         http.DefaultRequestHeaders.Host = host;
         string body = "";
-        await Cli.Tests.Eventually.HoldsAsync(
+        await Eventually.HoldsAsync(
             async () =>
             {
                 using HttpResponseMessage response = await http.GetAsync(url);

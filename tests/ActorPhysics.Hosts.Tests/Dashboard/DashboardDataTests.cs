@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using ActorPhysics.Cli.Tests;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 

@@ -1,3 +1,5 @@
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Client;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
@@ -26,6 +28,27 @@ public sealed class CrashedDeploymentTests
 
     [Theory]
     [BothHosts]
+    public async Task A_replica_that_gets_the_accepted_state_before_the_acceptance_is_healthy(Host host)
+    {
+        await using Deployment deployment = await new Deployment(host, nodes: 3, new Build()).StartAsync();
+        LogIndex entry = await WriteAsync(deployment);
+        await CrashIntoAsync(deployment, new Build { Factor = 2 });
+        await AssertStoppedAsync(deployment, $"other results for entry {entry.Value} (Int64)");
+
+        // The first replica's state is accepted, since all differ in the same entry.
+        ReplicaId leader = ReplicaId.None;
+        await HostCluster.UntilAsync(async () => !(leader = (await deployment.Cluster.StatusAsync(1)).Groups.Single().LeaderReplica).IsNone);
+        int follower = leader.Value == 3 ? 2 : 3;
+        await deployment.Cluster.HoldAsync(follower, PausePoint.BeforeEntries);
+        await new RecoveryClient(await deployment.Cluster.ConnectAsync(), new GroupId(1)).AcceptResultsAsync(entry);
+        await deployment.Cluster.HoldAsync(follower, PausePoint.None);
+
+        Assert.Equal(12, await deployment.AddAsync(1));
+        Assert.Empty((await deployment.Cluster.StatusAsync(follower)).Groups.Single().Warnings);
+    }
+
+    [Theory]
+    [BothHosts]
     public async Task The_members_of_a_Byzantine_group_stop_until_the_build_is_rolled_back(Host host)
     {
         await using Deployment deployment = await Deployment.StartByzantineAsync(host, new Build());
@@ -41,7 +64,7 @@ public sealed class CrashedDeploymentTests
     /// <summary>Adds 5. The digest of that command is durable everywhere once the next command is.</summary>
     private static async Task<LogIndex> WriteAsync(Deployment deployment)
     {
-        Client.MachineClient<long, long, int, long> sum = await deployment.ConnectAsync();
+        MachineClient<long, long, int, long> sum = await deployment.ConnectAsync();
         LogIndex entry = (await sum.ApplyAsync(5)).Coordinate.Index;
         await deployment.AddAsync(0);
         LogIndex last = (await sum.ApplyAsync(0)).Coordinate.Index;

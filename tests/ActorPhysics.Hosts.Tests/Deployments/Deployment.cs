@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosts.Tests.Bft;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
@@ -93,7 +94,11 @@ internal sealed class Deployment : IAsyncDisposable
 
     public async Task<Health> HealthAsync(int node) => Health.OfNode(await Cluster.StatusAsync(node));
 
-    public Task UntilAsync(int node, HealthLevel level) => HostCluster.UntilAsync(async () => (await HealthAsync(node)).Level == level);
+    public Task UntilAsync(int node, HealthLevel level)
+    {
+        Health? health = null;
+        return Eventually.HoldsAsync(async () => (health = await HealthAsync(node)).Level == level, () => $"node {node} is {health}");
+    }
 
     public Task UntilStoppedAsync(int node) => HostCluster.UntilAsync(async () => (await ReplicaAsync(node)).StoppedBecause.Length > 0);
 

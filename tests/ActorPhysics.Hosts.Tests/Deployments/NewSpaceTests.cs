@@ -1,9 +1,11 @@
 using ActorPhysics.Cli.Tests;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests.Deployments;
 
 /// <summary>Health and readiness while a group or a space does not serve.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class NewSpaceTests
 {
     [Theory]

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Akka.Plugins;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -11,6 +12,7 @@ using static ActorPhysics.Hosts.Tests.Plugins.PluginSystem;
 namespace ActorPhysics.Hosts.Tests.Plugins;
 
 /// <summary>The tool's actor system has none of the application's actors, and an older serializer.</summary>
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class CopyFidelityTests(RemoteFixture fixture) : IClassFixture<RemoteFixture>
 {
     private const string Ours = "actorphysics";

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Configuration;
 using ActorPhysics.Akka.Plugins;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Query;
@@ -7,6 +8,7 @@ using static ActorPhysics.Hosts.Tests.Plugins.PluginSystem;
 
 namespace ActorPhysics.Hosts.Tests.Plugins;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class PersistenceCopyTests(RemoteFixture fixture) : IClassFixture<RemoteFixture>
 {
     [Theory]

@@ -1,9 +1,11 @@
 using ActorPhysics.Akka.Plugins;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Persistence;
 
 namespace ActorPhysics.Hosts.Tests.Plugins;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class QuorumLossTests
 {
     [Theory]

@@ -1,5 +1,6 @@
 using ActorPhysics.Akka.Plugins;
 using ActorPhysics.Client.Control;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence.Query;
@@ -10,6 +11,7 @@ using CommandLine = ActorPhysics.Cli.Tests.Cli;
 
 namespace ActorPhysics.Hosts.Tests.Plugins;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class SequenceOffsetTests
 {
     private const string Space = "akka-persistence";

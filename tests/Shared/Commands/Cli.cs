@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
@@ -14,7 +15,7 @@ internal sealed record CliResult(int ExitCode, string Output, string Errors)
 /// <summary>The built <c>actorphysics</c> program, which lies beside the tests; or another build of it that <c>ACTORPHYSICS_TEST_PROGRAM</c> names.</summary>
 internal static class Cli
 {
-    public static TimeSpan Patience => TimeSpan.FromMinutes(2);
+    public static TimeSpan Patience => Eventually.Patience;
 
     private static string? OtherBuild { get; } = Environment.GetEnvironmentVariable("ACTORPHYSICS_TEST_PROGRAM");
 

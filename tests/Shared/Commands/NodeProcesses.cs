@@ -5,39 +5,62 @@ using ActorPhysics.Testing;
 
 namespace ActorPhysics.Cli.Tests;
 
-/// <summary>Nodes in processes of their own, three unless it is said, at default settings but for small journal files. Nodes are numbered from 1.</summary>
-internal sealed class NodeProcesses : IAsyncDisposable
+/// <summary>Nodes of either host in processes of their own, at default settings but for small journal files. Nodes are numbered from 1.</summary>
+internal class NodeProcesses : IAsyncDisposable
 {
     public const int Count = 3;
 
+    /// <summary>Where every node listens in a <see cref="Network"/>.</summary>
+    public const int ClientPort = 7000;
+
+    private const int RemotingPort = 7001;
+    private const int ClientParty = 9;
+
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-processes-");
     private readonly CliProcess?[] _processes;
+    private readonly NetworkNamespace? _network;
+    private readonly bool _onAkka;
 
     /// <param name="count">How many nodes.</param>
     /// <param name="settings">HOCON inside the section <c>actorphysics</c>, the same for all nodes.</param>
-    public NodeProcesses(int count = Count, string settings = "")
+    /// <param name="network">Where the nodes and commands run; null for this machine's loopback. It is disposed with the nodes.</param>
+    /// <param name="rootSettings">HOCON from the root, the same for all nodes.</param>
+    public NodeProcesses(int count = Count, string settings = "", bool onAkka = false, NetworkNamespace? network = null, string rootSettings = "")
     {
-        _processes = new CliProcess?[count];
-        Ports = LoopbackPorts.Find(count);
-        Addresses = [.. Ports.Select(port => new NodeAddress("127.0.0.1", port))];
-        IEnumerable<string> nodes = Ports.Select((port, index) =>
-            string.Create(CultureInfo.InvariantCulture, $"{{ id = {index + 1}, name = n{index + 1}, address = \"127.0.0.1:{port}\" }}"));
+        (_processes, _network, _onAkka) = (new CliProcess?[count], network, onAkka);
+        Addresses = NewAddresses(ClientPort);
+        Ports = [.. Addresses.Select(address => address.Port)];
+        IEnumerable<string> nodes = (onAkka ? NewAddresses(RemotingPort) : Addresses).Select((address, index) =>
+            string.Create(CultureInfo.InvariantCulture, $"{{ id = {index + 1}, name = n{index + 1}, address = \"{address}\" }}"));
         Write("common.conf", $$"""
             actorphysics {
               cluster { id = processes, nodes = [ {{string.Join(", ", nodes)}} ] }
-              journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }
+              {{(onAkka ? "" : "journal { segment-bytes = 8 MiB, disk-reserve-bytes = 4 MiB }")}}
               snapshots.every-log-bytes = 2 MiB
               {{settings}}
             }
+            {{rootSettings}}
             """);
         for (int node = 1; node <= count; node++)
         {
+            string own = onAkka
+                ? $"node.client-address = \"{Addresses[node - 1]}\", journal.connection-string = {Quoted.Hocon($"Data Source={DataOf(node)}.db")}"
+                : $"node.data-dir = {Quoted.Hocon(DataOf(node))}";
             Write($"n{node}.conf", $$"""
                 include required(file("common.conf"))
-                actorphysics.node { id = {{node}}, data-dir = {{Quoted.Hocon(DataOf(node))}} }
+                actorphysics { node.id = {{node}}, {{own}} }
                 """);
         }
     }
+
+    public NetworkNamespace Network => _network ?? throw new InvalidOperationException("These nodes have no network of their own.");
+
+    /// <summary>What the running nodes have logged.</summary>
+    public string Logs => string.Join('\n', _processes.Select((process, index) => $"node {index + 1}:\n{process?.Text}"));
+
+    protected virtual string LogLevel => "Warning";
+
+    public CliProcess this[int node] => _processes[node - 1] ?? throw new InvalidOperationException($"node {node} does not run");
 
     public int[] Ports { get; }
 
@@ -62,13 +85,20 @@ internal sealed class NodeProcesses : IAsyncDisposable
     public async Task StartAllAsync()
     {
         await Task.WhenAll(Enumerable.Range(1, _processes.Length).Select(StartAsync));
+        await UntilHealthyAsync();
+    }
+
+    public Task UntilHealthyAsync()
+    {
         CliResult? health = null;
-        await Eventually.HoldsAsync(async () => (health = await RunAsync("health", "--strict")).ExitCode == 0, () => $"{health}");
+        return Eventually.HoldsAsync(async () => (health = await RunAsync("health", "--strict")).ExitCode == 0, () => $"{health}\n{Logs}");
     }
 
     public async Task StartAsync(int node)
     {
-        CliProcess process = CliProcess.Start("node", "--config", ConfigOf(node), "--until-input-ends", "--log-level", "Warning");
+        string host = _onAkka ? "akka" : "standalone";
+        string[] command = ["node", "--host", host, "--config", ConfigOf(node), "--until-input-ends", "--log-level", LogLevel];
+        CliProcess process = _network is null ? CliProcess.Start(command) : CliProcess.StartThrough(_network.LauncherOf(node), command);
         _processes[node - 1] = process;
         await process.SaysAsync("serves at");
     }
@@ -94,7 +124,9 @@ internal sealed class NodeProcesses : IAsyncDisposable
         ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = Addresses, Name = "test", RequestTimeout = TimeSpan.FromSeconds(20) });
 
     /// <summary>Runs a client command against the nodes.</summary>
-    public Task<CliResult> RunAsync(params string[] arguments) => Cli.RunAsync([.. arguments, "--nodes", Nodes]);
+    public Task<CliResult> RunAsync(params string[] arguments) => _network is null
+        ? Cli.RunAsync([.. arguments, "--nodes", Nodes])
+        : Cli.RunThroughAsync(_network.LauncherOf(ClientParty), [.. arguments, "--nodes", Nodes]);
 
     public async ValueTask DisposeAsync()
     {
@@ -103,27 +135,18 @@ internal sealed class NodeProcesses : IAsyncDisposable
             await process.DisposeAsync();
         }
 
+        _network?.Dispose();
         _folder.Delete(recursive: true);
     }
 
+    private ImmutableArray<NodeAddress> NewAddresses(int portInNetwork) => _network is null
+        ? [.. LoopbackPorts.Find(_processes.Length).Select(port => new NodeAddress("127.0.0.1", port))]
+        : [.. Enumerable.Range(1, _processes.Length).Select(node => new NodeAddress(NetworkNamespace.AddressOf(node), portInNetwork))];
+
     private CliProcess Take(int node)
     {
-        CliProcess process = _processes[node - 1] ?? throw new InvalidOperationException($"node {node} does not run");
+        CliProcess process = this[node];
         _processes[node - 1] = null;
         return process;
-    }
-}
-
-/// <summary>Polls a condition until it holds.</summary>
-internal static class Eventually
-{
-    public static async Task HoldsAsync(Func<Task<bool>> condition, Func<string> complaint)
-    {
-        using var deadline = new CancellationTokenSource(Cli.Patience);
-        while (!await condition())
-        {
-            Assert.False(deadline.IsCancellationRequested, complaint());
-            await Task.Delay(TimeSpan.FromMilliseconds(20), CancellationToken.None);
-        }
     }
 }

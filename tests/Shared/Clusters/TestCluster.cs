@@ -14,7 +14,8 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
-/// <summary>Nodes of one cluster in this process, each with its own data folder and port. Nodes are numbered from 1.</summary>
+/// <summary>Standalone nodes of one cluster in this process, each with its own data folder and port. Nodes are numbered from 1.</summary>
+/// <remarks>They have a <see cref="SteadyLeader"/>, unless the settings give other election timeouts.</remarks>
 internal sealed class TestCluster : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorphysics-nodes-");
@@ -40,6 +41,11 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Who brings effects to the outside world, the same for all nodes; null: nobody.</summary>
     public EffectDeliverers? Effects { get; init; }
 
+    /// <summary>Takes the place of <see cref="Effects"/> where the nodes differ.</summary>
+    public Func<int, EffectDeliverers>? EffectsOf { get; init; }
+
+    public string Folder => _folder.FullName;
+
     public static GroupId FirstGroup => new(1);
 
     public IEnumerable<int> Running => Enumerable.Range(1, _nodes.Length).Where(number => _nodes[number - 1] is not null);
@@ -62,13 +68,18 @@ internal sealed class TestCluster : IAsyncDisposable
               cluster { id = {{cluster}}, nodes = [ {{string.Join(", ", nodes)}} ] }
               node { id = {{number}}, loops = {{TestLoops.Count}}, data-dir = {{JsonSerializer.Serialize(FolderOf(number))}} }
               journal { segment-bytes = 4 MiB, disk-reserve-bytes = 1 MiB }
+              {{SteadyLeader.Settings}}
               {{_settings}}
             }
             """;
     }
 
     /// <summary>A node that was not started, with the given options.</summary>
-    public Node Make(NodeOptions options) => new(options, _machines(checked((int)options.Node.Id.Value)), new Loggers(Log), time: null, Effects);
+    public Node Make(NodeOptions options)
+    {
+        int number = checked((int)options.Node.Id.Value);
+        return new Node(options, _machines(number), new Loggers(Log), time: null, EffectsOf?.Invoke(number) ?? Effects);
+    }
 
     /// <summary>Ends when every node is connected to every other. A quorum can serve a second before the last node is dialled again.</summary>
     public async Task<TestCluster> StartAsync()
@@ -94,6 +105,14 @@ internal sealed class TestCluster : IAsyncDisposable
         Node node = Make(Edited(number, edit));
         await node.StartAsync().Within();
         _nodes[number - 1] = node;
+    }
+
+    /// <summary>The node counts as running at once, and stays so if its start fails.</summary>
+    /// <param name="overrides">HOCON from the root.</param>
+    public Task BeginStartAsync(int number, string overrides)
+    {
+        Assert.Null(_nodes[number - 1]);
+        return (_nodes[number - 1] = Make(NodeOptions.FromText($"{TextOf(number)}\n{overrides}", $"n{number}"))).StartAsync();
     }
 
     /// <summary>Ends a node in good order.</summary>
@@ -172,16 +191,8 @@ internal sealed class TestCluster : IAsyncDisposable
 
     private static bool Leads(GroupStatus status) => status.Replicas.Any(replica => replica is { IsLocal: true, Role: ReplicaRole.Leader });
 
-    /// <summary>Polls a condition until it holds or the deadline has passed.</summary>
-    public static async Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
-    {
-        using var deadline = new CancellationTokenSource(Deadline.Long);
-        while (!await condition())
-        {
-            Assert.False(deadline.IsCancellationRequested, $"This never came true: {text}");
-            await Task.Delay(TimeSpan.FromMilliseconds(10), CancellationToken.None);
-        }
-    }
+    public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
+        Eventually.HoldsAsync(condition, text: text);
 
     /// <summary>Waits until the running replicas have applied the same prefix, and gives their states.</summary>
     /// <param name="group">The group.</param>
@@ -225,11 +236,4 @@ internal sealed class TestCluster : IAsyncDisposable
         {
         }
     }
-}
-
-/// <summary>Whole nodes use threads and disks of their own: one test at a time.</summary>
-[CollectionDefinition(Name, DisableParallelization = true)]
-public sealed class NodeTestCollection
-{
-    public const string Name = "nodes";
 }

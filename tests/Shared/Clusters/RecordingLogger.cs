@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Testing;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Tests.Loops;
@@ -38,7 +39,7 @@ internal sealed class RecordingLogger : ILogger
 /// <summary>How long a test waits for what must happen: far longer than it ever takes.</summary>
 internal static class Deadline
 {
-    public static TimeSpan Long => TimeSpan.FromSeconds(30);
+    public static TimeSpan Long => Eventually.Patience;
 
     public static Task Within(this Task task) => task.WaitAsync(Long);
 
