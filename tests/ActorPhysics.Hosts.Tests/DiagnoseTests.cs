@@ -33,8 +33,9 @@ public sealed class DiagnoseTests
 
         // The nodes find the difference by themselves.
         await client.WriteAsync(new GroupId(1), new byte[1]);
-        await HostCluster.UntilAsync(async () => (await HealthAsync()).ToString().Contains("on n1 and n2, digest", StringComparison.Ordinal));
-        AssertContains((await HealthAsync()).ToString(), "the state on n3 differs from that of most, since index", "first seen 20");
+        string health = "";
+        await HostCluster.UntilAsync(async () => (health = $"{await HealthAsync()}").Contains("on n1 and n2, digest", StringComparison.Ordinal));
+        AssertContains(health, "the state on n3 differs from that of most, since index", "first seen 20");
         await HostCluster.UntilAsync(() => Task.FromResult(Gauge("actorphysics.diverged", "main").Order().SequenceEqual([0, 0, 1])));
 
         await Task.WhenAll(cluster.KillAsync(2), cluster.KillAsync(3));

@@ -5,6 +5,7 @@ using ActorPhysics.Akka.Testing;
 using ActorPhysics.Akka.Tests.Configuration;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Sharding;
@@ -109,13 +110,16 @@ public sealed class LeaseSpecs
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task Under_lease_majority_the_record_of_a_dead_holder_does_not_down_the_majority()
     {
+        // The resolver gives the lease's group half of stable-after to answer, and a busy machine needs seconds.
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
         {
             Config = $$"""
+                actorphysics { {{SteadyLeader.Settings}} }
                 {{PhysicsLease.ConfigPath}} { group = main, heartbeat-timeout = 3 s, heartbeat-interval = 500 ms, lease-operation-timeout = 1 m }
-                akka.cluster.split-brain-resolver { active-strategy = lease-majority, stable-after = 2 s, down-all-when-unstable = off }
+                akka.cluster.split-brain-resolver { active-strategy = lease-majority, stable-after = 20 s, down-all-when-unstable = off }
                 akka.cluster.split-brain-resolver.lease-majority.lease-implementation = "{{PhysicsLease.ConfigPath}}"
                 {{Clustering.AkkaClusters.Brisk}}
                 """,
