@@ -73,6 +73,7 @@ public sealed class MembersCommandTests
 
     [Fact]
     [Trait("Pitfall", "36")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_node_is_replaced_under_load_though_the_leader_is_killed_in_the_middle()
     {
         await using var cluster = new NodeProcesses(count: 5, ThreeOfFive);

@@ -52,6 +52,7 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     [Theory]
     [InlineData("ActorPhysics.Akka", "-p:ActorPhysicsWarnings=true", "")]
     [InlineData("ActorPhysics.Hosting", "-p:ActorPhysicsWarnings=false", "dotnet_analyzer_diagnostic.category-ActorPhysics.severity = warning")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task The_analyzer_reaches_an_application_and_warns_only_if_asked(string package, string property, string line)
     {
         Application application = await feed.RestoreAsync([package]);

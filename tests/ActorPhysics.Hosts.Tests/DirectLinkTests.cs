@@ -50,6 +50,7 @@ public sealed class DirectLinkTests : IDisposable
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Linked_nodes_split_a_shard_replace_a_lost_disk_and_take_a_backup()
     {
         await using HostCluster cluster = await new HostCluster(Host.Akka, settings: "node.direct-link = on").StartAsync();

@@ -7,6 +7,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Hosts.Tests;
 
@@ -44,6 +45,7 @@ public sealed class NodeDataTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task A_trimmed_log_replays_from_its_snapshots(Host host)
     {
         await using HostCluster cluster = await RunAsync(host, "snapshots.every-entries = 12", async (running, seats) =>

@@ -13,6 +13,7 @@ public sealed class ReplacedDiskTests
 {
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_wiped_node_rejoins_its_groups_after_every_founder_was_replaced(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, settings: "spaces = [{ name = orders, shards = 1 }]").StartAsync();
@@ -37,6 +38,7 @@ public sealed class ReplacedDiskTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_wiped_node_rejoins_when_no_other_founders_node_has_a_replica()
     {
         const string Groups = "groups = [{ id = 1, name = main, members = [1, 2] }, { id = 2, name = config, machine = config, members = [3] }]";

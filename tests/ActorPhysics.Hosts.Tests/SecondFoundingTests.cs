@@ -18,6 +18,7 @@ public sealed class SecondFoundingTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task The_younger_cluster_stops_for_good_and_the_commands_lead_to_the_survivors_data(Host host)
     {
         await using HostCluster cluster = await EntityCluster.New(host).StartAsync();

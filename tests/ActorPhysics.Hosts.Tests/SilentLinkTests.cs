@@ -24,6 +24,7 @@ public sealed class SilentLinkTests
 
     [NetworkTheory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_request_makes_an_idle_group_replace_its_silent_leader_before_any_connection_times_out(Host host)
     {
         const string Akka = """
@@ -50,6 +51,7 @@ public sealed class SilentLinkTests
 
     [NetworkTheory]
     [InlineData(Host.Akka)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task Remoting_replaces_silent_direct_links_before_their_idle_timeout(Host host)
     {
         await using var cluster = new PartitionedCluster(host, "actorphysics { node.direct-link = on, transport.idle-timeout = 10 m }");

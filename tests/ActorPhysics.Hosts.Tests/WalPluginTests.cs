@@ -20,6 +20,7 @@ public sealed class WalPluginTests
     private static readonly GroupId Main = new(1);
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_node_refuses_the_other_store_until_its_data_is_moved_away_and_then_rejoins()
     {
         await using HostCluster cluster = await new HostCluster(Host.Akka, settings: Settings).StartAsync();

@@ -29,7 +29,7 @@ public sealed class MutantFilesTests
         Assert.Contains("System.Text.Json.SourceGeneration.dll", Sdk.GeneratorsOf(_checkout.PathOf("src/ActorPhysics.Wire")).Select(Path.GetFileName));
 
     [Fact]
-    [Trait(TestLevel.Name, TestLevel.Gate)]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void A_mutant_that_names_a_missing_member_does_not_compile()
     {
         Mutant mutant = _checkout.Mutants().Single(mutant => mutant.Name == "snapshot-read-misses-late-commits");

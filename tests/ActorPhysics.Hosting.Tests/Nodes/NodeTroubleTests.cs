@@ -2,6 +2,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.History;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
@@ -110,6 +111,7 @@ public sealed class NodeTroubleTests
 
     [Fact]
     [Trait("Seed", "2.3")]
+    [Trait(TestLevel.Name, TestLevel.Gate)]
     public async Task The_history_of_trimmed_journals_has_a_trunk_and_no_contradiction()
     {
         await using TestCluster cluster = await new TestCluster(nodes: 3, "snapshots.every-entries = 20").StartAsync();

@@ -20,6 +20,7 @@ public sealed class ByzantineBackupTests : IDisposable
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_group_without_its_first_leader_is_restored_under_new_keys_and_then_needs_no_backup(Host host)
     {
         LogIndex written = await BackUpAsync(host);

@@ -59,6 +59,7 @@ public sealed class LostStorageTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_member_votes_on_without_its_snapshots_and_manifest_and_misses_its_journal_by_itself(Host host)
     {
         await using var cluster = new HostCluster(host, nodes: 4);

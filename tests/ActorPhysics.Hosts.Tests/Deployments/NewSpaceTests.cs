@@ -62,6 +62,7 @@ public sealed class NewSpaceTests
 
     [Theory]
     [BothHosts]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task The_cluster_is_unhealthy_when_a_shard_has_lost_its_only_copy(Host host)
     {
         await using HostCluster cluster = await new HostCluster(host, settings: "spaces = [ { name = lone, replicas = 1, shards = 1 } ]").StartAsync();

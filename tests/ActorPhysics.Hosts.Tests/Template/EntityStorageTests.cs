@@ -28,6 +28,7 @@ public sealed class EntityStorageTests : IDisposable
     }
 
     [UnixFact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_space_in_memory_opens_without_the_native_library_and_every_start_says_so()
     {
         await using (CliProcess first = Start(without: "rocksdb"))

@@ -1,6 +1,7 @@
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Runs;
 
@@ -21,6 +22,7 @@ public sealed class DifferenceRunTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Runs_with_faults_and_a_replica_that_differs_are_clean() => Assert.All(
         Enumerable.Range(1, 15).Select(seed => Run(Swarm.WithDifferences(Swarm.Draw((ulong)seed)))),
         result => Assert.True(result.IsClean, $"seed {result.Plan.Seed}: {result.Diagnosis?.Root}"));

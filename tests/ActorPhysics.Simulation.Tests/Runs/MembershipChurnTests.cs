@@ -1,6 +1,7 @@
 using ActorPhysics.Simulation.Plans;
 using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Runs;
 
@@ -9,6 +10,7 @@ namespace ActorPhysics.Simulation.Tests.Runs;
 public sealed class MembershipChurnTests
 {
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Runs_with_changing_members_are_clean_and_go_through_every_kind_of_step()
     {
         var marks = new SortedSet<string>(StringComparer.Ordinal);

@@ -4,6 +4,7 @@ using ActorPhysics.Simulation.Runs;
 using ActorPhysics.Simulation.Scenarios;
 using ActorPhysics.Simulation.Shrinking;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Shrinking;
 
@@ -63,6 +64,7 @@ public sealed class ShrinkerTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Shrinking_the_same_failure_twice_gives_the_same_plan()
     {
         SimulationResult failing = SimulationRun.Execute(StaleLease(leaseReadsPercent: 100), KeyValueWorkload.Instance);

@@ -40,6 +40,7 @@ public sealed class SpaceRunTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Transfers_that_share_keys_keep_their_bounds()
     {
         SortedDictionary<string, int> happened = RunClean(
@@ -90,6 +91,7 @@ public sealed class SpaceRunTests
 
     [Fact]
     [Trait("Seed", "4.4")]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Streams_with_competing_writers_lose_nothing_while_shards_change()
     {
         SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 12).Select(seed => SpaceSwarm.DrawStreams((ulong)seed, entities: 4)));
@@ -120,6 +122,7 @@ public sealed class SpaceRunTests
     }
 
     [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
     public void Primary_backup_spaces_lose_nothing_and_grow_their_in_sync_sets_back()
     {
         SortedDictionary<string, int> happened = RunClean(Enumerable.Range(1, 30).Select(seed => SpaceSwarm.DrawAssigned((ulong)seed)));
