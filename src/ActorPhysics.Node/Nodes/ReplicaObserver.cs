@@ -98,8 +98,8 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     public void SnapshotFailed(Exception fault)
     {
-        // A stopping node reports the snapshots that it gives up.
-        if (fault is not OperationCanceledException { CancellationToken.IsCancellationRequested: true })
+        // A stopping node reports the snapshots that it gives up. A state that was closed meanwhile needs none.
+        if (fault is not (OperationCanceledException { CancellationToken.IsCancellationRequested: true } or ObjectDisposedException))
         {
             NodeLog.SnapshotFailed(node.Logger, fault, group.Name);
             group.Warnings.OnSnapshotFailed(fault);

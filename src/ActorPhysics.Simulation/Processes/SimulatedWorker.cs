@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Simulation.Storage;
 using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Processes;
@@ -32,7 +33,7 @@ internal sealed class SimulatedWorker(NodeProcess process, bool isSerial) : IBac
         {
             job.Run();
         }
-        catch (Exception fault) when (fault is IOException or InvalidDataException)
+        catch (Exception fault) when (fault is IOException or InvalidDataException || SimulatedEngine.IsClosed(fault))
         {
             job.Failed(fault);
         }

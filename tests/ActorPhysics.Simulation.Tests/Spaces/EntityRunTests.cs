@@ -27,6 +27,15 @@ public sealed class EntityRunTests
     }
 
     [Fact]
+    public void A_shard_that_is_merged_away_before_its_checkpoint_is_written_warns_of_nothing()
+    {
+        using var trace = new StringWriter();
+
+        Assert.Null(SpaceRun.Execute(EntitySwarm.Draw(228), trace).Outcome.Diagnosis);
+        Assert.DoesNotMatch("logs: .*snapshot could not be", trace.ToString());
+    }
+
+    [Fact]
     public void A_timer_is_not_early_if_the_clock_steps_back_while_its_handler_waits_for_a_thread() => Assert.All<ulong>([1, 2, 3], seed =>
     {
         SpacePlan plan = EntitySwarm.Draw(seed);
