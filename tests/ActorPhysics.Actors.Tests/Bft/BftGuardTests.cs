@@ -79,6 +79,22 @@ public sealed class BftGuardTests
     }
 
     [Fact]
+    public void A_member_joins_the_complaint_of_two_others_but_not_of_one()
+    {
+        BftReplica replica = Admitted(NewState());
+        var complaint = new Statement(StatementKind.Complaint, replica.State.View + 1, 0, default);
+
+        replica.Receive(new NodeId(4), new BftMessage.Votes([VoteOf(4, complaint)]), Now);
+        Assert.False(HasComplained());
+
+        replica.Receive(new NodeId(3), new BftMessage.Votes([VoteOf(3, complaint)]), Now);
+        Assert.True(HasComplained());
+
+        bool HasComplained() => replica.State.Effects.Any(effect =>
+            effect is BftEffect.Send { Message: BftMessage.Votes { Items: [{ Statement.Kind: StatementKind.Complaint }] } });
+    }
+
+    [Fact]
     public void A_flooding_member_takes_no_room_from_clients()
     {
         var replica = new BftReplica(NewState());
