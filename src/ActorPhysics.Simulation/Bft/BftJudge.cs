@@ -92,6 +92,7 @@ internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, E
                     break;
                 case BftRecord.Locked locked:
                     Voted(site, locked.Certificate.Statement with { Kind = StatementKind.Commit });
+                    CheckSignatures(site, locked.Certificate);
                     break;
                 case BftRecord.ViewEntered entered:
                     site.DurableView = Math.Max(site.DurableView, entered.View);
@@ -140,6 +141,7 @@ internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, E
             return;
         }
 
+        CheckSignatures(site, entry.Certificate);
         Block block = entry.Block;
         if (block.Index == (ulong)_trunk.Count + 1)
         {
@@ -185,6 +187,20 @@ internal sealed class BftJudge(BftGroup founding, BftSite[] sites, int faulty, E
 
     private bool HasQuorum(Statement statement) =>
         _quorums.IsCommitQuorum(sites.Where(site => site.IsFaulty).Aggregate(_durable.GetValueOrDefault(statement), (set, site) => set.With((int)site.Node.Value - 1)));
+
+    /// <summary>A forged vote spoils a certificate even if a quorum has truly voted, because no other member will accept it.</summary>
+    private void CheckSignatures(BftSite site, QuorumCertificate certificate)
+    {
+        if (Array.Find(certificate.Votes, vote => !IsSignedByAuthor(vote)) is { } forged)
+        {
+            Report(Symptom.UnprovenCommit, $"{site.Node} counted a vote that {forged.Author} has not signed: {forged.Statement}");
+        }
+    }
+
+    private bool IsSignedByAuthor(Vote vote) => sites
+        .Where(site => site.Node == vote.Author)
+        .SelectMany(site => site.Keys)
+        .Any(key => Group.Sign(vote.Statement, vote.Author, SimulatedKeys.SignerOf(key)).Signature.Span.SequenceEqual(vote.Signature.Span));
 
     /// <summary>A view inherits the reported lock with the highest index, and of those the one from the latest view.</summary>
     private void CheckStart(BftSite site, BftMessage.NewView start)

@@ -86,7 +86,8 @@ internal sealed class BftOperator(BftRun run, BftSite site)
             site.Machine.Restore(EmptyDisk());
         }
 
-        (site.FormerKey, site.Key, site.PublicKeys) = (site.Key, _newKey, Group);
+        site.Keys.Add(_newKey);
+        site.PublicKeys = Group;
         (site.HasForgotten, site.Scanned, site.DurableView, _isReplacing) = (false, JournalSequence.Zero, 1, false);
         run.Count("key-replaced");
     }

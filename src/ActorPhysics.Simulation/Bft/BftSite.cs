@@ -26,11 +26,13 @@ internal sealed class BftSite(SimulatedNode machine, GroupId group, bool isFault
     /// <summary>Null unless it lies.</summary>
     public Liar? Liar { get; set; }
 
-    /// <summary>The owner of its signing key, for <see cref="SimulatedKeys"/>.</summary>
-    public ulong Key { get; set; } = machine.Node.Value;
+    /// <summary>The signing keys that it has had, oldest first, as numbers for <see cref="SimulatedKeys"/>.</summary>
+    public List<ulong> Keys { get; } = [machine.Node.Value];
+
+    public ulong Key => Keys[^1];
 
     /// <summary>The key that was replaced last. The liars get it.</summary>
-    public ulong? FormerKey { get; set; }
+    public ulong? FormerKey => Keys is [.., var former, _] ? former : null;
 
     /// <summary>Its public keys file; null for the founding one.</summary>
     public BftGroup? PublicKeys { get; set; }

@@ -26,6 +26,7 @@ internal enum Lies
     FalseReply = 64,
     Censorship = 128,
     Garbage = 256,
+    Complaints = 512,
 }
 
 /// <summary>Makes a member faulty by rewriting what it sends and hears. It signs with that member's key only, and goes on after the healing.</summary>
@@ -108,6 +109,13 @@ internal sealed class Liar(BftRun run, BftSite site, Lies lies)
         if (Does(Lies.Forgery, 8))
         {
             sent.Add(BftCodec.Encode(Invent()));
+        }
+
+        // It asks for the next view as soon as it has entered one. Alone, it must not get it.
+        bool showsView = message is BftMessage.Status or BftMessage.Votes { Items: [{ Statement.Kind: StatementKind.ViewChange }] };
+        if (lies.HasFlag(Lies.Complaints) && showsView)
+        {
+            sent.Add(BftCodec.Encode(new BftMessage.Votes([Sign(new Statement(StatementKind.Complaint, State.View + 1, 0, default))])));
         }
 
         if (Does(Lies.Garbage, 16))
