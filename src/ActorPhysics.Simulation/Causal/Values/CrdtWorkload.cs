@@ -29,6 +29,12 @@ internal sealed class CrdtWorkload
         _keys = [.. Enumerable.Range(0, random.Between(1, 3)).Select(_ => random.Pick([.. Leaves, CrdtTypes.Map, CrdtTypes.Map, Mixed]))];
         _leaves = [random.Pick(Leaves), random.Pick(Leaves)];
         _updatesPerDelete = random.Pick([4, 10, 30]);
+        if (random.OneIn(8))
+        {
+            // One busy value, so that a replica makes more unstable updates than it keeps apart.
+            _keys = [random.Pick([CrdtTypes.Counter, Marks.TypeName])];
+            _updatesPerDelete = 100;
+        }
     }
 
     /// <summary>Every replica must know the workload's own type.</summary>
