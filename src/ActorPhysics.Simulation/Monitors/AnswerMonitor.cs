@@ -2,7 +2,9 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Simulation.Clients;
+using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.Requests;
 
@@ -20,6 +22,16 @@ internal sealed class AnswerMonitor(Observatory observatory) : Monitor(observato
 
     // Frontiers that were told of while somebody was hidden: he may have gone down since, with what nobody saw.
     private readonly HashSet<Coordinate> _toldUnseen = [];
+
+    private readonly Dictionary<(LeaderEpoch Epoch, ReadRound Round), WorldTime> _roundsSentAt = [];
+
+    public override void Sent(Subject subject, LineMessage message)
+    {
+        if (message is Heartbeat heartbeat)
+        {
+            _roundsSentAt.TryAdd((heartbeat.Envelope.Epoch, heartbeat.Round), Observatory.Now);
+        }
+    }
 
     public override void Told(Subject subject, Coordinate frontier)
     {
@@ -80,10 +92,24 @@ internal sealed class AnswerMonitor(Observatory observatory) : Monitor(observato
             Report(Symptom.UnprovenRead, InvariantNames.CertificateValidity, $"{operation} at {operation.Frontier} carries no certificate of its level");
         }
 
+        if (certificate?.Evidence is ReadIndexEvidence evidence)
+        {
+            RequireFreshRound(operation, evidence);
+        }
+
         if (operation.Frontier.Index < operation.KnownBefore)
         {
             Report(Symptom.StaleRead, InvariantNames.ReadFreshness,
                 $"{operation} is answered at {operation.Frontier.Index}; {operation.KnownBefore} was known to be finished before it was asked");
+        }
+    }
+
+    /// <summary>A round that is older than the read does not rule out an election between the two (Raft thesis §6.4).</summary>
+    private void RequireFreshRound(OperationRecord operation, ReadIndexEvidence evidence)
+    {
+        if (_roundsSentAt.TryGetValue((evidence.LeaderEpoch, evidence.Round), out WorldTime sent) && sent < operation.Invoked)
+        {
+            Report(Symptom.UnprovenRead, InvariantNames.ReadFreshness, $"{operation} rests on a round of heartbeats that was sent at {sent}");
         }
     }
 
