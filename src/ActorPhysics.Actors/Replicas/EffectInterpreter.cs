@@ -295,6 +295,7 @@ internal sealed class EffectInterpreter(
                 engine.LastCommandEntry = at.Index;
             }
 
+            engine.WatchOutcomes?.Invoke(_results);
             engine.EntryApplied?.Invoke(before);
             engine.BlockedReads.Retry(State);
             engine.LocalReads?.RetryLocked();

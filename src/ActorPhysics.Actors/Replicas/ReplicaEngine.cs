@@ -114,6 +114,9 @@ public sealed class ReplicaEngine
 
     internal Halt? Halt => _interpreter.Halt;
 
+    /// <summary>Shows the simulator how the commands of each entry ended, also where no client waits.</summary>
+    internal Action<AppliedBatch>? WatchOutcomes { get; set; }
+
     /// <summary>The last leaders that this replica has known, oldest first.</summary>
     internal IReadOnlyList<(LeaderEpoch Epoch, ReplicaId Leader)> RecentLeaders => _interpreter.RecentLeaders;
 

@@ -82,7 +82,7 @@ public sealed class Diagnosis
         InvariantNames.ExternalizationOnce => FailureClass.ZombieSideEffect,
         InvariantNames.EpochFencing => FailureClass.ResurrectedHistory,
         InvariantNames.ReadFreshness or "ReadFrontier" => FailureClass.ReadAnomaly,
-        "JournalOrder" or "LogContiguity" => FailureClass.DataLossOnRecovery,
+        "JournalOrder" or "LogContiguity" or "UnrecoverableReplicaException" => FailureClass.DataLossOnRecovery,
         _ => FailureClass.PhantomCommit,
     };
 }

@@ -20,6 +20,9 @@ public sealed class ClientHistory
     /// <summary>Commands by every session and sequence under which they were sent. One that certainly had no effect may be sent again under another.</summary>
     internal Dictionary<(SessionId Session, CommandSequence Sequence), OperationRecord> Commands { get; } = [];
 
+    /// <inheritdoc cref="Monitors.Observatory.Executed"/>
+    internal HashSet<(LogIndex Index, EntryOrdinal Ordinal)> Executed { get; init; } = [];
+
     /// <summary>The highest index that a finished operation rests on.</summary>
     internal LogIndex KnownIn(GroupId group) => _known.GetValueOrDefault(group);
 

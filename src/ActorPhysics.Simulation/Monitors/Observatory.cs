@@ -75,6 +75,9 @@ internal sealed class Observatory
     public IReadOnlyList<Evidence> Evidence => _evidence;
     public bool HasEvidence => OutsideVerdict?.Invoke() ?? _evidence.Count > 0;
 
+    /// <summary>The places of the log whose command some replica has executed.</summary>
+    public HashSet<(LogIndex Index, EntryOrdinal Ordinal)> Executed { get; } = [];
+
     /// <summary>If set, this ends the run in place of the monitors, so that a bug runs on until it shows from outside.</summary>
     public Func<bool>? OutsideVerdict { get; set; }
 

@@ -49,7 +49,9 @@ internal sealed class WatchedGroup(NodeProcess process, GroupOrigin origin, Repl
         (RecoveredState state, ReplicaStorage storage) = _loaded!.Value;
         _loaded = null;
         process.Node.Enter(Watched);
-        Subject.Started(Attach(state, process.Loop, storage.Journal, storage.Snapshots, this, this), state.Replica);
+        ReplicaActor actor = Attach(state, process.Loop, storage.Journal, storage.Snapshots, this, this);
+        actor.Engine.WatchOutcomes = NoteExecuted;
+        Subject.Started(actor, state.Replica);
     }
 
     public override void Stop()
@@ -152,6 +154,17 @@ internal sealed class WatchedGroup(NodeProcess process, GroupOrigin origin, Repl
         Node.Router.MembershipChanged(request, coordinate, configuration);
 
     void IRequestReplies.TransferCompleted(RequestToken request, LeaderHint leader) => Node.Router.TransferCompleted(request, leader);
+
+    private void NoteExecuted(AppliedBatch outcomes)
+    {
+        for (var ordinal = EntryOrdinal.First; ordinal.Value < outcomes.Count; ordinal = ordinal.Next)
+        {
+            if (outcomes[ordinal] is { Status: CommandStatus.Applied, Repeated: false, Place: var place })
+            {
+                Observatory.Executed.Add((place.Coordinate.Index, place.Ordinal));
+            }
+        }
+    }
 
     /// <summary>An operator whose edit is refused undoes it.</summary>
     private RecoveredState Recover(ReplicaStorage storage, GroupConfiguration? edited)

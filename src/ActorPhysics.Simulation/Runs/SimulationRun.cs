@@ -59,7 +59,7 @@ public sealed class SimulationRun : IClusterRun, IClientWorld
             text.Now = () => Events.Now;
         }
 
-        History = new ClientHistory(Observatory.Trunk.Entries);
+        History = new ClientHistory(Observatory.Trunk.Entries) { Executed = Observatory.Executed };
         _machines = new StateMachineRegistry().Add(EmittingMachine.Around(workload.Machine, plan.EffectsPercent));
         _group = new SimulatedGroup(Configuration, Observatory)
         {

@@ -125,6 +125,7 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
         if (command.Sequence <= completed || _executed.ContainsKey(operation.Number))
         {
             // Its client has declared it finished, or it has taken effect before.
+            RequireSkipped(operation, position, ordinal);
             return;
         }
 
@@ -134,6 +135,16 @@ internal sealed class TrunkJudge(ISequentialModel model, ClientHistory history)
         if (model.TakeBrokenRule() is { } broken)
         {
             _evidence.Add(new Evidence(Symptom.WrongResult, broken.Name, $"{operation} at {position}: {broken.Detail}", operation.Invoked.SinceBeginning));
+        }
+    }
+
+    /// <summary>The evidence is dated from the call, so that it comes before the wrong answers that it causes.</summary>
+    private void RequireSkipped(OperationRecord operation, LogPosition position, EntryOrdinal ordinal)
+    {
+        if (history.Executed.Contains((position.Index, ordinal)))
+        {
+            string detail = $"{operation} was finished, and took effect at {position} all the same";
+            _evidence.Add(new Evidence(Symptom.ExecutedTwice, InvariantNames.ExactlyOnce, detail, operation.Invoked.SinceBeginning));
         }
     }
 
