@@ -10,7 +10,7 @@ namespace ActorPhysics.Cli.Mutants;
 /// </summary>
 internal sealed class AssemblyCompiler(Checkout checkout)
 {
-    private const int ServerIdleSeconds = 60;
+    private const int ServerIdleSeconds = 300;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
@@ -29,8 +29,8 @@ internal sealed class AssemblyCompiler(Checkout checkout)
         {
             List<string> options =
             [
-                "-nologo", "-target:library", "-nullable:enable", "-langversion:latest", "-optimize+", "-deterministic+", "-debug:embedded",
-                "-unsafe+", "-nostdlib+", "-warn:0", $"-out:\"{output}\"",
+                "-nologo", "-target:library", "-nullable:enable", "-langversion:latest", "-optimize+", "-deterministic+", "-unsafe+",
+                "-nostdlib+", "-warn:0", "-features:run-nullable-analysis=never", "-skipanalyzers+", $"-out:\"{output}\"",
             ];
             options.AddRange(ReferencesOf(project, binaries).Select(path => $"-r:\"{path}\""));
             options.AddRange(Sdk.GeneratorsOf(checkout.PathOf($"src/{project}")).Select(path => $"-analyzer:\"{path}\""));
