@@ -30,7 +30,7 @@ internal sealed class AkkaOptionsReader
 
     public AkkaOptionsReader()
     {
-        _reference = OptionsReader.Section(TreeOf(PhysicsSettings.Reference));
+        _reference = OptionsReader.Section(TreeOf(PhysicsSettings.SharedReference));
         _findings = new Findings(_reference);
     }
 

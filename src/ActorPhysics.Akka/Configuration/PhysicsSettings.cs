@@ -71,17 +71,20 @@ public sealed record PhysicsSettings
     /// <summary>The defaults of all settings, and the bindings of the serializer.</summary>
     public static Config Reference => ConfigurationFactory.FromResource("akka-reference.conf", typeof(PhysicsSettings).Assembly);
 
+    /// <summary>As <see cref="Reference"/>, parsed once. Akka.NET changes no configuration that it merges.</summary>
+    internal static Config SharedReference { get; } = Reference;
+
     /// <summary>As <see cref="Reference"/>, but snapshots are kept where the journal of this configuration is, unless it says otherwise.</summary>
     internal static Config ReferenceFor(Config system)
     {
         Config journal = system.GetConfig($"{SectionName}.journal");
         if (journal.IsNullOrEmpty())
         {
-            return Reference;
+            return SharedReference;
         }
 
         string[] shared = [.. ((string[])["provider-name", "connection-string"]).Where(journal.HasPath).Select(key => $"{key} = {System.Text.Json.JsonSerializer.Serialize(journal.GetString(key))}")];
-        return ConfigurationFactory.ParseString($"{SectionName}.snapshot-store {{ {string.Join(", ", shared)} }}").WithFallback(Reference);
+        return ConfigurationFactory.ParseString($"{SectionName}.snapshot-store {{ {string.Join(", ", shared)} }}").WithFallback(SharedReference);
     }
 
     /// <exception cref="PhysicsConfigurationException">What is said makes no sense.</exception>
@@ -90,7 +93,7 @@ public sealed record PhysicsSettings
         ArgumentNullException.ThrowIfNull(system);
         try
         {
-            system = system.WithFallback(Reference);
+            system = system.WithFallback(SharedReference);
             return Of(new AkkaOptionsReader().Read(system), system.GetConfig(SectionName), FrameBytesOf(system));
         }
         catch (Exception wrong) when (wrong is ConfigurationException or NodeStartException)

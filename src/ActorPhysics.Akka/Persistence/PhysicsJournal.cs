@@ -56,7 +56,8 @@ internal sealed class PhysicsJournal : SqlWriteJournal
         // A call-timeout that the application chose says how slow its database may be.
         const string CallTimeout = "circuit-breaker.call-timeout";
         TimeSpan configured = start.Config.GetTimeSpan(CallTimeout);
-        _databaseTimeout = configured == PhysicsSettings.Reference.GetTimeSpan($"{PluginDatabase.Journal}.{CallTimeout}") ? DefaultDatabaseTimeout : configured;
+        bool isDefault = configured == PhysicsSettings.SharedReference.GetTimeSpan($"{PluginDatabase.Journal}.{CallTimeout}");
+        _databaseTimeout = isDefault ? DefaultDatabaseTimeout : configured;
     }
 
     /// <summary>The node calls this once the table exists, and before its persistent children do.</summary>
