@@ -26,6 +26,10 @@ internal static class LoadedNode
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan TransactionTimeout = TimeSpan.FromSeconds(20);
 
+    // The load is light, which leaves the processors to the nodes, except from the line "full load" until the next progress.
+    private static readonly TimeSpan LightLoadInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan FullLoadInterval = TimeSpan.FromMilliseconds(1);
+
     public static async Task RunAsync(string host, string settings, Action<StateMachineRegistry> register)
     {
         TextWriter answers = Console.Out;
@@ -43,17 +47,24 @@ internal static class LoadedNode
         using var stopping = new CancellationTokenSource();
         var outcomes = new ConcurrentQueue<string>();
         using var ended = new SemaphoreSlim(0);
+        using var pace = new PeriodicTimer(LightLoadInterval);
         Task load = AddAsync();
         while (await Console.In.ReadLineAsync(CancellationToken.None) is { } line)
         {
             switch (line)
             {
+                case "full load":
+                    pace.Period = FullLoadInterval;
+                    await answers.WriteLineAsync("ok");
+                    break;
                 case "progress":
+                    pace.Period = FullLoadInterval;
                     for (int goal = outcomes.Count + CommitsPerStep; outcomes.Count < goal;)
                     {
                         await await Task.WhenAny(load, ended.WaitAsync(stopping.Token));
                     }
 
+                    pace.Period = LightLoadInterval;
                     await answers.WriteLineAsync("ok");
                     break;
                 case "outcomes":
@@ -78,7 +89,7 @@ internal static class LoadedNode
 
         async Task AddAsync()
         {
-            while (!stopping.IsCancellationRequested)
+            while (await pace.WaitForNextTickAsync(CancellationToken.None) && !stopping.IsCancellationRequested)
             {
                 string outcome = await ExecuteAsync(client, "add", TransactionTimeout);
                 await Console.Error.WriteLineAsync($"{DateTime.UtcNow:O} {outcome}");

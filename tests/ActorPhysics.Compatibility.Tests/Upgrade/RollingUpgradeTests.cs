@@ -20,6 +20,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     public Task The_released_runtime_its_machine_and_its_entities_are_upgraded_under_load(string host) =>
         RollAsync(host, Released!, ReleaseHasEntities);
 
+    private static Task<string[]> AskEachAsync(Process[] nodes, string line) => Task.WhenAll(nodes.Select(node => AskAsync(node, line)));
+
     private async Task RollAsync(string host, string oldProgram, bool hasEntities)
     {
         using NodeProcesses cluster = hasEntities ? new(output, [.. Tallies, ("config", "config")], EntityLoad.Settings) : new(output, Tallies);
@@ -28,16 +30,17 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         List<string> outcomes = [];
         for (int index = 0; index < nodes.Length; index++)
         {
-            await Task.WhenAll(nodes.Select(node => AskAsync(node, "progress")));
+            await AskEachAsync(nodes, "progress");
             await entities.UseEachAsync(nodes);
             Process[] others = [.. nodes.Except([nodes[index]])];
+            await AskEachAsync(others, "full load");
             outcomes.Add(await AskAsync(nodes[index], "outcomes"));
             nodes[index].StandardInput.Close();
             await entities.RunDuringAsync(nodes[index].WaitForExitAsync().WaitAsync(Patience), others);
+            await AskEachAsync(others, "progress");
             if (index == nodes.Length - 1)
             {
                 // The leaders run version 2 now, and a quorum with them. The last member does not.
-                await AskAsync(nodes[0], "progress");
                 Assert.Equal("Aborted", await AskAsync(nodes[0], "00:00:00.5"));
             }
 
@@ -49,10 +52,11 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         Assert.Equal("2 2", await AskAsync(nodes[0], "00:00:50"));
 
         // From here on no quorum exists without the last node.
+        await AskEachAsync(nodes[1..], "full load");
         outcomes.Add(await AskAsync(nodes[0], "outcomes"));
         nodes[0].Kill();
         await AskAsync(nodes[2], "progress");
-        outcomes.AddRange(await Task.WhenAll(nodes[1..].Select(node => AskAsync(node, "outcomes"))));
+        outcomes.AddRange(await AskEachAsync(nodes[1..], "outcomes"));
         await entities.UseEachAsync(nodes[1..]);
         await entities.CheckAsync(nodes[2]);
 

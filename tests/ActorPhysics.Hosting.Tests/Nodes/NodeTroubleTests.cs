@@ -120,7 +120,11 @@ public sealed class NodeTroubleTests
         {
             await TestCluster.UntilAsync(async () =>
             {
-                await client.PutAsync("k", "v");
+                for (int entry = 0; entry < 20; entry++)
+                {
+                    await client.PutAsync("k", "v");
+                }
+
                 return (await cluster.ReplicaAsync(node)).TrimmedThrough > new LogIndex(60);
             });
         }
