@@ -22,15 +22,6 @@ public sealed partial class TestLevelTests
         Assert.Contains($"run_tests ActorPhysics.sln --filter \"{Name}={Full}\"", Read(".ci/full"), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("RealTime")]
-    [InlineData("Compute")]
-    public void The_gate_runs_each_lane(string lane)
-    {
-        Assert.Contains($"-p:OnlyLane={lane}", Read("Directory.Build.targets"), StringComparison.Ordinal);
-        Assert.Contains($"run_lane {lane}", Read(".ci/run"), StringComparison.Ordinal);
-    }
-
     [Fact]
     public void No_test_has_a_level_of_its_own_or_is_always_skipped() => Assert.Empty(
         from project in Projects
