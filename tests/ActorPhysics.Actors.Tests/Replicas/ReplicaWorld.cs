@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Paging;
+using ActorPhysics.Actors.Replicas.Results;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.Tests.Runtime;
@@ -31,7 +32,8 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
     /// <param name="machine">Of the group; null for <c>kv</c>.</param>
     /// <param name="keys">What a group of a space begins with.</param>
     public ReplicaWorld(
-        int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null, LogCache? cache = null, string? unread = null)
+        int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null,
+        LogCache? cache = null, string? unread = null, ResultCheckSettings? resultCheck = null)
     {
         ReplicaId[] replicas = [.. Enumerable.Range(1, voters).Select(id => new ReplicaId((ulong)id))];
         Configuration = GroupConfiguration.Create(
@@ -42,7 +44,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         var settings = new ReplicaSettings(
             replicas[0], machine ?? (StateMachineRegistry.WithBuiltIns().TryGet("kv", out StateMachineDefinition? kv) ? kv : throw new InvalidOperationException()),
             SessionLimits.Default, options ?? new LineOptions(), IntakeBounds.Default, KeptSnapshots: 2)
-        { Capacity = capacity, LogCache = cache };
+        { Capacity = capacity, LogCache = cache, ResultCheck = resultCheck };
         var recovered = cache is not null ? ReplicaRecovery.Recover(settings, Configuration, Journal, new NoSnapshots(this), ranBefore: false)
             : new RecoveredState(RecoveredReplica.Fresh(Configuration), new ReplicatedState(settings.Machine, Configuration.Group, settings.Sessions, keys) { Unread = unread }, []);
         Journal.Replay(new JournalStreamId(Configuration.Group, replicas[0]));

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Effects;
 using ActorPhysics.Protocol.Line.Inputs;
 
@@ -10,13 +11,21 @@ namespace ActorPhysics.Actors.Replicas.Results;
 /// </summary>
 internal sealed class CheckedSnapshots(ReplicaActor replica, IReplicaSnapshots snapshots, WakeTimer timer) : IReplicaSnapshots
 {
-    // The digests may never come: the leader may be gone, be of an earlier release, or have a full disk.
+    // The digests may never come: the leader may have begun at a later snapshot, be of an earlier release, or have a full disk.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private (ReplicatedStateCapture Capture, CaptureSnapshot Order, MonotonicTime Until)? _held;
     private bool _isHastened;
 
     private ReplicaEngine Engine => replica.Engine;
+
+    private MonotonicTime NewDeadline => Engine.Ports.Clock.Now + Engine.Results!.Check.Settings.Delay + Patience;
+
+    /// <summary>A pre-candidate still names the leader that it has lost.</summary>
+    private bool HasLeader => !Engine.Leader.IsNone && Engine.Role != LineRole.PreCandidate;
+
+    /// <summary>Without a leader no digest can arrive, and the log does not grow. Only a stop or a full disk needs the snapshot then.</summary>
+    private bool CanWaitForLeader => !HasLeader && !Engine.IsStopping && Engine.Ports.Log.AcceptsCommands;
 
     public void Save(ReplicatedStateCapture capture, CaptureSnapshot order)
     {
@@ -26,7 +35,7 @@ internal sealed class CheckedSnapshots(ReplicaActor replica, IReplicaSnapshots s
         }
         else
         {
-            (_held, _isHastened) = ((capture, order, Engine.Ports.Clock.Now + Engine.Results!.Check.Settings.Delay + Patience), false);
+            (_held, _isHastened) = ((capture, order, NewDeadline), false);
         }
     }
 
@@ -50,13 +59,21 @@ internal sealed class CheckedSnapshots(ReplicaActor replica, IReplicaSnapshots s
             return;
         }
 
+        if (CanWaitForLeader)
+        {
+            until = NewDeadline;
+            _held = (capture, order, until);
+        }
+
         MonotonicTime now = Engine.Ports.Clock.Now;
-        if (Engine.Halt is not null || Engine.Boundaries.SnapshotThrough > order.Position.Index)
+        bool isOverdue = !IsConfirmed(order) && now >= until && Engine.Boundaries.Applied == Engine.Boundaries.Committed;
+        bool isInDoubt = isOverdue && Engine.Results!.Check.MayDifferFromTail(Engine.Log, Engine.Boundaries.Applied);
+        if (Engine.Halt is not null || Engine.Boundaries.SnapshotThrough > order.Position.Index || (isInDoubt && Engine.IsStopping))
         {
             Drop();
             Engine.Step(new SnapshotCaptureFailed(now));
         }
-        else if (IsConfirmed(order) || (now >= until && Engine.Boundaries.Applied == Engine.Boundaries.Committed))
+        else if (IsConfirmed(order) || (isOverdue && !isInDoubt))
         {
             _held = null;
             snapshots.Save(capture, order);

@@ -84,6 +84,21 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
         return null;
     }
 
+    /// <summary>Whether an entry that is not applied yet has a digest that differs, or is not in memory to tell.</summary>
+    public bool MayDifferFromTail(HistoryLog log, LogIndex applied)
+    {
+        Dictionary<LogIndex, byte[]> own = _unchecked.ToDictionary(each => each.Entry.Position.Index, each => each.Digest);
+        for (LogIndex index = applied.Next; index <= log.End; index = index.Next)
+        {
+            if (log.NeedsLoad(index) || (log[index] is CommandEntry entry && HasOtherDigest(entry, own)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>The state was replaced by a snapshot.</summary>
     public void Forget() => _unchecked.Clear();
 
@@ -108,6 +123,25 @@ internal sealed class ResultCheck(ReplicaId self, ResultCheckSettings settings, 
         for (var reader = new CommandBatchReader(entry.Commands.Span); reader.TryRead(out CommandView command);)
         {
             if (command.Kind == CommandKind.Prepare)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private bool HasOtherDigest(CommandEntry carrier, Dictionary<LogIndex, byte[]> own)
+    {
+        if (!LoggedDigests.TryFind(carrier.Commands.Span, out LoggedDigests logged))
+        {
+            return false;
+        }
+
+        while (logged.TryRead(out ReadOnlySpan<byte> bytes))
+        {
+            var theirs = new EntryDigest(bytes);
+            if (own.TryGetValue(theirs.Entry, out byte[]? digest) && settings.Compare(new EntryDigest(digest), theirs) is not null)
             {
                 return true;
             }
