@@ -50,6 +50,9 @@ internal sealed class TransactionMonitor(SpaceTransactions transactions)
         {
             replica.Group.Observatory.Report(Symptom.StatesDiverged, InvariantNames.TransactionAtomicity,
                 $"{replica.Subject.Id} and {other.Replica} have applied through {applied}; one knows '{known}' to be undecided, the other '{other.Known}'");
+
+            // How a part ends on a state that has diverged is only a consequence.
+            return;
         }
 
         foreach (OpenTry one in _open)
