@@ -11,7 +11,7 @@ public sealed class SpacesCommandTests
     [Fact]
     public async Task A_space_is_made_used_divided_joined_and_deleted()
     {
-        await using LocalCluster cluster = await LocalCluster.StartAsync(nodes: 3);
+        await using LocalCluster cluster = await LocalCluster.StartAsync(nodes: 3, SteadyLeader.Settings);
 
         CliResult dry = await DoneAsync(cluster, "spaces", "create", "orders", "--shards", "2", "--dry-run");
         Assert.Contains("nothing was changed", dry.Output, StringComparison.Ordinal);

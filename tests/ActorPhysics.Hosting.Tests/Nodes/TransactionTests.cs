@@ -207,6 +207,11 @@ public sealed class TransactionTests : IAsyncLifetime
     public async Task A_snapshot_shows_what_was_committed_by_its_moment_in_all_shards()
     {
         (string one, string other) = await TwoShardsAsync();
+
+        // Otherwise only its leader would keep this shard's past, and the balancer may choose another.
+        GroupId shard = (await _bank.Space.MapAsync()).Find(SpaceKey.OfText(one)).Group;
+        var anchor = new PartAnchor("", shard, default);
+        await new ClientTransactionCarrier(_client).OrderAsync(anchor, CommandKind.TrackWrites, default, Deadline.Long, default);
         TransactionOutcome first = await _client.Transactions.ExecuteAsync([_bank.Put(one, "1"u8.ToArray()), _bank.Put(other, "1"u8.ToArray())]).Within();
 
         // Nobody has written to the other shards, which must be asked to note the time.
@@ -218,7 +223,9 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.Equal(2, items);
         Assert.True(moment >= first.Time);
 
-        // Later writes change nothing of it.
+        // Another leader and later writes change nothing of it.
+        var follower = new NodeId((ulong)(await _cluster.LeaderAsync(shard.Value) % 3) + 1);
+        await TestCluster.UntilAsync(async () => await Record.ExceptionAsync(() => _client.TransferLeadershipAsync(shard, follower)) is null);
         await _bank.PutAsync(one, "2"u8.ToArray());
         Assert.Equal("1", await ReadAsync(one, ReadLevel.At(moment)));
         await Assert.ThrowsAsync<SnapshotLostException>(() => ReadAsync(one, ReadLevel.At(new LogTime(100))));
