@@ -35,6 +35,12 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
     public async Task<MembershipView> DescribeAsync(CancellationToken cancellation = default)
     {
         List<NodeReport> reports = await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false);
+        if (reports.TrueForAll(report => report.Status is null))
+        {
+            // The short wait keeps one silent node from delaying the answer. If all were silent, this process may have stalled.
+            reports = await client.SurveyAsync(client.Options.RequestTimeout, cancellation).ConfigureAwait(false);
+        }
+
         return MembershipView.Of(Group, reports)
             ?? throw new RequestRefusedException(
                 reports.Exists(report => report.Status is not null) ? ResponseOutcome.NoSuchGroup : ResponseOutcome.Unavailable,
@@ -274,17 +280,8 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
     }
 
     // While the leader changes, or nodes come and go, nobody may answer for a moment.
-    private async Task<MembershipView?> TryDescribeAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            return await DescribeAsync(cancellation).ConfigureAwait(false);
-        }
-        catch (RequestException)
-        {
-            return null;
-        }
-    }
+    private async Task<MembershipView?> TryDescribeAsync(CancellationToken cancellation) =>
+        MembershipView.Of(Group, await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false));
 
     private static NodeAddress AddressOf(MembershipView view, NodeId node) =>
         NodeAddress.TryParse(view.Nodes.FirstOrDefault(candidate => candidate.Node == node).Address, out NodeAddress? address)
