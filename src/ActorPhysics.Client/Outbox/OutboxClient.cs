@@ -9,8 +9,11 @@ using ActorPhysics.Wire.Requests;
 namespace ActorPhysics.Client.Outbox;
 
 /// <summary>Lists a group's pending effects, and requeues or drops its dead letters.</summary>
+/// <remarks>While a group has no leader, a call waits for one until <see cref="ClientOptions.RequestTimeout"/>.</remarks>
 public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 {
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
     public GroupId Group { get; } = group;
 
     /// <summary>Reads the outbox of every group. Groups that only unreachable nodes host are missing.</summary>
@@ -34,8 +37,8 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         ImmutableSortedDictionary<GroupId, OutboxPage>.Builder pages = ImmutableSortedDictionary.CreateBuilder<GroupId, OutboxPage>();
         foreach (GroupId group in groups)
         {
-            var outbox = new OutboxClient(client, group);
-            pages[group] = await outbox.ReadAsync(outbox.LeaderIn(MembershipView.Of(group, reports)), most, cancellation).ConfigureAwait(false);
+            MembershipView? known = MembershipView.Of(group, reports);
+            pages[group] = await new OutboxClient(client, group).ReadAsync(known, most, cancellation).ConfigureAwait(false);
         }
 
         return pages.ToImmutable();
@@ -44,8 +47,7 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     /// <summary>Reads the outbox from the group's leader.</summary>
     /// <param name="most">The most pending effects, and dead letters, to list. The counts cover all.</param>
     /// <exception cref="RequestRefusedException">No leader is known, or it does not answer.</exception>
-    public async Task<OutboxPage> ReadAsync(int most = 100, CancellationToken cancellation = default) =>
-        await ReadAsync(await FindLeaderAsync(cancellation).ConfigureAwait(false), most, cancellation).ConfigureAwait(false);
+    public Task<OutboxPage> ReadAsync(int most = 100, CancellationToken cancellation = default) => ReadAsync(known: null, most, cancellation);
 
     /// <summary>Retries dead letters with their original idempotency keys.</summary>
     /// <returns>How many of them were there.</returns>
@@ -55,25 +57,54 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     /// <returns>How many of them were there.</returns>
     public Task<int> DropAsync(ImmutableArray<EffectId> effects, CancellationToken cancellation = default) => OrderAsync(OutboxOrder.Drop(effects), cancellation);
 
-    private async Task<OutboxPage> ReadAsync(NodeAddress leader, int most, CancellationToken cancellation)
+    private async Task<OutboxPage> ReadAsync(MembershipView? known, int most, CancellationToken cancellation)
     {
-        ReadOnlyMemory<byte> answer = await client.OrderAsync(
-            leader, RequestKind.ReadOutbox, Group, OutboxCodec.EncodeQuery(most), client.Options.RequestTimeout, cancellation).ConfigureAwait(false);
+        byte[] query = OutboxCodec.EncodeQuery(most);
+        ReadOnlyMemory<byte> answer = await AskLeaderAsync(
+            known,
+            leader => client.OrderAsync(leader, RequestKind.ReadOutbox, Group, query, client.Options.RequestTimeout, cancellation),
+            cancellation).ConfigureAwait(false);
         return OutboxPage.TryDecode(answer.Span, out OutboxPage? page) ? page : throw new ReplyUnreadableException("expected an outbox page.", default);
     }
 
     private async Task<int> OrderAsync(OutboxOrder order, CancellationToken cancellation)
     {
-        NodeAddress leader = await FindLeaderAsync(cancellation).ConfigureAwait(false);
-        ReadOnlyMemory<byte> answer = await client.OrderAsync(leader, Group, CommandKind.Outbox, OutboxCodec.Encode(order), cancellation).ConfigureAwait(false);
+        ReadOnlyMemory<byte> answer = await AskLeaderAsync(
+            known: null,
+            leader => client.OrderAsync(leader, Group, CommandKind.Outbox, OutboxCodec.Encode(order), cancellation),
+            cancellation).ConfigureAwait(false);
         return OutboxCodec.TryDecodeAnswer(answer.Span, out int changed) ? changed : throw new ReplyUnreadableException("expected an outbox response.", default);
     }
 
-    private async Task<NodeAddress> FindLeaderAsync(CancellationToken cancellation) =>
-        LeaderIn(await new MembershipClient(client, Group).DescribeAsync(cancellation).ConfigureAwait(false));
+    /// <param name="known">A recent view of the group, which saves the first survey of the nodes.</param>
+    private async Task<ReadOnlyMemory<byte>> AskLeaderAsync(
+        MembershipView? known, Func<NodeAddress, Task<ReadOnlyMemory<byte>>> ask, CancellationToken cancellation)
+    {
+        var deadline = new TimeLimit(client.Options.Clock, client.Options.RequestTimeout);
+        for (MembershipView? view = known; ; view = null)
+        {
+            view ??= await new MembershipClient(client, Group).DescribeAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                if (LeaderIn(view) is { } leader)
+                {
+                    return await ask(leader).ConfigureAwait(false);
+                }
+            }
+            catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.NotLeader)
+            {
+                // It has handed over since the survey, and did nothing.
+            }
 
-    private NodeAddress LeaderIn(MembershipView? view) =>
-        view?.Nodes.FirstOrDefault(node => node.Node == view.Leader) is { } leader && NodeAddress.TryParse(leader.Address, out NodeAddress? address)
-            ? address.Value
-            : throw new RequestRefusedException(ResponseOutcome.Unavailable, $"No leader of {Group} is known.");
+            if (deadline.IsPast)
+            {
+                throw new RequestRefusedException(ResponseOutcome.Unavailable, $"No leader of {Group} is known.");
+            }
+
+            await Task.Delay(RetryPause, client.Options.Clock, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static NodeAddress? LeaderIn(MembershipView view) =>
+        NodeAddress.TryParse(view.Nodes.FirstOrDefault(node => node.Node == view.Leader).Address, out NodeAddress? address) ? address : null;
 }

@@ -9,6 +9,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Tests.Nodes;
 
@@ -111,6 +112,34 @@ public sealed class OutboxTests
         ImmutableSortedDictionary<GroupId, OutboxPage>? pages = null;
         await TestCluster.UntilAsync(async () => (pages = await OutboxClient.ReadAllAsync(client)).Values.All(page => page.DeadCount == 1));
         Assert.Equal([new GroupId(1), new GroupId(2)], pages!.Keys);
+    }
+
+    [Fact]
+    public async Task Listing_and_requeueing_wait_for_a_leader_until_the_request_times_out()
+    {
+        await using TestCluster cluster = await StartAsync(_ => Task.FromResult(DeliveryResult.Refused("no such account")));
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await client.WriteAsync(TestCluster.FirstGroup, "\"pay\""u8.ToArray());
+        var outbox = new OutboxClient(client, TestCluster.FirstGroup);
+        OutboxPage? page = null;
+        await TestCluster.UntilAsync(async () => (page = await outbox.ReadAsync()).DeadCount == 1);
+
+        // After its restart, the one node that is left knows of no leader.
+        await Task.WhenAll(cluster.Running.ToArray().Select(cluster.KillAsync));
+        await cluster.StartAsync(1);
+        await TestCluster.UntilAsync(async () => await cluster.FindGroupAsync(1) is { Configuration: not null });
+        ActorPhysicsClient patient = await cluster.ConnectAsync(1);
+        Task<ImmutableSortedDictionary<GroupId, OutboxPage>> listed = OutboxClient.ReadAllAsync(patient);
+        Task<int> requeued = new OutboxClient(patient, TestCluster.FirstGroup).RequeueAsync([page!.Dead[0].Effect.Id]);
+
+        await using ActorPhysicsClient hasty = await ActorPhysicsClient.ConnectAsync(
+            new ClientOptions { Nodes = [new NodeAddress("127.0.0.1", cluster.PortOf(1))], RequestTimeout = TimeSpan.FromSeconds(1) });
+        RequestRefusedException refusal = await Assert.ThrowsAsync<RequestRefusedException>(() => OutboxClient.ReadAllAsync(hasty));
+        Assert.Equal(ResponseOutcome.Unavailable, refusal.Outcome);
+
+        await Task.WhenAll(cluster.StartAsync(2), cluster.StartAsync(3));
+        Assert.Equal([TestCluster.FirstGroup], (await listed).Keys);
+        Assert.Equal(1, await requeued);
     }
 
     private Task<TestCluster> StartAsync(Func<EffectDelivery, Task<DeliveryResult>> deliver, int nodes = 3, string settings = "") => new TestCluster(
