@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Outbox;
@@ -84,6 +85,7 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         for (MembershipView? view = known; ; view = null)
         {
             view ??= await new MembershipClient(client, Group).DescribeAsync(cancellation).ConfigureAwait(false);
+            string trouble = $"No leader of {Group} is known.";
             try
             {
                 if (LeaderIn(view) is { } leader)
@@ -91,19 +93,23 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
                     return await ask(leader).ConfigureAwait(false);
                 }
             }
-            catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.NotLeader)
+            catch (Exception fault) when (HasLostLeader(fault))
             {
-                // It has handed over since the survey, and did nothing.
+                trouble = $"The leader of {Group} does not serve. {fault.Message}";
             }
 
             if (deadline.IsPast)
             {
-                throw new RequestRefusedException(ResponseOutcome.Unavailable, $"No leader of {Group} is known.");
+                throw new RequestRefusedException(ResponseOutcome.Unavailable, trouble);
             }
 
             await Task.Delay(RetryPause, client.Options.Clock, cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Whether the node has handed over or died since the survey. The request then had no effect.</summary>
+    private static bool HasLostLeader(Exception fault) =>
+        fault is DialException or RequestRefusedException { Outcome: ResponseOutcome.NotLeader or ResponseOutcome.Unavailable };
 
     private static NodeAddress? LeaderIn(MembershipView view) =>
         NodeAddress.TryParse(view.Nodes.FirstOrDefault(node => node.Node == view.Leader).Address, out NodeAddress? address) ? address : null;
