@@ -223,6 +223,18 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     /// <summary>As <see cref="StatusAsync"/>, each node with a deadline of its own.</summary>
     internal Task<List<NodeReport>> SurveyAsync(TimeSpan patience, CancellationToken cancellation) => SurveyAsync(operation: default, only: default, patience, cancellation);
 
+    /// <summary>
+    /// A short wait keeps one silent node from delaying a survey, but a stall makes sound nodes miss it too. So if the answers do not suffice,
+    /// the nodes are asked once more, and get the whole request timeout.
+    /// </summary>
+    internal async Task<List<NodeReport>> SurveyAsync(TimeSpan patience, Predicate<List<NodeReport>> suffice, CancellationToken cancellation)
+    {
+        List<NodeReport> reports = await SurveyAsync(patience, cancellation).ConfigureAwait(false);
+        return suffice(reports) || reports.TrueForAll(report => report.Status is not null)
+            ? reports
+            : await SurveyAsync(Options.RequestTimeout, cancellation).ConfigureAwait(false);
+    }
+
     internal async Task<List<NodeReport>> SurveyAsync(StatusOperation operation, GroupId only, TimeSpan? patience, CancellationToken cancellation)
     {
         var asked = new HashSet<NodeAddress>();

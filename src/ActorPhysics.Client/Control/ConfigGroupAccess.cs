@@ -56,27 +56,45 @@ internal static class ConfigGroupAccess
             links = [.. core.Links];
         }
 
-        var open = links.Select(link => AskForGroupAsync(core, link, timeout)).ToList();
-        while (open.Count > 0)
+        // The short wait keeps one silent node from delaying a refusal. If all are silent, this process may have stalled.
+        var deadline = new TimeLimit(core.Options.Clock, timeout);
+        TimeSpan attempt = TimeLimit.Finite(timeout) < core.Options.AttemptTimeout ? timeout : core.Options.AttemptTimeout;
+        GroupId? answer = await AskNodesAsync(core, links, attempt, cancellation).ConfigureAwait(false);
+        if (answer is null && !deadline.IsPast)
         {
-            Task<GroupId> first = await Task.WhenAny(open).WaitAsync(cancellation).ConfigureAwait(false);
-            open.Remove(first);
-            if (await first.ConfigureAwait(false) is var group && group != default)
-            {
-                lock (core.Gate)
-                {
-                    core.Spaces.ConfigGroup = group;
-                }
-
-                return group;
-            }
+            answer = await AskNodesAsync(core, links, deadline.Remaining, cancellation).ConfigureAwait(false);
         }
 
-        throw new RequestRefusedException(ResponseOutcome.NoSuchGroup, "No reachable node has a config group: the cluster has no spaces.");
+        if (answer is not { } group || group == default)
+        {
+            throw new RequestRefusedException(ResponseOutcome.NoSuchGroup, "No reachable node has a config group: the cluster has no spaces.");
+        }
+
+        lock (core.Gate)
+        {
+            core.Spaces.ConfigGroup = group;
+        }
+
+        return group;
     }
 
-    /// <summary>Never throws: a node that does not answer knows of none.</summary>
-    private static async Task<GroupId> AskForGroupAsync(ClientCore core, NodeLink link, TimeSpan timeout)
+    /// <returns>The first group that a node names, the default if those that answer have none, and null if no node answers.</returns>
+    private static async Task<GroupId?> AskNodesAsync(ClientCore core, List<NodeLink> links, TimeSpan timeout, CancellationToken cancellation)
+    {
+        GroupId? answer = null;
+        var open = links.Select(link => AskForGroupAsync(core, link, timeout)).ToList();
+        while (open.Count > 0 && answer.GetValueOrDefault() == default)
+        {
+            Task<GroupId?> first = await Task.WhenAny(open).WaitAsync(cancellation).ConfigureAwait(false);
+            open.Remove(first);
+            answer = await first.ConfigureAwait(false) ?? answer;
+        }
+
+        return answer;
+    }
+
+    /// <returns>Null if the node does not answer.</returns>
+    private static async Task<GroupId?> AskForGroupAsync(ClientCore core, NodeLink link, TimeSpan timeout)
     {
         try
         {
@@ -84,13 +102,13 @@ internal static class ConfigGroupAccess
             PendingRequest request = core.Rent();
             request.Kind = RequestKind.Status;
             request.Group = NoGroup;
-            request.Deadline = core.Now + (TimeLimit.Finite(timeout) < core.Options.AttemptTimeout ? timeout : core.Options.AttemptTimeout);
+            request.Deadline = core.Now + TimeLimit.Finite(timeout);
             Reply<ReadOnlyMemory<byte>> reply = await core.SubmitTo(connection, request).ConfigureAwait(false);
-            return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status) ? status.ConfigGroup : default;
+            return NodeStatus.TryRead(reply.Result.Span, out NodeStatus? status) ? status.ConfigGroup : null;
         }
         catch (Exception trouble) when (trouble is DialException or RequestException or ObjectDisposedException)
         {
-            return default;
+            return null;
         }
     }
 }

@@ -17,7 +17,9 @@ internal sealed class NodeRemoval(ActorPhysicsClient client, NodeId node, bool f
     public async Task<RemovalPlan> PlanAsync()
     {
         NodesAnswer nodes = await run.AskAsync<NodesAnswer>(new AskNodes()).ConfigureAwait(false);
-        return new RemovalPlan(node, force, nodes.Nodes, await client.SurveyAsync(SurveyTimeout, run.Cancellation).ConfigureAwait(false));
+        List<NodeReport> reports = await client
+            .SurveyAsync(SurveyTimeout, answers => answers.Exists(answer => answer.Status is not null), run.Cancellation).ConfigureAwait(false);
+        return new RemovalPlan(node, force, nodes.Nodes, reports);
     }
 
     public async Task<ControlResult> RunAsync()

@@ -32,20 +32,8 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
 
     /// <summary>Returns the current members and their status.</summary>
     /// <exception cref="RequestRefusedException">No node that answers holds a replica of the group.</exception>
-    public async Task<MembershipView> DescribeAsync(CancellationToken cancellation = default)
-    {
-        List<NodeReport> reports = await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false);
-        if (reports.TrueForAll(report => report.Status is null))
-        {
-            // The short wait keeps one silent node from delaying the answer. If all were silent, this process may have stalled.
-            reports = await client.SurveyAsync(client.Options.RequestTimeout, cancellation).ConfigureAwait(false);
-        }
-
-        return MembershipView.Of(Group, reports)
-            ?? throw new RequestRefusedException(
-                reports.Exists(report => report.Status is not null) ? ResponseOutcome.NoSuchGroup : ResponseOutcome.Unavailable,
-                $"No node that answers holds a replica of {Group}. {string.Join(' ', reports.Select(report => report.Trouble)).Trim()}".Trim());
-    }
+    public async Task<MembershipView> DescribeAsync(CancellationToken cancellation = default) =>
+        ViewIn(await client.SurveyAsync(AnswerPatience, ShowGroup, cancellation).ConfigureAwait(false));
 
     /// <summary>Adds a new replica on a node.</summary>
     /// <param name="node">The node.</param>
@@ -138,7 +126,15 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
     /// <exception cref="RequestRefusedException">The node does not answer, or refuses.</exception>
     public async Task<IReadOnlyList<ReplicaId>> DiscardAsync(NodeId node, CancellationToken cancellation = default)
     {
-        MembershipView view = await DescribeAsync(cancellation).ConfigureAwait(false);
+        bool HasAnswered(List<NodeReport> answers) => answers.Exists(answer => answer.Status?.Node == node);
+        List<NodeReport> reports = await client
+            .SurveyAsync(AnswerPatience, answers => HasAnswered(answers) && ShowGroup(answers), cancellation).ConfigureAwait(false);
+        MembershipView view = ViewIn(reports);
+        if (!HasAnswered(reports) && view.Nodes.Any(known => known.Node == node))
+        {
+            throw new RequestRefusedException(ResponseOutcome.Unavailable, $"{node} does not answer.");
+        }
+
         var discarded = new List<ReplicaId>();
         foreach (ReplicaStatus replica in view.Retired.Where(replica => replica.Node == node))
         {
@@ -282,6 +278,13 @@ public sealed class MembershipClient(ActorPhysicsClient client, GroupId group)
     // While the leader changes, or nodes come and go, nobody may answer for a moment.
     private async Task<MembershipView?> TryDescribeAsync(CancellationToken cancellation) =>
         MembershipView.Of(Group, await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false));
+
+    private bool ShowGroup(List<NodeReport> reports) => MembershipView.Of(Group, reports) is not null;
+
+    private MembershipView ViewIn(List<NodeReport> reports) => MembershipView.Of(Group, reports)
+        ?? throw new RequestRefusedException(
+            reports.Exists(report => report.Status is not null) ? ResponseOutcome.NoSuchGroup : ResponseOutcome.Unavailable,
+            $"No node that answers holds a replica of {Group}. {string.Join(' ', reports.Select(report => report.Trouble)).Trim()}".Trim());
 
     private static NodeAddress AddressOf(MembershipView view, NodeId node) =>
         NodeAddress.TryParse(view.Nodes.FirstOrDefault(candidate => candidate.Node == node).Address, out NodeAddress? address)

@@ -15,8 +15,11 @@ public sealed class RecoveryClient(ActorPhysicsClient client, GroupId group)
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
 
     /// <summary>Lists the surviving replicas. Changes nothing.</summary>
-    public async Task<RecoverySurvey> SurveyAsync(CancellationToken cancellation = default) =>
-        RecoverySurvey.Of(group, await client.SurveyAsync(AnswerPatience, cancellation).ConfigureAwait(false));
+    public async Task<RecoverySurvey> SurveyAsync(CancellationToken cancellation = default)
+    {
+        bool ShowSurvivor(List<NodeReport> reports) => RecoverySurvey.Of(group, reports).Best is not null;
+        return RecoverySurvey.Of(group, await client.SurveyAsync(AnswerPatience, ShowSurvivor, cancellation).ConfigureAwait(false));
+    }
 
     /// <summary>Reports the entries that recovery from this survivor puts at risk. Changes nothing.</summary>
     /// <exception cref="RequestRefusedException">The group has a leader, or the replica has changed since the survey.</exception>

@@ -1,6 +1,6 @@
 using ActorPhysics.Client.Membership;
+using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Wire.Handshake;
@@ -14,7 +14,7 @@ public sealed class LeftOverReplicaTests
 {
     private static readonly GroupId Group = new(7);
     private static readonly NodeId Fourth = new(4);
-    private static readonly GroupConfiguration Settled = Founding();
+    private static readonly GroupConfiguration Settled = Groups.FoundedOnThreeNodes(Group);
 
     [Fact]
     public void The_leader_of_the_newest_epoch_says_what_the_configuration_is()
@@ -56,17 +56,5 @@ public sealed class LeftOverReplicaTests
             HighestReplicaHere = new ReplicaId(node),
         };
         return new NodeReport(new NodeAddress($"n{node}", 1), new NodeStatus(new NodeId(node), new ClusterId(1), new ProcessRun(1), "test", [group]), "");
-    }
-
-    private static GroupConfiguration Founding()
-    {
-        QuorumSystem quorums = QuorumSystem.TryCreate(new MajorityRule([new(1), new(2), new(3)]), CrashRecovery.Instance, out _)!;
-        return GroupConfiguration.Create(
-            Group,
-            new GroupIncarnation(1),
-            ConfigEpoch.Founding,
-            [.. Enumerable.Range(1, 3).Select(id => new Member(new ReplicaId((ulong)id), new NodeId((ulong)id), MemberRole.Voter))],
-            quorums,
-            CrashRecovery.Instance);
     }
 }

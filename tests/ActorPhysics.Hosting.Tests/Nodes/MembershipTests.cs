@@ -103,6 +103,8 @@ public sealed class MembershipTests
 
         await RetiredAsync(cluster, away);
         await cluster.KillAsync(away);
+        RequestRefusedException silence = await Assert.ThrowsAsync<RequestRefusedException>(() => members.DiscardAsync(Node(away)));
+        Assert.Equal(ResponseOutcome.Unavailable, silence.Outcome);
         await cluster.StartAsync(away);
         ReplicaStatus kept = await cluster.ReplicaAsync(away);
         Assert.Equal(ReplicaRole.Retired, kept.Role);

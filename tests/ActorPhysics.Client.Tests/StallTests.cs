@@ -1,0 +1,81 @@
+using System.Buffers;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Client.Membership;
+using ActorPhysics.Client.Recovery;
+using ActorPhysics.Client.Tests.Fakes;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Wire.Handshake;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Client.Tests;
+
+/// <summary>Some questions to all nodes first wait only a second or two. Nothing may be concluded from the silence of that moment.</summary>
+public sealed class StallTests
+{
+    private static readonly GroupConfiguration Founded = Groups.FoundedOnThreeNodes(new GroupId(7));
+
+    [Fact]
+    public async Task The_config_group_is_found_although_all_nodes_are_late()
+    {
+        await using FakeCluster cluster = WithLateHolders(3);
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { AttemptTimeout = TimeSpan.FromSeconds(1) });
+
+        Assert.Equal(Founded.Group, await ConfigGroupAccess.FindGroupAsync(client.GetCore(), Waiting.Patience, CancellationToken.None));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_group_is_described_although_its_holders_are_late(int holders)
+    {
+        await using FakeCluster cluster = WithLateHolders(holders);
+        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+
+        MembershipView view = await new MembershipClient(client, Founded.Group).DescribeAsync().Soon();
+
+        Assert.Equal([1UL, 2UL, 3UL], view.Members.Select(member => member.Member.Node.Value));
+    }
+
+    [Fact]
+    public async Task The_only_survivor_is_found_although_it_is_late()
+    {
+        await using FakeCluster cluster = WithLateHolders(1);
+        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+
+        Assert.NotNull((await new RecoveryClient(client, Founded.Group).SurveyAsync().Soon()).Best);
+    }
+
+    /// <summary>Only the first nodes know the group, and each of them misses its first question.</summary>
+    private static FakeCluster WithLateHolders(int holders)
+    {
+        var hasMissed = new HashSet<FakeNode>();
+        return new FakeCluster
+        {
+            InterceptStatus = call =>
+            {
+                bool holds = call.Node.Id.Value <= (ulong)holders;
+                if (holds && !hasMissed.Add(call.Node))
+                {
+                    call.Succeed(StatusOfHolder(call.Node));
+                }
+
+                return holds;
+            },
+        };
+    }
+
+    private static ReadOnlySpan<byte> StatusOfHolder(FakeNode node)
+    {
+        var replica = new ReplicaStatus(
+            new ReplicaId(node.Id.Value), node.Id, ReplicaRole.Follower, IsLocal: true, default, default, default, default, default, default, 0,
+            StateHash: null, "");
+        var group = new GroupStatus(Founded.Group, Founded.Incarnation, "config", Founded.Epoch, new LeaderEpoch(1), default, default, "", [replica])
+        {
+            Configuration = Founded,
+        };
+        var output = new ArrayBufferWriter<byte>();
+        new NodeStatus(node.Id, node.ClusterId, new ProcessRun(1), "fake", [group]) { ConfigGroup = Founded.Group }.WriteTo(output);
+        return output.WrittenSpan;
+    }
+}
