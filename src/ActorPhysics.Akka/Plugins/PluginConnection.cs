@@ -114,7 +114,7 @@ internal sealed class PluginConnection
         if (Journal is { } journal)
         {
             // The answer comes once the journal has queued everything before it in its mailbox.
-            await journal.Ask<ActorIdentity>(new Identify(messageId: null), _settings.RequestTimeout).ConfigureAwait(false);
+            await journal.Ask<ActorIdentity>(new Identify(messageId: null), _settings.StartTimeout).ConfigureAwait(false);
         }
 
         return await Writes.RunAsync(claim.PersistenceId, () => CallAsync(streams => claim.FenceAsync(streams, CancellationToken.None))).ConfigureAwait(false);
