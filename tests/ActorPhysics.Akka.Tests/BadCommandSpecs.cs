@@ -15,7 +15,8 @@ public sealed class BadCommandSpecs
     [Fact]
     public async Task An_undecodable_command_is_refused_with_the_reason_and_never_logged()
     {
-        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1);
+        // An entry with digests could otherwise come between the two commands.
+        await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(1, "actorphysics.result-check.mode = off");
         var counter = await PhysicsCluster.CounterAsync(cluster[1]);
         (_, OperationReply first) = await counter.ApplyAsync(new Add(1), Patience);
 

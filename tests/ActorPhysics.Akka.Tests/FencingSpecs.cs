@@ -99,7 +99,9 @@ public sealed class FencingSpecs
         long acknowledged = 0;
         long open = 0;
         ActorSystem present = cluster[1];
-        for (int round = 0; round < 4; round++)
+
+        // On a busy machine the twin may win several rounds before any write is acknowledged.
+        for (int round = 0; round < 4 || (acknowledged == 0 && round < 20); round++)
         {
             var counter = await PhysicsCluster.CounterAsync(present);
             Task<ActorSystem> next = cluster.StartTwinAsync(1);

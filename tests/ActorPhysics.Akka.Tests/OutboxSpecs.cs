@@ -6,6 +6,7 @@ using ActorPhysics.Akka.Effects;
 using ActorPhysics.Akka.Messages;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Receivers;
+using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
 
@@ -25,7 +26,8 @@ public sealed class OutboxSpecs
         try
         {
             await using var bank = await PaidBank.OpenAsync(Path.Combine(folder.FullName, "bank.db"));
-            await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(3, SettingsOf("1, 2, 3"), (node, effects) => effects.Add("bank", bank.DelivererOf(node)));
+            await using PhysicsCluster cluster = await PhysicsCluster.StartAsync(
+                3, $"{SettingsOf("1, 2, 3")}\nactorphysics.{SteadyLeader.Settings}", (node, effects) => effects.Add("bank", bank.DelivererOf(node)));
             OperationReply ordered = await PayAsync(cluster[1], "anna 500");
             Assert.True(ordered.IsDone, ordered.Detail);
 

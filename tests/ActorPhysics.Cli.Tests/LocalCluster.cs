@@ -75,8 +75,13 @@ internal sealed class LocalCluster : IAsyncDisposable
             () => $"some nodes do not come back:\n{Text}");
     }
 
-    public Task<ActorPhysicsClient> ConnectAsync() =>
-        ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = Addresses, Name = "test", RequestTimeout = TimeSpan.FromSeconds(20) });
+    public Task<ActorPhysicsClient> ConnectAsync() => ActorPhysicsClient.ConnectAsync(new ClientOptions
+    {
+        Nodes = Addresses,
+        Name = "test",
+        RequestTimeout = TimeSpan.FromSeconds(20),
+        ConnectTimeout = SteadyLeader.ConnectTimeout,
+    });
 
     /// <summary>Runs a client command against the cluster, for as long as it says itself that it waits.</summary>
     public Task<CliResult> RunAsync(params string[] arguments) =>

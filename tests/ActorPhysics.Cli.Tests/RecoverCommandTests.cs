@@ -13,7 +13,7 @@ public sealed class RecoverCommandTests
     [Fact]
     public async Task The_command_shows_what_is_at_risk_does_nothing_without_consent_and_recovers_with_it()
     {
-        await using var cluster = new NodeProcesses(count: 4, ThreeOfFour);
+        await using var cluster = new NodeProcesses(count: 4, $"{ThreeOfFour}\n{SteadyLeader.Settings}");
         await cluster.StartAllAsync();
         CliResult healthy = await PutAsync(cluster, "v");
         Assert.True(healthy.ExitCode == 0, healthy.ToString());

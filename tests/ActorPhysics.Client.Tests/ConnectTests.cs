@@ -51,8 +51,8 @@ public class ConnectTests
             await socket.ReceiveAsync(new byte[1000]);
         });
 
-        var failure = await Assert.ThrowsAsync<ClusterUnreachableException>(
-            () => ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = [new NodeAddress("127.0.0.1", port)] }).Soon());
+        var options = new ClientOptions { Nodes = [new NodeAddress("127.0.0.1", port)], ConnectTimeout = Waiting.Patience };
+        var failure = await Assert.ThrowsAsync<ClusterUnreachableException>(() => ActorPhysicsClient.ConnectAsync(options).Soon());
         Assert.Contains("does not speak this protocol", failure.Message, StringComparison.Ordinal);
         await serve.Soon();
     }
@@ -76,7 +76,12 @@ public class ConnectTests
         await using var impostor = new FakeNode(cluster, new NodeId(2), node);
         cluster.Nodes.Add(sound);
         cluster.Elect(sound);
-        var options = new ClientOptions { Nodes = [sound.Address], Tls = new ClientTlsOptions { Certificate = own, TrustedRoots = [root] } };
+        var options = new ClientOptions
+        {
+            Nodes = [sound.Address],
+            Tls = new ClientTlsOptions { Certificate = own, TrustedRoots = [root] },
+            ConnectTimeout = Waiting.Patience,
+        };
 
         await using (ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options).Soon())
         {

@@ -198,8 +198,7 @@ public class RoutingTests
     {
         await using var cluster = new FakeCluster();
         await using ActorPhysicsClient client = await cluster.ConnectAsync();
-        await client.WriteText("a").Soon();
-        await client.StatusAsync().Soon();
+        await FindLeaderAsync(client, cluster);
         int asked = 0;
         cluster.InterceptStatus = _ =>
         {
@@ -260,12 +259,7 @@ public class RoutingTests
         Assert.InRange(paused.Swallowed, asked, asked + 1);
 
         // It would close its session if anybody led.
-        Task closed = client.DisposeAsync().AsTask();
-        await Waiting.Until(() =>
-        {
-            clock.Advance(TimeSpan.FromMilliseconds(100));
-            return closed.IsCompleted;
-        });
+        await clock.RunUntilAsync(client.DisposeAsync().AsTask());
 
         async Task PassAsync(int milliseconds)
         {

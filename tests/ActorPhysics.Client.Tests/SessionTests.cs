@@ -77,9 +77,13 @@ public class SessionTests
         await using var cluster = new FakeCluster { Window = 1 };
         bool isFirst = true;
         cluster.Intercept = call => call.IsUserCommand && isFirst && WriteTests.Answered(() => isFirst = false);
-        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+        var clock = new ManualClock();
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { Clock = clock });
 
-        await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.WriteText("lost", TimeSpan.FromSeconds(1)).Soon());
+        Task lost = client.WriteText("lost", TimeSpan.FromSeconds(1)).AsTask();
+        await Waiting.Until(() => cluster.UserCommands.Count == 1);
+        clock.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => lost.Soon());
         Assert.Equal("next=1", (await client.WriteText("next").Soon()).Text());
         Assert.Equal(1UL, cluster.UserCommands[^1].CompletedThrough.Value);
     }

@@ -289,9 +289,13 @@ public class WriteTests
     {
         await using var cluster = new FakeCluster();
         cluster.Intercept = call => call.IsUserCommand;
-        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+        var clock = new ManualClock();
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { Clock = clock });
 
-        var failure = await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.WriteText("a", TimeSpan.FromSeconds(1)).Soon());
+        Task write = client.WriteText("a", TimeSpan.FromSeconds(1)).AsTask();
+        await Waiting.Until(() => cluster.UserCommands.Count == 1);
+        clock.Advance(TimeSpan.FromSeconds(1));
+        var failure = await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.Soon());
 
         Assert.Equal(UnknownCause.Deadline, failure.Cause);
         Assert.True(failure.MayHaveTakenEffect);
@@ -303,7 +307,8 @@ public class WriteTests
     public async Task Outcome_that_a_node_called_unknown_stays_unknown_when_no_other_node_settles_it()
     {
         await using var cluster = new FakeCluster();
-        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+        var clock = new ManualClock();
+        ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { Clock = clock });
         bool isDeposed = false;
         cluster.Intercept = call => call.IsUserCommand && !isDeposed && Answered(() =>
         {
@@ -312,23 +317,38 @@ public class WriteTests
             cluster.Elect(null);
         });
 
-        var failure = await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.WriteText("a", TimeSpan.FromMilliseconds(500)).Soon());
+        Task write = client.WriteText("a", TimeSpan.FromMilliseconds(500)).AsTask();
+        await UntilAnsweredAsync(client, cluster, commands: 1);
+        var failure = await Assert.ThrowsAsync<OutcomeUnknownException>(() => clock.RunUntilAsync(write));
 
         Assert.Equal(UnknownCause.Deadline, failure.Cause);
+        await clock.RunUntilAsync(client.DisposeAsync().AsTask());
     }
 
     [Fact]
     public async Task Deadline_of_a_command_that_every_node_turned_away_is_a_timeout_without_effect()
     {
         await using var cluster = new FakeCluster();
-        await using ActorPhysicsClient client = await cluster.ConnectAsync();
+        var clock = new ManualClock();
+        ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { Clock = clock });
         await client.WriteText("a").Soon();
         cluster.Elect(null);
 
-        var failure = await Assert.ThrowsAsync<RequestTimedOutException>(() => client.WriteText("b", TimeSpan.FromMilliseconds(300)).Soon());
+        Task write = client.WriteText("b", TimeSpan.FromMilliseconds(300)).AsTask();
+        await UntilAnsweredAsync(client, cluster, commands: 2);
+        clock.Advance(TimeSpan.FromMilliseconds(300));
+        var failure = await Assert.ThrowsAsync<RequestTimedOutException>(() => clock.RunUntilAsync(write));
 
         Assert.False(failure.MayHaveTakenEffect);
         Assert.Equal(["a"], cluster.Log);
+        await clock.RunUntilAsync(client.DisposeAsync().AsTask());
+    }
+
+    /// <summary>A node's status follows its earlier answers on the same connection.</summary>
+    private static async Task UntilAnsweredAsync(ActorPhysicsClient client, FakeCluster cluster, int commands)
+    {
+        await Waiting.Until(() => cluster.UserCommands.Count >= commands);
+        await client.StatusAsync().Soon();
     }
 
     [Fact]
@@ -398,7 +418,9 @@ public class WriteTests
     {
         await using var cluster = new FakeCluster();
         cluster.Intercept = call => call.IsUserCommand;
-        await using ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { MaxPendingRequests = 2, MaxPendingBytes = 100, MaxPayloadBytes = 99 });
+        var clock = new ManualClock();
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(
+            o => o with { Clock = clock, MaxPendingRequests = 2, MaxPendingBytes = 100, MaxPayloadBytes = 99 });
 
         Task first = client.WriteAsync(FakeCluster.Group, new byte[60], TimeSpan.FromSeconds(2)).AsTask();
         await Waiting.Until(() => cluster.UserCommands.Count == 1);
@@ -407,6 +429,8 @@ public class WriteTests
         await Assert.ThrowsAsync<OverloadedException>(async () => await client.WriteAsync(FakeCluster.Group, new byte[1]));
         var tooLarge = await Assert.ThrowsAsync<RequestRefusedException>(async () => await client.WriteAsync(FakeCluster.Group, new byte[100]));
         Assert.Equal(ResponseOutcome.TooLarge, tooLarge.Outcome);
+        await Waiting.Until(() => cluster.UserCommands.Count == 2);
+        clock.Advance(TimeSpan.FromSeconds(2));
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => first.Soon());
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => second.Soon());
     }

@@ -168,7 +168,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
         {
             Nodes = [.. (seeds is [] ? All : seeds).Select(AddressOf)],
             RequestTimeout = CommandLine.Patience,
-            ConnectTimeout = TimeSpan.FromSeconds(10),
+            ConnectTimeout = SteadyLeader.ConnectTimeout,
         }));
         return _clients[^1];
     }

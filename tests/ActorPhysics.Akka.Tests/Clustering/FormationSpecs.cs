@@ -24,7 +24,9 @@ public sealed class FormationSpecs
         ActorSystem[] first = [.. (await Task.WhenAll(StartAsync(nodes, 2), StartAsync(nodes, 3))).Select(SystemOf)];
 
         await UntilOneClusterAsync(first);
-        await UntilOneClusterAsync([.. first, SystemOf(await StartAsync(nodes, 1))]);
+
+        // Node 1 would form a cluster of its own if the others answered too late.
+        await UntilOneClusterAsync([.. first, SystemOf(await StartAsync(nodes, 1, "akka.cluster.seed-node-timeout = 30 s"))]);
     }
 
     [Fact]

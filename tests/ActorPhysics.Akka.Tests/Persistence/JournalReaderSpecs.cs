@@ -16,7 +16,10 @@ public sealed class JournalReaderSpecs : TestKit
 
     /// <summary>Time passes when the test says so.</summary>
     public JournalReaderSpecs()
-        : base(ClusterProvider.Settings + "akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"") => (_journal, _replica) = (CreateTestProbe(), CreateTestProbe());
+        : base(ClusterProvider.Settings + """
+            akka.scheduler.implementation = "Akka.TestKit.TestScheduler, Akka.TestKit"
+            akka.test.single-expect-default = 60 s
+            """) => (_journal, _replica) = (CreateTestProbe(), CreateTestProbe());
 
     [Fact]
     public void Messages_of_its_own_incarnation_are_nothing_to_tell()

@@ -110,6 +110,7 @@ internal sealed class FakeCluster : IAsyncDisposable
         LongestBackoff = TimeSpan.FromMilliseconds(5),
         RequestTimeout = TimeSpan.FromSeconds(30),
         AttemptTimeout = TimeSpan.FromSeconds(10),
+        ConnectTimeout = Waiting.Patience,
         RandomSeed = 42,
     };
 

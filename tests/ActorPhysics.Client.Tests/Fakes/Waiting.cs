@@ -4,7 +4,7 @@ namespace ActorPhysics.Client.Tests.Fakes;
 
 internal static class Waiting
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     /// <summary>Waits for a task that must end soon; a hang is a failure, not a stuck run.</summary>
     public static Task<T> Soon<T>(this ValueTask<T> task) => task.AsTask().WaitAsync(Patience);
@@ -22,6 +22,17 @@ internal static class Waiting
             patience.Token.ThrowIfCancellationRequested();
             await Task.Yield();
         }
+    }
+
+    /// <summary>Moves the clock on until the task ends.</summary>
+    public static async Task RunUntilAsync(this ManualClock clock, Task task)
+    {
+        await Until(() =>
+        {
+            clock.Advance(TimeSpan.FromMilliseconds(100));
+            return task.IsCompleted;
+        });
+        await task;
     }
 
     public static ValueTask<Reply<ReadOnlyMemory<byte>>> WriteText(

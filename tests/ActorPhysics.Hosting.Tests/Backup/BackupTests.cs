@@ -45,7 +45,8 @@ public sealed class BackupTests : IDisposable
     [Fact]
     public async Task Writes_resume_when_the_backup_stalls_and_its_cut_is_then_refused()
     {
-        await using TestCluster cluster = await new TestCluster(nodes: 1).StartAsync();
+        // An entry with digests could otherwise be under way during the short pause.
+        await using TestCluster cluster = await new TestCluster(nodes: 1, "result-check.mode = off").StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await client.PutAsync("key", "before");
         var cut = new ClusterCut(client, CancellationToken.None);

@@ -193,6 +193,8 @@ public sealed class NodeReportTests
     /// <summary>Takes reports as a config actor does, as long as the replica beside it leads.</summary>
     private sealed class Sink(Func<bool> leads, ConcurrentDictionary<NodeId, ClusterNodeStatus> nodes) : INodeReportSink
     {
+        private readonly HashSet<NodeId> _heardWhole = [];
+
         public ConcurrentQueue<NodeReport> Reports { get; } = [];
 
         public ConcurrentDictionary<GroupId, NodeId> Led { get; } = [];
@@ -211,9 +213,13 @@ public sealed class NodeReportTests
             }
 
             // What a node told before this was in place, nobody here has heard.
-            var node = new ClusterNodeStatus(report.Node, report.Name, report.Address);
-            bool isMissed = nodes.TryAdd(report.Node, node) && !report.IsWhole;
-            nodes[report.Node] = node;
+            if (report.IsWhole)
+            {
+                _heardWhole.Add(report.Node);
+            }
+
+            bool isMissed = !_heardWhole.Contains(report.Node);
+            nodes[report.Node] = new ClusterNodeStatus(report.Node, report.Name, report.Address);
             Reports.Enqueue(report);
             foreach (GroupReport group in report.Led)
             {

@@ -8,6 +8,7 @@ using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
 
@@ -132,8 +133,12 @@ public sealed class OutboxTests
         Task<ImmutableSortedDictionary<GroupId, OutboxPage>> listed = OutboxClient.ReadAllAsync(patient);
         Task<int> requeued = new OutboxClient(patient, TestCluster.FirstGroup).RequeueAsync([page!.Dead[0].Effect.Id]);
 
-        await using ActorPhysicsClient hasty = await ActorPhysicsClient.ConnectAsync(
-            new ClientOptions { Nodes = [new NodeAddress("127.0.0.1", cluster.PortOf(1))], RequestTimeout = TimeSpan.FromSeconds(1) });
+        await using ActorPhysicsClient hasty = await ActorPhysicsClient.ConnectAsync(new ClientOptions
+        {
+            Nodes = [new NodeAddress("127.0.0.1", cluster.PortOf(1))],
+            RequestTimeout = TimeSpan.FromSeconds(1),
+            ConnectTimeout = SteadyLeader.ConnectTimeout,
+        });
         RequestRefusedException refusal = await Assert.ThrowsAsync<RequestRefusedException>(() => OutboxClient.ReadAllAsync(hasty));
         Assert.Equal(ResponseOutcome.Unavailable, refusal.Outcome);
 

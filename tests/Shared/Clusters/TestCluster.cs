@@ -133,6 +133,7 @@ internal sealed class TestCluster : IAsyncDisposable
             Nodes = [.. ports.Select(port => new NodeAddress("127.0.0.1", port))],
             Name = "test",
             RequestTimeout = Deadline.Long,
+            ConnectTimeout = SteadyLeader.ConnectTimeout,
             Clock = clock,
         }).Within();
         _clients.Add(client);

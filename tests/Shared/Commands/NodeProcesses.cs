@@ -120,8 +120,13 @@ internal class NodeProcesses : IAsyncDisposable
         return code;
     }
 
-    public Task<ActorPhysicsClient> ConnectAsync() =>
-        ActorPhysicsClient.ConnectAsync(new ClientOptions { Nodes = Addresses, Name = "test", RequestTimeout = TimeSpan.FromSeconds(20) });
+    public Task<ActorPhysicsClient> ConnectAsync() => ActorPhysicsClient.ConnectAsync(new ClientOptions
+    {
+        Nodes = Addresses,
+        Name = "test",
+        RequestTimeout = TimeSpan.FromSeconds(20),
+        ConnectTimeout = SteadyLeader.ConnectTimeout,
+    });
 
     /// <summary>Runs a client command against the nodes.</summary>
     public Task<CliResult> RunAsync(params string[] arguments) => _network is null
