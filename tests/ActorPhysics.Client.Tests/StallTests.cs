@@ -1,6 +1,7 @@
 using System.Buffers;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Client.Membership;
+using ActorPhysics.Client.Outbox;
 using ActorPhysics.Client.Recovery;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Core.Coordinates;
@@ -46,6 +47,26 @@ public sealed class StallTests
         Assert.NotNull((await new RecoveryClient(client, Founded.Group).SurveyAsync().Soon()).Best);
     }
 
+    [Fact]
+    public async Task An_outbox_is_not_given_up_on_a_survey_that_began_before_the_deadline()
+    {
+        var clock = new JumpingClock();
+        await using var cluster = new FakeCluster(nodes: 1);
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(o => o with { Clock = clock });
+        cluster.InterceptStatus = call => WriteTests.Answered(() =>
+        {
+            bool isFirst = clock.Lead == TimeSpan.Zero;
+            clock.Lead = cluster.Options.RequestTimeout;
+            call.Succeed(StatusOfHolder(call.Node, leads: !isFirst));
+        });
+        cluster.Intercept = call => WriteTests.Answered(() => call.Answer(ResponseOutcome.TooLarge));
+
+        Task read = new OutboxClient(client, Founded.Group).ReadAsync();
+
+        // Only the leader gives this answer.
+        Assert.Equal(ResponseOutcome.TooLarge, (await Assert.ThrowsAsync<RequestRefusedException>(() => read.Soon())).Outcome);
+    }
+
     /// <summary>Only the first nodes know the group, and each of them misses its first question.</summary>
     private static FakeCluster WithLateHolders(int holders)
     {
@@ -65,17 +86,32 @@ public sealed class StallTests
         };
     }
 
-    private static ReadOnlySpan<byte> StatusOfHolder(FakeNode node)
+    private static ReadOnlySpan<byte> StatusOfHolder(FakeNode node, bool leads = false)
     {
+        var id = new ReplicaId(node.Id.Value);
+        ReplicaRole role = leads ? ReplicaRole.Leader : ReplicaRole.Follower;
         var replica = new ReplicaStatus(
-            new ReplicaId(node.Id.Value), node.Id, ReplicaRole.Follower, IsLocal: true, default, default, default, default, default, default, 0,
-            StateHash: null, "");
-        var group = new GroupStatus(Founded.Group, Founded.Incarnation, "config", Founded.Epoch, new LeaderEpoch(1), default, default, "", [replica])
+            id, node.Id, role, IsLocal: true, default, default, default, default, default, default, 0, StateHash: null, "");
+        var group = new GroupStatus(
+            Founded.Group, Founded.Incarnation, "config", Founded.Epoch, new LeaderEpoch(1), leads ? id : default, leads ? node.Id : default, "",
+            [replica])
         {
             Configuration = Founded,
         };
+        var status = new NodeStatus(node.Id, node.ClusterId, new ProcessRun(1), "fake", [group])
+        {
+            ConfigGroup = Founded.Group,
+            Nodes = [new ClusterNodeStatus(node.Id, $"{node.Id}", $"{node.Address}")],
+        };
         var output = new ArrayBufferWriter<byte>();
-        new NodeStatus(node.Id, node.ClusterId, new ProcessRun(1), "fake", [group]) { ConfigGroup = Founded.Group }.WriteTo(output);
+        status.WriteTo(output);
         return output.WrittenSpan;
+    }
+
+    private sealed class JumpingClock : TimeProvider
+    {
+        public TimeSpan Lead { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Lead.TotalSeconds * TimestampFrequency);
     }
 }

@@ -84,6 +84,8 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
         var deadline = new TimeLimit(client.Options.Clock, client.Options.RequestTimeout);
         for (MembershipView? view = known; ; view = null)
         {
+            // A silent node can make one survey last until the deadline, and its answers are outdated by then.
+            bool isLastAttempt = deadline.IsPast;
             view ??= await new MembershipClient(client, Group).DescribeAsync(cancellation).ConfigureAwait(false);
             string trouble = $"No leader of {Group} is known.";
             try
@@ -98,7 +100,7 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
                 trouble = $"The leader of {Group} does not serve. {fault.Message}";
             }
 
-            if (deadline.IsPast)
+            if (isLastAttempt)
             {
                 throw new RequestRefusedException(ResponseOutcome.Unavailable, trouble);
             }
