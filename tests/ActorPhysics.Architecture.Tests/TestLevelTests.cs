@@ -23,14 +23,33 @@ public sealed partial class TestLevelTests
     }
 
     [Fact]
-    public void No_test_has_a_level_of_its_own_or_is_always_skipped() => Assert.Empty(
-        from project in Projects
-        from file in Repository.Sources(project)
-        from Match match in Escape().Matches(File.ReadAllText(file))
-        select $"{Path.GetFileName(file)}: {match.Value}");
+    public void No_test_has_a_level_of_its_own_or_is_always_skipped()
+    {
+        IEnumerable<string> escapes =
+            from project in Projects
+            from file in Repository.Sources(project)
+            where Path.GetFileName(file) != $"{nameof(TestLevelTests)}.cs"
+            from line in File.ReadLines(file).Index()
+            where Escape().IsMatch(line.Item)
+            select $"{file}:{line.Index + 1}: {line.Item.Trim()}";
+
+        string found = string.Join('\n', escapes);
+        Assert.True(found.Length == 0, $"Take a level from TestLevel, and skip only for what a machine lacks, as UnixFact does:\n{found}");
+    }
+
+    [Theory]
+    [InlineData("""[Trait("Level", "Gate")]""", true)]
+    [InlineData("""[Trait(TestLevel.Name, "Gaet")]""", true)]
+    [InlineData("""[Xunit.Fact(Skip = "later")]""", true)]
+    [InlineData("""[Fact(DisplayName = "a[0]", Skip=Later)]""", true)]
+    [InlineData("""[InlineData(1, Skip = "later")]""", true)]
+    [InlineData("""    Skip = "later")]""", true)]
+    [InlineData("[Trait(TestLevel.Name, TestLevel.Full)]", false)]
+    [InlineData("""public ToolFactAttribute() => Skip = Tool is null ? "needs the tool" : null;""", false)]
+    public void Every_way_to_escape_is_recognized(string line, bool escapes) => Assert.Equal(escapes, Escape().IsMatch(line));
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(Repository.Root, file));
 
-    [GeneratedRegex(@"Trait\(""Level""|Trait\(TestLevel\.Name, [^T]|\[\w*(Fact|Theory)\([^\]]*Skip = ", RegexOptions.NonBacktracking)]
+    [GeneratedRegex(@"Trait\(""Level""|Trait\(TestLevel\.Name, [^T]|[(,]\s*Skip\s*=[^=]|Skip\s*=\s*[@$]*""", RegexOptions.NonBacktracking)]
     private static partial Regex Escape();
 }
