@@ -12,7 +12,6 @@ using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
-using Microsoft.Extensions.Logging;
 using CommandLine = ActorPhysics.Cli.Tests.Cli;
 using CoordinatedShutdown = Akka.Actor.CoordinatedShutdown;
 using StandaloneCluster = ActorPhysics.Hosting.Tests.Nodes.TestCluster;
@@ -56,7 +55,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     private IEnumerable<int> All => Enumerable.Range(1, nodes);
 
-    /// <summary>On Akka.NET it only supplies the folder and the client ports.</summary>
+    /// <summary>On Akka.NET it only supplies the folder, the client ports and the transcript.</summary>
     private StandaloneCluster Standalone => field ??= new StandaloneCluster(nodes, machines: MachinesOf) { EffectsOf = EffectsOf };
 
     public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
@@ -79,12 +78,17 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     {
         if (host == Host.Akka)
         {
+            TranscriptLogger.Transcripts[Folder] = Standalone.Transcript;
             _akka = await TestCluster.StartAsync(new TestClusterOptions
             {
                 Nodes = nodes,
                 Machines = Machines,
                 Effects = Effects,
-                NodeConfig = node => SettingsWith($"node.client-address = \"{AddressOf(node)}\", node.loops = {TestLoops.Count}") + $"\n{Overrides(node)}",
+                NodeConfig = node => $"""
+                    {SettingsWith($"node.client-address = \"{AddressOf(node)}\", node.loops = {TestLoops.Count}")}
+                    {TranscriptLogger.SettingsOf(Folder, node)}
+                    {Overrides(node)}
+                    """,
             });
         }
         else
@@ -194,14 +198,12 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public async ValueTask DisposeAsync()
     {
+        // Before the nodes stop, so that the log ends with what the test did.
+        await File.WriteAllLinesAsync(ProcessLogsAttribute.FileOf($"{host}-cluster-{Standalone.PortOf(1)}"), Standalone.Transcript);
+        TranscriptLogger.Transcripts.TryRemove(Folder, out _);
         await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
         await (_akka?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Standalone.DisposeAsync();
-        if (_akka is null)
-        {
-            string file = ProcessLogsAttribute.FileOf(Standalone.PortOf(1));
-            await File.WriteAllLinesAsync(file, Standalone.Log.Lines.Where(line => line.Level >= LogLevel.Information).Select(line => line.Line));
-        }
     }
 
     private StateMachineRegistry MachinesOf(int node)

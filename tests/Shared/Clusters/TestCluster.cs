@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -37,6 +38,9 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     public RecordingLogger Log { get; } = new();
+
+    /// <summary>The lines of <see cref="Log"/> from Information up, each with its time, node and level.</summary>
+    public ConcurrentQueue<string> Transcript { get; } = new();
 
     /// <summary>Who brings effects to the outside world, the same for all nodes; null: nobody.</summary>
     public EffectDeliverers? Effects { get; init; }
@@ -78,7 +82,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public Node Make(NodeOptions options)
     {
         int number = checked((int)options.Node.Id.Value);
-        return new Node(options, _machines(number), new Loggers(Log), time: null, EffectsOf?.Invoke(number) ?? Effects);
+        return new Node(options, _machines(number), new NodeLogger(this, number), time: null, EffectsOf?.Invoke(number) ?? Effects);
     }
 
     /// <summary>Ends when every node is connected to every other. A quorum can serve a second before the last node is dialled again.</summary>
@@ -227,9 +231,23 @@ internal sealed class TestCluster : IAsyncDisposable
         return node;
     }
 
-    private sealed class Loggers(ILogger logger) : ILoggerFactory
+    private sealed class NodeLogger(TestCluster cluster, int number) : ILoggerFactory, ILogger
     {
-        public ILogger CreateLogger(string categoryName) => logger;
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            cluster.Log.Log(logLevel, eventId, state, exception, formatter);
+            if (logLevel >= LogLevel.Information)
+            {
+                cluster.Transcript.Enqueue($"{DateTime.UtcNow:HH:mm:ss.fff} n{number} {logLevel}: {formatter(state, exception)} {exception}");
+            }
+        }
 
         public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
 

@@ -16,7 +16,7 @@ internal sealed class CliProcess : IAsyncDisposable
     private CliProcess(Process process)
     {
         _process = process;
-        _log = ProcessLogsAttribute.FileOf(process.Id);
+        _log = ProcessLogsAttribute.FileOf($"process-{process.Id}");
         process.OutputDataReceived += (_, line) => Take(line.Data);
         process.ErrorDataReceived += (_, line) => Take(line.Data);
         process.BeginOutputReadLine();

@@ -16,11 +16,11 @@ internal sealed class ProcessLogsAttribute : BeforeAfterTestAttribute
     private static readonly AsyncLocal<string?> Test = new();
     private static readonly Lazy<string> Root = new(EmptyRoot);
 
-    /// <summary>The file for a process that the current test has started.</summary>
-    public static string FileOf(int process)
+    /// <summary>The file for a process or node that the current test has started.</summary>
+    public static string FileOf(string name)
     {
         DirectoryInfo folder = Directory.CreateDirectory(Path.Combine(Root.Value, Test.Value ?? "fixtures"));
-        return Path.Combine(folder.FullName, $"{process}.log");
+        return Path.Combine(folder.FullName, $"{name}.log");
     }
 
     public override void Before(MethodInfo methodUnderTest) => Test.Value = $"{methodUnderTest.ReflectedType!.FullName}.{methodUnderTest.Name}";
