@@ -88,6 +88,20 @@ public sealed class FolderLockTests
         });
     }
 
+    /// <summary>A container draws the same small ids at each start, and Linux shows a thread's open files as if it were a process.</summary>
+    [LinuxFact]
+    public void A_folder_opens_although_its_last_holder_had_the_id_of_one_of_our_threads() => InFolder(path =>
+    {
+        Open(path).Dispose();
+        string thread = Path.GetFileName(new DirectoryInfo("/proc/thread-self").LinkTarget)!;
+        Assert.NotEqual($"{Environment.ProcessId}", thread);
+        File.WriteAllText(Path.Combine(path, "folder.process"), thread);
+
+        Open(path).Dispose();
+
+        Assert.Equal($"{Environment.ProcessId}", File.ReadAllText(Path.Combine(path, "folder.process")));
+    });
+
     private static DataFolder Open(string path) => DataFolder.Open(path, "bank", new NodeId(1));
 
     private static void InFolder(Action<string> test)

@@ -70,7 +70,8 @@ internal sealed class FileLock : IDisposable
     {
         try
         {
-            return OperatingSystem.IsLinux() && process != Environment.ProcessId
+            // An id that was stored earlier may now be that of this process, or of one of its threads, whose files /proc shows too.
+            return OperatingSystem.IsLinux() && !Directory.Exists($"/proc/self/task/{process}")
                 && new FileInfo($"/proc/self/fd/{_file!.DangerousGetHandle()}").LinkTarget is { } path
                 && new DirectoryInfo($"/proc/{process}/fd").EnumerateFileSystemInfos().Any(open => open.LinkTarget is var target && (target == path || target == $"{path} (deleted)"));
         }
