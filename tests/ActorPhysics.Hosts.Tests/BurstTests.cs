@@ -96,13 +96,9 @@ public sealed class BurstTests
         await kv.PutAsync("small", new byte[1], CommandLine.Patience);
 
         // Each answer has a position in the order of arrival, and each write one in the log.
-        // If this thread stalls between its requests, the round shows nothing. A node that serves in order fails every round.
         int arrived = 0;
-        await HostCluster.UntilAsync(async () =>
-        {
-            Task<int>[] reads = [.. Enumerable.Range(0, 60).Select(_ => ReadAsync("large"))];
-            return await ReadAsync("small") < (await Task.WhenAll(reads)).Max() - 20;
-        });
+        Task<int>[] reads = [.. Enumerable.Range(0, 60).Select(_ => ReadAsync("large"))];
+        Assert.True(await ReadAsync("small") < (await Task.WhenAll(reads)).Max() - 20);
 
         Task<Reply<KvResult>>[] writes = [.. Enumerable.Range(0, 40).Select(_ => kv.PutAsync("large", new byte[500_000], CommandLine.Patience).AsTask())];
         Reply<KvResult> small = await kv.PutAsync("small", new byte[1], CommandLine.Patience);
