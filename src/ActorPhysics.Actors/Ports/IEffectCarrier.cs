@@ -27,6 +27,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>Shared by this process's attempts at a call whose entity waits for the answer; null for any other effect.</summary>
     internal AttemptHistory? History { get; init; }
 
+    /// <summary>How long this attempt may take; null leaves it to the destination's policy.</summary>
+    internal TimeSpan? Timeout { get; init; }
+
     /// <summary>Whether the effect was emitted under this very leader, so that no other process can have attempted it.</summary>
     internal bool IsUnderFirstLeader =>
         Effect.Id.Origin.Group == Token.Group && Effect.Id.Origin.LeaderEpoch == Token.Epoch && Effect.Id.Origin.ConfigEpoch >= Token.Generation;

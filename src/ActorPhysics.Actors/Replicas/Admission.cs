@@ -94,6 +94,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         {
             SharesKeys = true,
             TakesEffectSalt = engine.EffectSalt.HasEffects,
+            TakesControls = true,
         };
     }
 
@@ -101,6 +102,10 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     public bool MayShareKeys(in CommandView command) =>
         command.Kind is CommandKind.Execute or CommandKind.Prepare && engine.State.Machine is KvMachine && PartOrderCodec.HasCommandWithoutResult(command.Payload)
         && engine.Configurations.Newest.Members.All(member => member.Replica == self || _sharing.Contains(member.Replica));
+
+    /// <summary>The connected members whose release halts at the commands of <see cref="HostReport.TakesControls"/>.</summary>
+    public IEnumerable<Member> MembersWithoutControls =>
+        MembersWithState.Where(member => _peers.TryGetValue(member.Replica, out HostReport report) && !report.TakesControls);
 
     /// <summary>Logs a higher machine version once every member has reported it.</summary>
     public void RaiseVersionIfSupported()

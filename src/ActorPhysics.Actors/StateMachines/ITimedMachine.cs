@@ -12,6 +12,11 @@ internal interface ITimedMachine
     /// <summary>Does a bounded part of the work that is due.</summary>
     void OnTime(LogTime now);
 
+    /// <summary>The log's time was set back, because a wrong clock had moved it ahead. Later entries carry times from <paramref name="now"/> on.</summary>
+    void OnTimeRewound(LogTime now)
+    {
+    }
+
     /// <summary>Hands a bounded number of effects that are due to the outbox, each with the key that it moves with.</summary>
     IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now) => [];
 }

@@ -211,6 +211,7 @@ public sealed record EffectSettings
 
     internal OutboxPolicy ToPolicy() => new()
     {
+        Timeout = Timeout,
         MostInFlight = MaxInFlight,
         MinBackoff = MinBackoff,
         MaxBackoff = MaxBackoff > MinBackoff ? MaxBackoff : MinBackoff,

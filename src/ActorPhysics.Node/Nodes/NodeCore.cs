@@ -21,6 +21,7 @@ using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Handshake;
 using ActorPhysics.Wire.Requests;
 using Microsoft.Extensions.Logging;
@@ -83,6 +84,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
+        OutboxPolicy effects = options.Effects.ToPolicy();
+        Policies = new DestinationPolicies(_ => effects, () => 1);
         IEffectCarrier carrier = ports.Effects?.Carrier ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
@@ -174,6 +177,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     /// <summary>The names to which this node can deliver effects.</summary>
     public string[] Destinations => Ports.Effects?.Destinations ?? [.. _deliverers.SelectMany(each => each.Names).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+
+    public DestinationPolicies Policies { get; }
 
     public WriteTelemetry Writes { get; }
 

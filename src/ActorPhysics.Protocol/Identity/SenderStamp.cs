@@ -25,6 +25,9 @@ internal readonly record struct HostReport(int MachineVersion, bool LacksMemory,
 
     /// <summary>Whether it can apply a salt for the keys of effects. False also for a machine that has no effects.</summary>
     public bool TakesEffectSalt { get; init; }
+
+    /// <summary>Whether it can apply the commands that pause an outbox and that set the log's time back.</summary>
+    public bool TakesControls { get; init; }
 }
 
 /// <summary>Hashes of the settings on which the replicas of a group must agree. A hash of 0 matches any other.</summary>

@@ -1,3 +1,5 @@
+using ActorPhysics.Protocol.Line.State;
+
 namespace ActorPhysics.Protocol.Outbox;
 
 /// <summary>How the effects of a group are delivered.</summary>
@@ -19,6 +21,25 @@ public sealed record OutboxPolicy
 
     /// <summary>How many ends one order tells the group; it becomes one command.</summary>
     public int MostEnds { get; init; } = 1000;
+
+    /// <summary>How long an attempt may take.</summary>
+    internal TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Attempts that may begin in a second, in the whole cluster; null for no limit.</summary>
+    internal double? RatePerSecond { get; init; }
+
+    /// <summary>While a shard of entities has so many items in the queue, whatever would add to it waits.</summary>
+    internal long MostBacklog { get; init; } = 1_000_000;
+
+    /// <summary>The pause after so many failed attempts. Half of it is chance, so that what failed together does not come back together.</summary>
+    /// <param name="retryAfter">What the receiver has asked for.</param>
+    internal TimeSpan PauseAfter(uint attempts, TimeSpan retryAfter, SplitMix64 random)
+    {
+        double doubled = MinBackoff.Ticks * Math.Pow(2, Math.Clamp(attempts, 1, 30) - 1);
+        var longest = TimeSpan.FromTicks((long)Math.Min(doubled, MaxBackoff.Ticks));
+        TimeSpan pause = random.Between(longest / 2, longest);
+        return TimeSpan.FromTicks(Math.Max(pause.Ticks, Math.Min(retryAfter.Ticks, MaxRetryAfter.Ticks)));
+    }
 }
 
 /// <summary>The outcome of a delivery attempt.</summary>

@@ -56,6 +56,9 @@ public sealed record OutboxState
     /// <summary>A random number that sets the ids of effects apart from those of every other cluster, from that entry on. It never changes.</summary>
     internal (LogIndex From, ulong Value)? Salt { get; init; }
 
+    /// <summary>It holds for the work that a machine keeps in its own store too.</summary>
+    internal PausedQueues Paused { get; init; } = PausedQueues.None;
+
     public long PendingBytes { get; private init; }
 
     /// <summary>Whether the group never had an effect.</summary>

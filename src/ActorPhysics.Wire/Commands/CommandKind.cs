@@ -65,4 +65,10 @@ public enum CommandKind : uint
     /// Any group accepts an empty payload.
     /// </summary>
     TrackWrites = 18,
+
+    /// <summary>Sets the log's time back, after a wrong clock has moved it ahead. Only the leader writes it.</summary>
+    RewindTime = 19,
+
+    /// <summary>Pauses or resumes queues, or requeues or drops dead letters by a filter: message OutboxControl of outbox.proto.</summary>
+    ControlOutbox = 20,
 }

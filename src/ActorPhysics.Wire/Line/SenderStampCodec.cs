@@ -25,6 +25,7 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
         sink.UInt64(10, message.Host.LacksDisk ? 1u : 0u);
         sink.UInt64(11, message.Host.SharesKeys ? 1u : 0u);
         sink.UInt64(12, message.Host.TakesEffectSalt ? 1u : 0u);
+        sink.UInt64(13, message.Host.TakesControls ? 1u : 0u);
     }
 
     public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
@@ -75,6 +76,9 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
                     break;
                 case 12:
                     host = host with { TakesEffectSalt = fields.Bool() };
+                    break;
+                case 13:
+                    host = host with { TakesControls = fields.Bool() };
                     break;
                 default:
                     fields.Skip();

@@ -1,0 +1,37 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>A machine that keeps what it owes in its own store. Operators see that work as a part of the group's outbox.</summary>
+internal interface IOwingMachine
+{
+    /// <summary>The queues that hold pending items or dead letters. It takes little time, however much is owed.</summary>
+    /// <param name="now">A timer that is due by then counts as pending.</param>
+    IReadOnlyList<QueueStatus> ReadQueues(LogTime now);
+
+    /// <summary>Reads as the caller enumerates, so the machine must not change meanwhile. The payloads are left out.</summary>
+    IEnumerable<OutboundEffect> ReadPending(string queue);
+
+    /// <inheritdoc cref="ReadPending"/>
+    IEnumerable<DeadEffect> ReadDead();
+
+    /// <summary>Requeues or drops dead letters. It looks at a bounded number of them, unless the filter names ids.</summary>
+    /// <param name="after">Null at first, then the <see cref="DeadLetterChange.ContinueAfter"/> of the call before.</param>
+    DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now);
+}
+
+internal enum DeadLetterAction
+{
+    /// <summary>It leaves out the messages that may have taken effect, and whose receipts may have expired.</summary>
+    Requeue,
+
+    /// <summary>It requeues those messages too.</summary>
+    ForceRequeue,
+    Drop,
+}
+
+/// <param name="InDoubt">How many were left dead, because nobody can tell any more whether they took effect.</param>
+/// <param name="ContinueAfter">Null if every dead letter was looked at.</param>
+internal readonly record struct DeadLetterChange(int Changed, int InDoubt, EffectId? ContinueAfter);

@@ -1,0 +1,16 @@
+namespace ActorPhysics.Protocol.Outbox;
+
+/// <summary>Names the queues of owed work. Each destination has one under its own name.</summary>
+internal static class Queues
+{
+    /// <summary>The timers of entities that have fallen due.</summary>
+    public const string Timers = "$timers";
+
+    /// <summary>Messages between entities, and the answers to their calls.</summary>
+    public const string Messages = OutboundEffect.EntityDestination;
+
+    public static string Of(OutboundEffect effect) => effect is { Destination: Messages, OrderingKey: "" } ? Timers : effect.Destination;
+
+    /// <summary>Whether entities handle the queue's items, and no other system.</summary>
+    public static bool IsOfEntities(string queue) => queue is Timers or Messages;
+}
