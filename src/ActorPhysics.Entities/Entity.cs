@@ -29,6 +29,25 @@ public abstract class Entity
         Context.SetTimer(Names.Require(name, "timer's name"), delay, message, period);
     }
 
+    /// <summary>Sets a durable timer for an instant, in place of any other of that name. It fires at once if that has passed.</summary>
+    /// <param name="message">This entity handles it when the timer fires.</param>
+    protected void SetTimerAt(string name, DateTimeOffset instant, object message)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        Context.SetTimerAt(Names.Require(name, "timer's name"), instant, message);
+    }
+
+    /// <summary>Sets a durable timer that fires by the calendar, in place of any other of that name. Times that pass during an outage are skipped.</summary>
+    /// <param name="cron">Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds.</param>
+    /// <param name="timeZone">An IANA id, such as <c>Europe/Berlin</c>, or <c>UTC</c>. Every node must know it.</param>
+    /// <param name="message">This entity handles it each time.</param>
+    /// <exception cref="ArgumentException">The expression is malformed or never occurs, or the time zone is unknown.</exception>
+    protected void SetCronTimer(string name, string cron, string timeZone, object message)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        Context.SetCronTimer(Names.Require(name, "timer's name"), cron, timeZone, message);
+    }
+
     /// <summary>The timer takes no effect after this call, even if it is due already.</summary>
     protected void CancelTimer(string name) => Context.CancelTimer(Names.Require(name, "timer's name"));
 
@@ -57,7 +76,17 @@ public abstract class Entity
     /// <see cref="Answer{TRequest, TReply}"/>. Any other request gets no answer, and becomes a dead letter if it fails for good.
     /// </summary>
     /// <param name="destination">The name of a deliverer or web service (docs/entities-calls.md).</param>
-    protected void Call(string destination, object request) => Context.Call(destination, request);
+    protected void Call(string destination, object request) => Context.Call(destination, request, options: null);
+
+    /// <summary>Makes a call with a name, with a deadline or in no order.</summary>
+    /// <inheritdoc cref="Call(string, object)"/>
+    protected void Call(string destination, object request, CallOptions options) =>
+        Context.Call(destination, request, options ?? throw new ArgumentNullException(nameof(options)));
+
+    /// <summary>
+    /// Lets no further attempt at the named call begin. Its answer still comes, and says whether it may have been carried out. Nothing happens if the call has ended.
+    /// </summary>
+    protected void CancelCall(string name) => Context.CancelCall(Names.Require(name, "call's name"));
 }
 
 /// <summary>
@@ -87,6 +116,12 @@ public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, s
 
     /// <summary>The first 64 KiB of a failure's response; null on success, and if the last attempt got no response.</summary>
     public string? Body { get; init; }
+
+    /// <summary>The call's <see cref="CallOptions.Name"/>; null if it had none.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>Whether the call failed because the entity cancelled it. <see cref="IsInDoubt"/> says whether it may have been carried out before.</summary>
+    public bool IsCancelled { get; init; }
 }
 
 /// <summary>Lets <see cref="EntityStates{TState}.FindAsync"/> search by this member of a state: a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.</summary>

@@ -17,6 +17,8 @@ public sealed class EntityTester<TEntity, TState>
     private readonly EntityType _type = new EntityTypes { AddsOnDemand = true }.Require(typeof(TEntity));
     private readonly SortedDictionary<string, TimerRow> _timers = new(StringComparer.Ordinal);
     private readonly List<(Type? Entity, string Target, object Message)> _sent = [];
+    private readonly List<CallOptions> _callOptions = [];
+    private readonly List<string> _cancelled = [];
     private readonly HandlerServices _services;
     private readonly string _id;
     private ByteString _stored = ByteString.Empty;
@@ -46,6 +48,12 @@ public sealed class EntityTester<TEntity, TState>
 
     /// <summary>All calls to other systems so far.</summary>
     public IReadOnlyList<(string Destination, object Request)> Calls => [.. _sent.Where(each => each.Entity is null).Select(each => (each.Target, each.Message))];
+
+    /// <summary>The options of each of the <see cref="Calls"/>.</summary>
+    public IReadOnlyList<CallOptions> CallOptions => [.. _callOptions];
+
+    /// <summary>The names of all calls that were cancelled so far.</summary>
+    public IReadOnlyList<string> CancelledCalls => [.. _cancelled];
 
     public async Task<TReply> AskAsync<TReply>(IRequest<TReply> request)
     {
@@ -80,15 +88,25 @@ public sealed class EntityTester<TEntity, TState>
 
     private static DateTimeOffset DueOf(TimerRow timer) => DateTimeOffset.FromUnixTimeMilliseconds((long)timer.Due);
 
+    private static CallOptions OptionsOf(Send call) => new()
+    {
+        Name = call.Name.Length > 0 ? call.Name : null,
+        Deadline = call.Deadline == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)call.Deadline),
+        IsUnordered = call.IsUnordered,
+    };
+
     private async Task<CallReply> RunAsync(Message message, TimerRow? fired)
     {
         List<(Type?, string, object)> sent = [];
         Outcome outcome = await _type.RunAsync(_id, _stored, message, _services, sent).ConfigureAwait(false);
         _stored = outcome.StateAfter(_stored);
         _sent.AddRange(sent);
+        _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));
+        _cancelled.AddRange(outcome.Sends.Where(send => send.HasCancel).Select(send => send.Cancel));
         if (fired is not null)
         {
-            outcome.Timers.Insert(0, new TimerRow(fired) { Due = fired.Due + fired.PeriodMs, Message = fired.PeriodMs > 0 ? fired.Message : null });
+            ulong due = fired.Schedule is { } schedule ? Calendar.FindNext(schedule, fired.Due) : fired.Due + fired.PeriodMs;
+            outcome.Timers.Insert(0, new TimerRow(fired) { Due = due, Message = due > fired.Due ? fired.Message : null });
         }
 
         foreach (TimerRow timer in outcome.Timers)

@@ -30,9 +30,12 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>How long this attempt may take; null leaves it to the destination's policy.</summary>
     internal TimeSpan? Timeout { get; init; }
 
+    /// <summary>Set by a caller that knows <see cref="IsUnderFirstLeader"/> better than the effect's id does.</summary>
+    internal bool? KnowsAllAttempts { get; init; }
+
     /// <summary>Whether the effect was emitted under this very leader, so that no other process can have attempted it.</summary>
-    internal bool IsUnderFirstLeader =>
-        Effect.Id.Origin.Group == Token.Group && Effect.Id.Origin.LeaderEpoch == Token.Epoch && Effect.Id.Origin.ConfigEpoch >= Token.Generation;
+    internal bool IsUnderFirstLeader => KnowsAllAttempts
+        ?? (Effect.Id.Origin.Group == Token.Group && Effect.Id.Origin.LeaderEpoch == Token.Epoch && Effect.Id.Origin.ConfigEpoch >= Token.Generation);
 }
 
 /// <summary>The request of an entity's call.</summary>

@@ -22,7 +22,11 @@ namespace ActorPhysics.Actors.Replicas;
 /// <summary>Why a leader did not log a command.</summary>
 /// <param name="Reason">For the client.</param>
 /// <param name="IsTemporary">The client should retry until its deadline.</param>
-internal sealed record Rejection(string Reason, bool IsTemporary = false);
+internal sealed record Rejection(string Reason, bool IsTemporary = false)
+{
+    /// <summary>The command adds to a full queue.</summary>
+    public bool IsOverload { get; init; }
+}
 
 /// <summary>
 /// Keeps out of the log what the members cannot take: growth beyond a quota, and commands of a machine version that some of them lack. Only the leader
@@ -138,7 +142,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
             return command.Kind == CommandKind.HandOut ? CheckHandOut()
                 : command.Kind == CommandKind.TakeIn ? CheckTakeIn(command)
                 : command.Kind == CommandKind.TrackWrites ? CheckTracking()
-                : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command)
+                : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command) ?? CheckBacklog(command)
                 : null;
         }
         catch (Exception fault) when (fault is not Core.InvariantViolationException)
@@ -220,6 +224,11 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
             || (_staleShortages.Count > 0 && ports.Clock.Now < _reportsDue);
         return new Rejection(QuotaRefusal.Of(quota), isTemporary);
     }
+
+    private Rejection? CheckBacklog(in CommandView command) =>
+        ports.Capacity is { } capacity && engine.State.FullQueueOf(command, capacity) is { } queue
+            ? new Rejection($"the shard's queue '{queue}' has reached its max-backlog", IsTemporary: true) { IsOverload = true }
+            : null;
 
     /// <summary>One full disk must not stop the group. A follower outlives a full disk but not a full heap, so lack of memory is no reason.</summary>
     private bool TryHandOver()

@@ -101,6 +101,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         bool isTaken = replica.TryOfferCommand(token, command, out Rejection? rejection);
         return rejection is null ? Answer(replica, isTaken)
             : replica.Role != LineRole.Leader ? LeaderKnownTo(replica)
+            : rejection.IsOverload ? new RequestRefusal(ResponseOutcome.Overloaded, rejection.Reason)
             : rejection.IsTemporary ? new RequestRefusal(ResponseOutcome.Unavailable, rejection.Reason)
             : Bad(rejection.Reason) with { Result = Encoding.UTF8.GetBytes(rejection.Reason) };
     }
@@ -108,7 +109,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
     /// <summary>Keys change their group, and groups go, by the config group's word only, and how effects ended the group's leader tells: all of it comes from nodes.</summary>
     private static bool IsForNodes(in CommandView command) => command.Kind switch
     {
-        CommandKind.HandOut or CommandKind.TakeIn or CommandKind.Release or CommandKind.Close => true,
+        CommandKind.HandOut or CommandKind.TakeIn or CommandKind.Release or CommandKind.Close or CommandKind.SettleOwed => true,
         CommandKind.Outbox => !OutboxCodec.TryDecode(command.Payload, out OutboxOrder? order) || order.Ended.Length > 0,
         _ => false,
     };

@@ -1,3 +1,5 @@
+using ActorPhysics.Core.Coordinates;
+
 namespace ActorPhysics.Actors.StateMachines;
 
 /// <summary>An effect on the outside world, as a state machine asked for it.</summary>
@@ -15,6 +17,9 @@ public sealed class EffectBuffer
 
     /// <summary>In the order in which they were asked for.</summary>
     public IReadOnlyList<EmittedEffect> Emitted => _emitted;
+
+    /// <summary>Names an effect that a built-in machine keeps in its own store, as the outbox would name it.</summary>
+    internal Func<ApplyContext, EffectId>? NextId { get; set; }
 
     public void Clear() => _emitted.Clear();
 

@@ -12,6 +12,11 @@ internal interface ITimedMachine
     /// <summary>Does a bounded part of the work that is due.</summary>
     void OnTime(LogTime now);
 
+    /// <summary>As <see cref="OnTime"/>, for work that depends on the entry or on the machine's version. It follows that call.</summary>
+    void OnEntryOfTime(in ApplyContext context)
+    {
+    }
+
     /// <summary>The log's time was set back, because a wrong clock had moved it ahead. Later entries carry times from <paramref name="now"/> on.</summary>
     void OnTimeRewound(LogTime now)
     {

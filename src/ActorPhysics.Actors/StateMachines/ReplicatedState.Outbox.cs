@@ -29,7 +29,8 @@ public sealed partial class ReplicatedState
         }
 
         timed.OnTime(context.Time);
-        foreach ((SpaceKey owner, EmittedEffect effect) in Outbox.TakesTimers ? timed.TakeDueEffects(context.Time) : [])
+        timed.OnEntryOfTime(context);
+        foreach ((SpaceKey owner, EmittedEffect effect) in Outbox.TakesTimers && !HasScheduler ? timed.TakeDueEffects(context.Time) : [])
         {
             _parts.Outbox.Emitted.Add(effect);
             _parts.Outbox.TakeEmitted(context, _keys is null ? null : owner);

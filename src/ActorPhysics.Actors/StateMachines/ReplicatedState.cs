@@ -211,6 +211,7 @@ public sealed partial class ReplicatedState
                 ApplyOrHalt(context, command, results);
             }
 
+            AdoptOutbox(context);
             DigestOutcome(command, results[reader.Ordinal]);
         }
 
@@ -284,6 +285,9 @@ public sealed partial class ReplicatedState
             case CommandKind.NoteTime or CommandKind.Quarantine:
                 RunDueWork(context);
                 results.Add(CommandStatus.Applied, place, repeated: false, start);
+                break;
+            case CommandKind.SettleOwed:
+                results.Add(SettleOwed(context, command.Payload), place, repeated: false, start);
                 break;
             case CommandKind.TrackWrites:
                 results.Add(TrackWrites(command.Payload, results.Results), place, repeated: false, start);

@@ -84,7 +84,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     /// <summary>Sends a command, or a linearizable query, about one key.</summary>
     public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation) =>
-        Submit(request is { Commit: null, Answer: null } ? RequestKind.Read : RequestKind.Command, request.Key, request, timeout, cancellation);
+        Submit(request is { Commit: null, Answer: null, Close: null } ? RequestKind.Read : RequestKind.Command, request.Key, request, timeout, cancellation);
 
     /// <summary>Asks one of the shards' nodes what its build expects of stored states. Release 0.3.0 refuses that.</summary>
     public async Task<Schemas> ReadSchemasAsync(TimeSpan timeout, CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Entities.Types;
@@ -101,12 +102,21 @@ internal sealed class BackupInspection(EntityTypes types)
 
         foreach (OutboundEffect effect in outbox.Pending.Values.Select(each => each.Effect).Concat(outbox.Dead.Values.Select(each => each.Effect)))
         {
-            // A timer that has fired still has its row.
-            EntityCall call = EntityCall.Parser.ParseFrom(effect.Payload.Span);
-            if (call.Origin is null && (effect.Destination == OutboundEffect.EntityDestination || call.AnswerToken != 0))
-            {
-                CheckMessage(call.Key, call.Message);
-            }
+            CheckOwed(effect.Destination, EntityCall.Parser.ParseFrom(effect.Payload.Span));
+        }
+
+        foreach (OwedItem item in OwedListing.ReadAll(machine.Tables))
+        {
+            CheckOwed(item.Queue, item.Call);
+        }
+    }
+
+    private void CheckOwed(string queue, EntityCall call)
+    {
+        // A timer that has fired still has its row.
+        if (call.Origin is null && (Queues.IsOfEntities(queue) || call.AnswerToken != 0))
+        {
+            CheckMessage(call.Key, call.Message);
         }
     }
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
 using ActorPhysics.Entities.Calls;
@@ -82,10 +83,17 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
         _running = null;
         runtime.Loop.CancelTimer(_timeout);
-        (bool mustStore, bool clientSends) = (false, false);
+        ReplicaActor? replica = runtime.ReplicaOf(_calls[0].Group);
+        bool mustStore = false;
+        bool clientSends = false;
         for (int i = 0; i < batch.Results.Count; i++)
         {
             Outcome outcome = batch.Commit.Outcomes[i];
+            if (replica?.Engine.State.HasScheduler != true)
+            {
+                outcome.DropSetTimes();
+            }
+
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
@@ -93,8 +101,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
             clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
         }
 
-        // A full outbox refuses every command, and so the very deliveries that would empty it.
-        if (clientSends && runtime.ReplicaOf(_calls[0].Group)?.Outbox is { Pending.Count: > OutboxState.MostPending / 2 } or { PendingBytes: > OutboxState.MostPendingBytes / 2 })
+        if (clientSends && replica is not null && IsHalfFull(replica.Outbox))
         {
             OnAnswered(batch, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many messages and calls of the shard wait in its outbox"));
             return;
@@ -105,12 +112,24 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         runtime.AskShard(_calls[0].Group, request, answer => OnAnswered(batch, answer));
     }
 
+    /// <summary>Before version 3 of the machine, a full outbox refuses every command, and so the very deliveries that would empty it.</summary>
+    private static bool IsHalfFull(OutboxState outbox) =>
+        outbox.Pending.Count > OutboxState.MostPending / 2 || outbox.PendingBytes > OutboxState.MostPendingBytes / 2;
+
+    private static bool LacksRoom(PeerAnswer answer) => answer.Outcome == ResponseOutcome.Overloaded || QuotaRefusal.Is(answer.Detail);
+
     private void OnAnswered(Batch batch, PeerAnswer answer)
     {
         int count = batch.Results.Count;
         if (count > 1 && answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest or ResponseOutcome.Overloaded)
         {
             _calls.GetRange(0, count).ForEach(call => call.RunsAlone = true);
+        }
+        else if (!answer.IsDone && count == 1 && _calls[0].IsDelivery && LacksRoom(answer))
+        {
+            // Its client would run the handler again and again, and hold a slot meanwhile.
+            runtime.Respond(_calls[0], new CallReply { Kind = ReplyKind.NoRoom, Reason = answer.Detail }, isRecorded: false);
+            _calls.RemoveAt(0);
         }
         else if (!answer.IsDone)
         {

@@ -74,7 +74,9 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             RequireNotStuck(call);
             HandlerServices services = runtime.Services with { Flow = _running.Flow };
-            return (await known.RunAsync(known.IdOf(owner.Key), state, call.Call.Message, services, now: now).ConfigureAwait(false), null);
+            Outcome outcome = await known.RunAsync(known.IdOf(owner.Key), state, call.Call.Message, services, now: now).ConfigureAwait(false);
+            outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
+            return (outcome, null);
         }
         catch (Exception fault)
         {

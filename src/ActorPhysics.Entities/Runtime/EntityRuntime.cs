@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
@@ -6,9 +7,11 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
@@ -31,12 +34,15 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     private const int DeliveriesInFlight = 1024;
 
     private static readonly TimeSpan ShardTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ClientPresence = TimeSpan.FromMilliseconds(100);
 
     private readonly Dictionary<ByteString, Activation> _activations = [];
+    private readonly ConditionalWeakTable<ReplicaActor, ShardScheduler> _schedulers = [];
     private readonly NodeCore _node;
     private readonly NodeRequests _shards;
     private readonly ReplySender _replies;
     private readonly LoopQueue<Batch> _ended;
+    private MonotonicTime _hasClientsUntil;
 
     /// <param name="caller">Delivers timers, messages and answers.</param>
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
@@ -46,6 +52,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
         Types = EntityTypes.Of(node.Machines);
         Services = new HandlerServices(services, node.Ports.Time) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
         RunHandlers = runHandlers;
+        Deliverer = new EntityDeliverer(caller);
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));
         OutboxPolicy policy = node.Options.Effects.ToPolicy();
@@ -55,6 +62,11 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     }
 
     public OutboxDesk Outboxes { get; }
+    public EntityDeliverer Deliverer { get; }
+
+    /// <summary>Whether a client has called one of this node's entities just now.</summary>
+    public bool HasClients => Loop.Now < _hasClientsUntil;
+
     public EntityTypes Types { get; }
     public HandlerServices Services { get; }
     public Action<Action> RunHandlers { get; }
@@ -81,10 +93,26 @@ internal sealed partial class EntityRuntime : IEntityRuntime
             return null;
         }
 
+        if (call.Origin is not { Caller: 0 })
+        {
+            _hasClientsUntil = Loop.Now + ClientPresence;
+        }
+
         activation ??= _activations[call.Key] = new Activation(this, call.Key);
         return activation.TryAdd(new PendingCall(call, group.Id, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs)))
             ? null
             : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
+    }
+
+    public void OnReplicaMoved(ReplicaActor replica)
+    {
+        if (!_schedulers.TryGetValue(replica, out ShardScheduler? scheduler))
+        {
+            scheduler = new ShardScheduler(_node, this, replica);
+            _schedulers.Add(replica, scheduler);
+        }
+
+        scheduler.OnReplicaMoved();
     }
 
     public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas { Rows = { Types.All.Select(type => type.Schema) } });
@@ -121,10 +149,21 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     public void AskShard(GroupId group, EntityRequest request, Action<PeerAnswer> answer)
     {
         byte[] payload = EntityRequests.Encode(request);
-        (RequestKind kind, byte[] operation) = request.Commit is null
-            ? (RequestKind.Read, ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = payload, Level = ConsistencyLevel.StrongRead }))
-            : (RequestKind.Command, ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(new CommandView { Kind = CommandKind.User, Payload = payload }));
-        _shards.AskDirectly(_node.Id, group, kind, operation, ShardTimeout, answer, isCounted: false);
+        if (request.Commit is not null)
+        {
+            TellShard(group, CommandKind.User, payload, answer);
+            return;
+        }
+
+        byte[] read = ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new() { Query = payload, Level = ConsistencyLevel.StrongRead });
+        _shards.AskDirectly(_node.Id, group, RequestKind.Read, read, ShardTimeout, answer, isCounted: false);
+    }
+
+    /// <summary>Sends a command to the local replica.</summary>
+    public void TellShard(GroupId group, CommandKind kind, byte[] payload, Action<PeerAnswer> answer)
+    {
+        byte[] command = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(new() { Kind = kind, Payload = payload });
+        _shards.AskDirectly(_node.Id, group, RequestKind.Command, command, ShardTimeout, answer, isCounted: false);
     }
 
     public void Respond(PendingCall call, CallReply reply, bool isRecorded)

@@ -85,13 +85,16 @@ internal static class ServiceAnswers
     public static ServiceAnswer Encode<TRequest, TReply>(Answer<TRequest, TReply> answer)
         where TRequest : IRequest<TReply>
     {
-        if (answer.Failure is null)
-        {
-            return Encode(Done(answer.Reply));
-        }
+        ServiceAnswer encoded = Encode(answer.Failure is null ? Done(answer.Reply) : FailureOf(answer.Failure));
+        encoded.Name = answer.Name ?? "";
+        encoded.IsCancelled = answer.IsCancelled;
+        return encoded;
 
-        DeliveryResult failure = answer.IsInDoubt ? DeliveryResult.InDoubt(answer.Failure) : DeliveryResult.Refused(answer.Failure);
-        return Encode(failure with { Status = answer.Status, Answer = Encoding.UTF8.GetBytes(answer.Body ?? "") });
+        DeliveryResult FailureOf(string reason) => (answer.IsInDoubt ? DeliveryResult.InDoubt(reason) : DeliveryResult.Refused(reason)) with
+        {
+            Status = answer.Status,
+            Answer = Encoding.UTF8.GetBytes(answer.Body ?? ""),
+        };
     }
 
     /// <param name="answer">A handler's parameter.</param>
@@ -110,6 +113,7 @@ internal static class ServiceAnswers
     {
         var answer = new Answer<TRequest, TReply>((TRequest)ServiceRequests.Read(typeof(TRequest), message.Json.Memory), Reply: default);
         ServiceAnswer stored = message.Answer ?? new ServiceAnswer { Failure = "The call has no answer yet." };
+        answer = answer with { Name = stored.Name.Length > 0 ? stored.Name : null, IsCancelled = stored.IsCancelled };
         if (!stored.HasBody)
         {
             string[] parts = (stored.HasRefusal ? stored.Refusal : stored.Failure).Split(Separator, 3);

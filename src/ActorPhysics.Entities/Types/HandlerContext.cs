@@ -25,6 +25,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     /// <summary>Gets a copy of each message or call with its target, in a unit test.</summary>
     public List<(Type? Entity, string Target, object Message)>? Sent { get; init; }
 
+    private ulong NowMs => (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
+
     /// <param name="message">Null deletes the entity.</param>
     public void SetTimer(string name, TimeSpan delay, object? message, TimeSpan? period)
     {
@@ -37,6 +39,41 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Message = message is null ? new Message() : type.HandlerOf(message).Encode(message),
             Due = RoundedUp(now + delay - DateTimeOffset.UnixEpoch),
             PeriodMs = RoundedUp(period ?? default),
+            SetAt = NowMs,
+        });
+    }
+
+    public void SetTimerAt(string name, DateTimeOffset instant, object message) => Outcome.Timers.Add(new TimerRow
+    {
+        Name = name,
+        Message = type.HandlerOf(message).Encode(message),
+        Due = RoundedUp(instant - DateTimeOffset.UnixEpoch),
+    });
+
+    public void SetCronTimer(string name, string cron, string timeZone, object message)
+    {
+        var schedule = new Schedule { Cron = Names.Require(cron, "cron expression"), TimeZone = Names.Require(timeZone, "time zone") };
+        ulong due;
+        try
+        {
+            due = Calendar.FindNext(schedule, NowMs);
+        }
+        catch (FormatException fault)
+        {
+            throw new ArgumentException($"'{cron}' is no cron expression. {fault.Message}", nameof(cron), fault);
+        }
+        catch (TimeZoneNotFoundException fault)
+        {
+            throw new ArgumentException($"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata.", nameof(timeZone), fault);
+        }
+
+        Outcome.Timers.Add(new TimerRow
+        {
+            Name = name,
+            Message = type.HandlerOf(message).Encode(message),
+            Due = due != 0 ? due : throw new ArgumentException($"The time '{cron}' never comes.", nameof(cron)),
+            SetAt = NowMs,
+            Schedule = schedule,
         });
     }
 
@@ -65,16 +102,30 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Sent?.Add((entity, to, target.HandlerOf(message).Decode(send.Message)));
     }
 
-    public void Call(string destination, object request)
+    public void Call(string destination, object request, CallOptions? options)
     {
         ArgumentNullException.ThrowIfNull(request);
-        ArgumentOutOfRangeException.ThrowIfEqual(Names.Require(destination, "destination"), OutboundEffect.EntityDestination, nameof(destination));
+        if (Queues.IsOfEntities(Names.Require(destination, "destination")))
+        {
+            throw new ArgumentOutOfRangeException(nameof(destination), $"'{destination}' names a queue of the entities, and no other system.");
+        }
+
         bool wantsAnswer = Handler.ReplyTypeOf(request.GetType()) is not null;
         string name = wantsAnswer ? type.HandlerNamed(Handler.AnswerName(request.GetType())).Name : request.GetType().Name;
         Message message = ServiceRequests.ToMessage(name, request);
-        Outcome.Sends.Add(new Send { Destination = destination, Message = message, WantsAnswer = wantsAnswer });
+        Outcome.Sends.Add(new Send
+        {
+            Destination = destination,
+            Message = message,
+            WantsAnswer = wantsAnswer,
+            Name = options?.Name is null ? "" : Names.Require(options.Name, "call's name"),
+            Deadline = options?.Deadline is { } deadline ? Math.Max(1, RoundedUp(deadline - DateTimeOffset.UnixEpoch)) : 0,
+            IsUnordered = options?.IsUnordered ?? false,
+        });
         Sent?.Add((null, destination, ServiceRequests.Read(request.GetType(), message.Json.Memory)));
     }
+
+    public void CancelCall(string name) => Outcome.Sends.Add(new Send { Cancel = name });
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 }

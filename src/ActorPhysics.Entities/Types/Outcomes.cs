@@ -15,6 +15,15 @@ internal static class Outcomes
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
 
+    /// <summary>For a shard that may not have version 3 yet. It would refuse the outcome for the sake of a field that only a repair needs.</summary>
+    public static void DropSetTimes(this Outcome outcome)
+    {
+        for (int i = 0; i < outcome.Timers.Count; i++)
+        {
+            outcome.Timers[i].SetAt = 0;
+        }
+    }
+
     public static CallReply ReplyOf(Exception fault)
     {
         string reason = fault is RefusedException or EntityException ? fault.Message : $"{fault.GetType().Name}: {fault.Message}";

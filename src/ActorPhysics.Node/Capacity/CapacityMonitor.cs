@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Protocol.Outbox;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Hosting.Capacity;
@@ -38,6 +39,11 @@ internal sealed partial class CapacityMonitor : INodeCapacity, IDisposable
     public CapacityReading Reading => _reading;
 
     public long MaxStateBytes { get; }
+
+    /// <summary>Set before any replica runs.</summary>
+    public DestinationPolicies? Policies { get; set; }
+
+    public long MaxBacklogOf(string queue) => Policies?.Of(queue).MostBacklog ?? long.MaxValue;
 
     public long MaxMemoryBytes { get; }
 

@@ -90,6 +90,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
         (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options, ports.RestoreFolderAt));
+        Capacity.Policies = Policies;
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
         {

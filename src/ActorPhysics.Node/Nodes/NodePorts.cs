@@ -91,8 +91,11 @@ internal sealed record NodePorts(
 /// <summary>Runs entities beside the shards that this node leads. It lies above the node, because it needs a client. Used on the loop.</summary>
 internal interface IEntityRuntime
 {
-    /// <summary>Delivers the timers, messages and effects of those shards.</summary>
+    /// <summary>Delivers the timers, messages and calls of shards that still keep them in their outbox.</summary>
     OutboxDesk Outboxes { get; }
+
+    /// <summary>A replica of a shard applied something, or its role changed.</summary>
+    void OnReplicaMoved(ReplicaActor replica);
 
     /// <summary>The answer to <see cref="RequestKind.EntitySchemas"/>.</summary>
     byte[] EncodeSchemas();

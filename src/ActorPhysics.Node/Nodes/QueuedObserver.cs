@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Runtime;
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Hosting.Loops;
@@ -19,14 +20,17 @@ internal sealed class QueuedObserver(ReplicaObserver observer, HostedGroup group
     // What was applied since the node last heard of it.
     private (int Entries, int Commands)? _applied;
     private OutboxState _outbox = OutboxState.Empty;
+    private long _owedRevision;
 
     public void Applied(int entries, int commands)
     {
         ReplicaActor replica = group.Actor!;
-        if (replica.Role == LineRole.Leader && !ReferenceEquals(replica.Outbox, _outbox))
+        long owedRevision = (replica.Engine.State.Machine as EntityMachine)?.OwedRevision ?? 0;
+        if (replica.Role == LineRole.Leader && (!ReferenceEquals(replica.Outbox, _outbox) || owedRevision != _owedRevision))
         {
             // Only effects are worth a pause of their own.
             _outbox = replica.Outbox;
+            _owedRevision = owedRevision;
             loop.RunOnNode(RunOnLoop);
         }
         else if (_applied is null)

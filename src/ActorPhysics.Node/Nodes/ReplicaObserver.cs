@@ -108,7 +108,13 @@ internal sealed class ReplicaObserver(NodeCore node, HostedGroup group) : IRepli
 
     private void UpdateLeaderTasks()
     {
-        OutboxDesk? outboxes = Actor.Engine.State.Machine is EntityMachine ? node.Entities?.Outboxes : node.Outboxes;
+        OutboxDesk? outboxes = node.Outboxes;
+        if (Actor.Engine.State.Machine is EntityMachine)
+        {
+            outboxes = node.Entities?.Outboxes;
+            node.Entities?.OnReplicaMoved(Actor);
+        }
+
         group.Outbox = outboxes?.Moved(Actor, group.Outbox);
         if (Actor.Transactions is not null)
         {

@@ -169,6 +169,8 @@ public sealed record OutboxState
         return this with { Generation = generation };
     }
 
+    internal OutboxState WithoutEffects() => this with { Pending = Empty.Pending, Dead = Empty.Dead, PendingBytes = 0, Runs = EpochRuns.Empty };
+
     /// <summary>Under another number only a delivery counts: an effect that was given up may have been requeued since.</summary>
     private OwedEffect? Find(EffectEnd end) =>
         Pending.TryGetValue(end.Number, out OwedEffect? numbered) && (end.Id is null || end.Id == numbered.Effect.Id) ? numbered

@@ -71,4 +71,7 @@ public enum CommandKind : uint
 
     /// <summary>Pauses or resumes queues, or requeues or drops dead letters by a filter: message OutboxControl of outbox.proto.</summary>
     ControlOutbox = 20,
+
+    /// <summary>What became of attempts at the work that a shard of entities owes: message Settlements of owed.proto. Only nodes send it.</summary>
+    SettleOwed = 21,
 }

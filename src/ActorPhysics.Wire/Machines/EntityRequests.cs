@@ -27,6 +27,9 @@ internal static class EntityRequests
     /// <summary>The end of the year 9999.</summary>
     public const ulong MaxTime = 253_402_300_800_000;
 
+    /// <summary>The version of the machine that keeps what it owes in its store.</summary>
+    public const int SchedulerVersion = 3;
+
     private const int MaxKeyBytes = 2 * MaxNameBytes;
 
     private static readonly MessageParser<EntityRequest> Requests = EntityRequest.Parser.WithDiscardUnknownFields(discardUnknownFields: true);
@@ -53,8 +56,10 @@ internal static class EntityRequests
     {
         request = Parse(Requests, encoded);
         bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
-        return request is not null && isQuery != (request.OperationCase is Operation.Commit or Operation.Answer) && request.OperationCase switch
+        bool isCommand = request?.OperationCase is Operation.Commit or Operation.Answer or Operation.Close;
+        return request is not null && isQuery != isCommand && request.OperationCase switch
         {
+            Operation.Close => hasKey && request.Close is { Caller: 0, Receipt.IsEmpty: false } && IsValid(request.Close),
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
             Operation.Load or Operation.Receipt => hasKey,
@@ -63,6 +68,24 @@ internal static class EntityRequests
             Operation.Feed => request.Key.IsEmpty && (request.Feed.OperationCase == StreamRequest.OperationOneofCase.ReadClock || (request.Feed.ReadFeed is { } feed && IsKey(feed.Tag.Span))),
             _ => false,
         };
+    }
+
+    /// <summary>The first version of the machine that can apply a valid command.</summary>
+    public static int VersionOf(EntityRequest command)
+    {
+        int version = command.Close is null ? 1 : SchedulerVersion;
+        for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
+        {
+            Outcome outcome = command.Commit.Outcomes[i];
+            if (NeedsScheduler(outcome))
+            {
+                return SchedulerVersion;
+            }
+
+            version = outcome.IsRewrite ? StateStamp.MachineVersion : version;
+        }
+
+        return version;
     }
 
     /// <summary>Null if the bytes are no valid call.</summary>
@@ -84,6 +107,11 @@ internal static class EntityRequests
         }
     }
 
+    private static bool NeedsScheduler(Outcome outcome) =>
+        outcome.NextDue != 0
+        || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.SetAt != 0 || timer.Schedule is not null))
+        || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send is not { HasCancel: false, Name: "", Deadline: 0, IsUnordered: false }));
+
     private static bool IsKey(ReadOnlySpan<byte> key) => key.Length <= MaxKeyBytes && key.IndexOf((byte)'/') > 0 && !key.Contains((byte)0) && Utf8.IsValid(key);
 
     private static bool IsValid(Origin? origin) => origin is null or { Receipt.Length: <= MaxKeyBytes, Timer.Length: <= MaxNameBytes, SentAt: <= MaxTime };
@@ -103,7 +131,17 @@ internal static class EntityRequests
         return commit.Indexes.Count == 0 || commit.Indexes.All(static member => member.Length is > 0 and <= MaxNameBytes);
     }
 
-    private static bool IsValid(Outcome outcome) => IsValid(outcome.Origin) && outcome is not { HasState: true, State.IsEmpty: true }
-        && (outcome.Timers.Count == 0 || outcome.Timers.All(static timer => timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime }))
-        && (outcome.Sends.Count == 0 || outcome.Sends.All(static send => send.Message is not null && (send.Destination.Length > 0 || IsKey(send.Entity.Span))));
+    private static bool IsValid(Outcome outcome) =>
+        IsValid(outcome.Origin) && outcome is { NextDue: <= MaxTime } and not { HasState: true, State.IsEmpty: true }
+        && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
+        && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
+
+    /// <summary>Only the machine writes a timer's cause and what it knows of dead letters.</summary>
+    private static bool IsValid(TimerRow timer) =>
+        timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
+        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false };
+
+    private static bool IsValid(Send send) => send.HasCancel
+        ? send.Cancel.Length <= MaxNameBytes
+        : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime } && (send.Destination.Length > 0 || IsKey(send.Entity.Span));
 }

@@ -9,6 +9,9 @@ internal interface INodeCapacity
     /// <summary>The quota of each group's state.</summary>
     long MaxStateBytes { get; }
 
+    /// <summary>How many items a shard of entities takes into one of its queues.</summary>
+    long MaxBacklogOf(string queue) => long.MaxValue;
+
     /// <summary>Changes the disk space that is set aside for future snapshots.</summary>
     void ReserveDisk(long deltaBytes);
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
@@ -18,7 +19,7 @@ internal static class EntityCommands
         for (int i = 0; i < commit.Outcomes.Count; i++)
         {
             Origin? origin = commit.Outcomes[i].Origin;
-            if (origin is { TimerToken: not 0 } && !TimerRows.IsAwaited(tables, entity, origin))
+            if (origin is { TimerToken: not 0 } && TimerRows.FindAwaited(tables, entity, origin) is null)
             {
                 return Verdict.TimerGone;
             }
@@ -73,7 +74,25 @@ internal static class EntityCommands
         return Verdict.Done;
     }
 
-    /// <summary>Turns the first answer of another system into a message to the entity that asked.</summary>
+    /// <summary>Stores a refusal as the receipt of a message, unless it has one. A message that is given up then has certainly not taken effect.</summary>
+    public static Verdict Close(EntityTables tables, in ApplyContext context, ByteString key, Origin message)
+    {
+        EntityRow row = tables.RowOf(key.Span);
+        if (Receipts.FirstReply(tables, key.Span, row, message, out _) is { } first)
+        {
+            return first.Kind switch
+            {
+                ReplyKind.Done => Verdict.Conflict,
+                ReplyKind.TooOld => Verdict.TooOld,
+                _ => Verdict.Done,
+            };
+        }
+
+        Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = "It was given up." }, context.Time);
+        return Verdict.Done;
+    }
+
+    /// <summary>Before version 3: turns the first answer of another system into a message to the entity that asked.</summary>
     public static Verdict Answer(EntityTables tables, in ApplyContext context, ByteString key, EntityCall answer)
     {
         if (tables.Store.Delete(AwaitedAnswer(key, answer.AnswerToken)))
@@ -88,12 +107,15 @@ internal static class EntityCommands
     {
         Outcome outcome = commit.Outcomes[place];
         ReadOnlySpan<byte> entity = key.Span;
+        OutcomeIds? ids = context.MachineVersion >= EntityRequests.SchedulerVersion && outcome.Timers.Count + outcome.Sends.Count > 0
+            ? new OutcomeIds(context, CauseOf(tables, entity, outcome.Origin))
+            : null;
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
             Receipts.Record(tables, entity, row, origin, reply, context.Time);
             if (origin.TimerToken != 0)
             {
-                TimerRows.Complete(tables, entity, origin.Timer, context.Time);
+                TimerRows.Complete(tables, entity, origin.Timer, context.Time, outcome.NextDue);
             }
         }
 
@@ -111,15 +133,36 @@ internal static class EntityCommands
 
         for (int i = 0; i < outcome.Timers.Count; i++)
         {
-            TimerRows.Set(tables, entity, outcome.Timers[i], context.Time);
+            TimerRow timer = outcome.Timers[i];
+            if (ids is not null && timer.Message is not null)
+            {
+                timer.Cause = ids.Next($"timer\0{timer.Name}");
+            }
+
+            TimerRows.Replace(tables, entity, timer, context.Time);
         }
 
         for (int i = 0; i < outcome.Sends.Count; i++)
         {
-            Emit(tables, context, key, outcome.Sends[i]);
+            if (ids is null)
+            {
+                Emit(tables, context, key, outcome.Sends[i]);
+            }
+            else
+            {
+                Sends.Add(tables, context, key, row, outcome.Sends[i], ids);
+            }
         }
     }
 
+    private static ByteString? CauseOf(EntityTables tables, ReadOnlySpan<byte> entity, Origin? origin) => origin switch
+    {
+        { TimerToken: not 0 } => EffectIds.OfFiring(entity, TimerRows.FindAwaited(tables, entity, origin)!),
+        { Caller: 0 } => EffectIds.OfReceipt(origin.Receipt),
+        _ => null,
+    };
+
+    /// <summary>Before version 3, messages and calls go through the group's outbox.</summary>
     private static void Emit(EntityTables tables, in ApplyContext context, ByteString sender, Send send)
     {
         var call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message };
@@ -133,5 +176,6 @@ internal static class EntityCommands
         context.Emit(send.HasEntity ? OutboundEffect.EntityDestination : send.Destination, pair, call.ToByteArray());
     }
 
-    private static byte[] AwaitedAnswer(ByteString entity, ulong token) => EntityKeys.Owned(EntityTable.AwaitedAnswers, entity.Span, StreamKeys.Number((long)token));
+    public static byte[] AwaitedAnswer(ByteString entity, ulong token) =>
+        EntityKeys.Owned(EntityTable.AwaitedAnswers, entity.Span, StreamKeys.Number((long)token));
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 
 namespace ActorPhysics.Actors.StateMachines.Entities;
 
@@ -7,6 +8,7 @@ internal enum EntityTable : byte
 {
     Clocks = (byte)'!',
     Catalog = (byte)'#',
+    Queues = (byte)'$',
 
     // From here on, each key names an entity and moves with it.
     AwaitedAnswers = (byte)'a',
@@ -14,9 +16,15 @@ internal enum EntityTable : byte
     Entities = (byte)'e',
     Feed = (byte)'f',
     Indexes = (byte)'i',
+    Lanes = (byte)'l',
+    NamedCalls = (byte)'n',
+    Followers = (byte)'o',
+    QueueIndex = (byte)'q',
     Receipts = (byte)'r',
     Timers = (byte)'t',
+    Deadlines = (byte)'w',
     Sweeps = (byte)'x',
+    DeadLetters = (byte)'z',
 }
 
 /// <summary>Builds and takes apart store keys. An entity's key is UTF-8 without a zero byte, and numbers are big-endian.</summary>
@@ -64,7 +72,9 @@ internal static class EntityKeys
     {
         ReadOnlySpan<byte> rest = (EntityTable)key[0] switch
         {
-            EntityTable.DueTimers or EntityTable.Sweeps => key[TimedBytes..],
+            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines => key[TimedBytes..],
+            EntityTable.QueueIndex => key[OwedKeys.RankedBytes..],
+            EntityTable.DeadLetters => key[(1 + EffectIds.Bytes)..],
             EntityTable.Feed => key[(TimedBytes + sizeof(ulong))..],
             EntityTable.Indexes => key[(ScopedBytes + BinaryPrimitives.ReadUInt16BigEndian(key[1..]))..],
             _ => key[1..],

@@ -1,7 +1,10 @@
 using System.Buffers;
 using System.Text;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -11,7 +14,7 @@ namespace ActorPhysics.Actors.StateMachines.Entities;
 /// <summary>The built-in machine <c>entities</c>. It stores the outcomes of handlers, and runs no user code. See docs/design/entities.md.</summary>
 internal sealed class EntityMachine(StateStore store)
     : IPartitionedStateMachine, ITransactionalStateMachine, IPayloadValidator, IQuotaAware<ReadOnlySpan<byte>>, ITimedMachine, ICanonicalState,
-        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>
+        IVersioned<ReadOnlySpan<byte>, ReadOnlySpan<byte>>, IOwingMachine
 {
     private const int TimersPerEntry = 256;
 
@@ -19,20 +22,37 @@ internal sealed class EntityMachine(StateStore store)
     private EntityTables? _tables;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, StateStamp.MachineVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.SchedulerVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store);
 
     public long? SizeBytes => store.SizeBytes;
 
-    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null ? new LogTime(Tables.DueTimers.Earliest) : default;
+    /// <inheritdoc cref="Lanes.Revision"/>
+    public long OwedRevision => _tables?.Lanes.Revision ?? -1;
 
-    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
-        !EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) || IsTooNew(request, context) ? Refused(result)
-        : Done(request.Commit is { } commit ? EntityCommands.Commit(Tables, context, request.Key, commit) : EntityCommands.Answer(Tables, context, request.Key, request.Answer), result);
+    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty
+        ? new LogTime(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest))
+        : default;
+
+    public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    {
+        if (!EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) || context.MachineVersion < EntityRequests.VersionOf(request))
+        {
+            return Refused(result);
+        }
+
+        Verdict verdict = request switch
+        {
+            { Commit: { } commit } => EntityCommands.Commit(Tables, context, request.Key, commit),
+            { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
+            _ => EntityCommands.Answer(Tables, context, request.Key, request.Answer),
+        };
+        return Done(verdict, result);
+    }
 
     public int VersionOfCommand(ReadOnlySpan<byte> command) =>
-        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && IsRewrite(request) ? StateStamp.MachineVersion : 1;
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) ? EntityRequests.VersionOf(request) : 1;
 
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
     {
@@ -59,12 +79,49 @@ internal sealed class EntityMachine(StateStore store)
         }
     }
 
+    public void OnEntryOfTime(in ApplyContext context)
+    {
+        if (!Tables.Catalog.RepairFrom.IsEmpty)
+        {
+            ClockRepair.Step(Tables, context);
+            Tables.Save();
+        }
+
+        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        {
+            TimerFirings.FireDue(Tables, context, TimersPerEntry);
+            Sends.EndOverdueCalls(Tables, context, TimersPerEntry);
+            Tables.Save();
+        }
+    }
+
+    public void OnTimeRewound(LogTime now)
+    {
+        Tables.Rewind(now);
+        Tables.Save();
+    }
+
+    /// <summary>Before version 3, due timers go through the group's outbox.</summary>
     public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now)
     {
-        List<(SpaceKey, EmittedEffect)> fired = TimerRows.FireDue(Tables, now, TimersPerEntry);
+        List<(SpaceKey, EmittedEffect)> fired = [];
+        foreach ((byte[] entity, TimerRow timer) in TimerRows.TakeDue(Tables, now, TimersPerEntry, keepsCause: false))
+        {
+            fired.Add((new SpaceKey([.. entity]), new EmittedEffect(Queues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
+        }
+
         Tables.Save();
         return fired;
     }
+
+    public IReadOnlyList<QueueStatus> ReadQueues(LogTime now) => OwedListing.ReadQueues(Tables, now);
+
+    public IEnumerable<OutboundEffect> ReadPending(string queue) => OwedListing.ReadPending(Tables, queue);
+
+    public IEnumerable<DeadEffect> ReadDead() => OwedListing.ReadDead(Tables);
+
+    public DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now) =>
+        DeadLetters.Change(Tables, new ApplyContext(Coordinate: default, Ordinal: default, now), filter, action, after);
 
     public string? ValidateCommand(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out _) ? null : EntityRequests.Malformed;
 
@@ -74,10 +131,10 @@ internal sealed class EntityMachine(StateStore store)
 
     public bool TryGetQueryKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) => EntityRequests.TryGetKey(query, out key);
 
-    /// <summary>Under a quota, entities can still shrink, expire and be deleted.</summary>
-    public bool MayGrow(ReadOnlySpan<byte> command) => EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
-        && commit.Outcomes.Any(outcome => !outcome.Deleted && (outcome.State.Length > Tables.RowOf(request.Key.Span).State.Length
-            || outcome is { Sends.Count: > 0 } or { Origin.Receipt.IsEmpty: false, Reply: not null } || outcome.Timers.Any(timer => timer.Message is not null)));
+    /// <summary>Under a quota, entities can still shrink, expire and be deleted, and a backlog is worked off.</summary>
+    public bool MayGrow(ReadOnlySpan<byte> command) =>
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
+        && commit.Outcomes.Any(outcome => Backpressure.MayGrow(outcome, Tables.RowOf(request.Key.Span).State.Length));
 
     public IReplicatedStateMachine Fork()
     {
@@ -112,7 +169,9 @@ internal sealed class EntityMachine(StateStore store)
     {
         using var reader = new BinaryReader(part, Encoding.UTF8, leaveOpen: true);
         Tables.RaiseClocks(reader.ReadBytes(EntityTables.ClocksBytes));
-        foreach (TypeRow arriving in Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32())).Rows)
+        Catalog catalog = Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32()));
+        Tables.InheritRewinds(catalog);
+        foreach (TypeRow arriving in catalog.Rows)
         {
             TypeRow own = Tables.ChangeType(IndexRows.PrefixOf(arriving).Span);
             own.TrimmedThrough = Math.Max(own.TrimmedThrough, arriving.TrimmedThrough);
@@ -139,11 +198,6 @@ internal sealed class EntityMachine(StateStore store)
 
         return null;
     }
-
-    private static bool IsRewrite(EntityRequest request) => request.Commit?.Outcomes.Any(static outcome => outcome.IsRewrite) == true;
-
-    private static bool IsTooNew(EntityRequest request, in ApplyContext context) =>
-        context.MachineVersion < StateStamp.MachineVersion && IsRewrite(request);
 
     private static MachineOutcome Done(Verdict verdict, IBufferWriter<byte> output)
     {

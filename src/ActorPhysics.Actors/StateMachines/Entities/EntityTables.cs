@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -15,6 +16,7 @@ internal sealed class EntityTables
 
     private ulong _lastTime;
     private bool _isCatalogChanged;
+    private QueueCounts? _queues;
 
     /// <param name="origin">The tables of which the store is a fork; null if it is none.</param>
     public EntityTables(StateStore store, EntityTables? origin = null)
@@ -23,6 +25,8 @@ internal sealed class EntityTables
         DueTimers = new TimedTable(store, EntityTable.DueTimers, origin?.DueTimers);
         Sweeps = new TimedTable(store, EntityTable.Sweeps, origin?.Sweeps);
         Feed = new TimedTable(store, EntityTable.Feed, origin?.Feed);
+        Deadlines = new TimedTable(store, EntityTable.Deadlines, origin?.Deadlines);
+        Lanes = new Lanes(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
         if (store.TryGet([(byte)EntityTable.Clocks], out ReadOnlyMemory<byte> clocks))
         {
@@ -36,7 +40,13 @@ internal sealed class EntityTables
     public TimedTable Sweeps { get; }
     public TimedTable Feed { get; }
 
-    /// <summary>Changed only through <see cref="ChangeType"/>.</summary>
+    public TimedTable Deadlines { get; }
+
+    public Lanes Lanes { get; }
+
+    public QueueCounts Queues => _queues ??= new QueueCounts(this);
+
+    /// <summary>Changed only through <see cref="ChangeType"/> and <see cref="ChangeCatalog"/>.</summary>
     public Catalog Catalog { get; }
 
     /// <summary>Invariant: at least every clock that any shard has shown while it owned one of this shard's keys.</summary>
@@ -44,7 +54,7 @@ internal sealed class EntityTables
 
     /// <summary>
     /// The time by which receipts expire. It follows the log's time, but not through an outage or a jump of the clock, after which it catches up at double
-    /// speed. Invariant: it never goes back for any key.
+    /// speed. Invariant: <see cref="HorizonFor"/> never goes back for anything that was sent.
     /// </summary>
     public ulong Horizon { get; private set; }
 
@@ -57,6 +67,29 @@ internal sealed class EntityTables
         ulong pause = Math.Min(now.MillisecondsSince(new LogTime(_lastTime)), MaxCountedPauseMs);
         _lastTime = Math.Max(_lastTime, now.UnixMilliseconds);
         Horizon = Horizon == 0 ? _lastTime : Math.Min(_lastTime, Horizon + (2 * pause));
+    }
+
+    /// <summary>What was sent before the time was set back may have lost its receipt to the horizon of then.</summary>
+    public ulong HorizonFor(ulong sentAt) => sentAt < Catalog.RewoundAt ? Math.Max(Horizon, Catalog.FormerHorizon) : Horizon;
+
+    public void Rewind(LogTime now)
+    {
+        _lastTime = Math.Min(_lastTime, now.UnixMilliseconds);
+        ChangeCatalog().RepairFrom = ClockRepair.Start;
+        if (Horizon > now.UnixMilliseconds)
+        {
+            Catalog.FormerHorizon = Math.Max(Catalog.FormerHorizon, Horizon);
+            Catalog.RewoundAt = now.UnixMilliseconds + ClockSkew.MaxMs;
+            Horizon = now.UnixMilliseconds;
+        }
+    }
+
+    /// <summary>Keys arrive from a shard with this catalog.</summary>
+    public void InheritRewinds(Catalog arriving)
+    {
+        ChangeCatalog().FormerHorizon = Math.Max(Catalog.FormerHorizon, arriving.FormerHorizon);
+        Catalog.RewoundAt = Math.Max(Catalog.RewoundAt, arriving.RewoundAt);
+        Catalog.RepairFrom = arriving.RepairFrom.IsEmpty ? Catalog.RepairFrom : ClockRepair.Start;
     }
 
     public byte[] EncodeClocks()
@@ -77,6 +110,7 @@ internal sealed class EntityTables
     public void Save()
     {
         Store.PutOwned([(byte)EntityTable.Clocks], EncodeClocks());
+        _queues?.Save();
         if (_isCatalogChanged)
         {
             _isCatalogChanged = false;
@@ -95,6 +129,12 @@ internal sealed class EntityTables
         }
 
         return null;
+    }
+
+    public Catalog ChangeCatalog()
+    {
+        _isCatalogChanged = true;
+        return Catalog;
     }
 
     public TypeRow ChangeType(ReadOnlySpan<byte> entity)
@@ -120,6 +160,7 @@ internal sealed class EntityTables
     /// <summary>Counts again, after keys have arrived or left.</summary>
     public void Recount()
     {
+        Queues.Recount();
         (FeedBytes, _isCatalogChanged) = (0, true);
         foreach (TypeRow type in Catalog.Rows)
         {

@@ -35,8 +35,11 @@ internal static class Receipts
             return receipt.Reply;
         }
 
-        bool mayBeForgotten = origin.SentAt != 0 && origin.SentAt + (origin.Caller == 0 ? KeyLifetimeMs : CallLifetimeMs) < tables.Horizon;
-        return mayBeForgotten || origin.Sequence <= caller?.CompletedThrough ? new CallReply { Kind = ReplyKind.TooOld, Time = tables.Horizon } : null;
+        ulong expiry = origin.SentAt + (origin.Caller == 0 ? KeyLifetimeMs : CallLifetimeMs);
+        bool mayBeForgotten = origin.SentAt != 0 && expiry < tables.HorizonFor(origin.SentAt);
+        return mayBeForgotten || origin.Sequence <= caller?.CompletedThrough
+            ? new CallReply { Kind = ReplyKind.TooOld, Time = Math.Max(tables.Horizon, tables.Catalog.RewoundAt) }
+            : null;
     }
 
     public static void Record(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, LogTime now)

@@ -1,76 +1,103 @@
 using System.Text;
-using ActorPhysics.Core.Space;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Actors.StateMachines.Entities;
 
-/// <summary>The stored timers. One that is due moves into the outbox, and its row stays until the outcome of that firing removes it.</summary>
+/// <summary>The stored timers. One that is due is queued, and its row stays until the outcome of that firing removes it.</summary>
 internal static class TimerRows
 {
-    public static bool IsAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
-        tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser)?.Token == firing.TimerToken;
+    /// <summary>Null if the firing has taken effect, or its timer was cancelled or set again.</summary>
+    public static TimerRow? FindAwaited(EntityTables tables, ReadOnlySpan<byte> entity, Origin firing) =>
+        tables.Find(KeyOf(entity, firing.Timer), TimerRow.Parser) is { } timer && timer.Token == firing.TimerToken ? timer : null;
 
-    /// <summary>Sets a timer, or cancels it if it has no message.</summary>
-    public static void Set(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now)
+    public static bool HasDead(EntityTables tables, ReadOnlySpan<byte> entity) => ReadAll(tables, entity).Exists(timer => timer.IsDead);
+
+    /// <summary>Sets a timer in place of any other of its name, or cancels that if it has no message.</summary>
+    /// <param name="isFired">The caller queues the firing at once.</param>
+    public static void Replace(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now, bool isFired = false)
     {
-        Remove(tables, entity, timer.Name);
-        if (timer.Message is not null)
+        Cancel(tables, entity, timer.Name);
+        if (timer.Message is null)
         {
-            (timer.Token, timer.IsFired) = (tables.Tick(now), false);
-            tables.Put(KeyOf(entity, timer.Name), timer);
+            return;
+        }
+
+        timer.Token = tables.Tick(now);
+        timer.IsFired = isFired;
+        timer.IsDead = false;
+        Save(tables, entity, timer);
+
+        TypeRow type = tables.ChangeType(entity);
+        type.Timers++;
+        if (isFired)
+        {
+            type.FiredTimers++;
+        }
+        else
+        {
             tables.DueTimers.Add(DueKeyOf(entity, timer));
-            tables.ChangeType(entity).Timers++;
         }
     }
 
+    /// <summary>Stores a change that leaves the due time and the token as they are.</summary>
+    public static void Save(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer) => tables.Put(KeyOf(entity, timer.Name), timer);
+
     /// <summary>Ends a firing. A periodic timer skips the periods that have passed.</summary>
-    public static void Complete(EntityTables tables, ReadOnlySpan<byte> entity, string name, LogTime now)
+    /// <param name="nextDue">Of a calendar timer; 0 if it has none.</param>
+    public static void Complete(EntityTables tables, ReadOnlySpan<byte> entity, string name, LogTime now, ulong nextDue)
     {
-        if (Remove(tables, entity, name) is { PeriodMs: > 0 } timer)
+        if (Remove(tables, entity, name) is not { } timer || (timer.PeriodMs == 0 && nextDue == 0))
         {
-            timer.Due += ((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs;
-            Set(tables, entity, timer, now);
+            return;
         }
+
+        timer.Due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
+
+        // The rows of earlier versions have neither a cause nor this time.
+        timer.SetAt = timer.Cause.IsEmpty ? 0 : now.UnixMilliseconds;
+        Replace(tables, entity, timer, now);
     }
 
     public static void CancelAll(EntityTables tables, ReadOnlySpan<byte> entity)
     {
-        byte[] prefix = KeyOf(entity, "");
-        List<string> names = [];
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        foreach (TimerRow timer in ReadAll(tables, entity))
         {
-            names.Add(Encoding.UTF8.GetString(row.Key[prefix.Length..]));
-        }
-
-        foreach (string name in names)
-        {
-            Remove(tables, entity, name);
+            Cancel(tables, entity, timer.Name);
         }
     }
 
-    public static List<(SpaceKey Owner, EmittedEffect Effect)> FireDue(EntityTables tables, LogTime now, int limit)
+    /// <summary>Marks the first due timers as fired.</summary>
+    /// <param name="keepsCause">Whether a timer of an earlier version keeps its cause, which derives from a token that each period renews.</param>
+    public static List<(byte[] Entity, TimerRow Timer)> TakeDue(EntityTables tables, LogTime now, int limit, bool keepsCause = true)
     {
-        List<(SpaceKey, EmittedEffect)> fired = [];
+        List<(byte[], TimerRow)> fired = [];
         foreach (byte[] due in tables.DueTimers.TakeThrough(now.UnixMilliseconds, limit))
         {
-            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
-            byte[] key = EntityKeys.Owned(EntityTable.Timers, entity, EntityKeys.NameOf(due));
-            TimerRow timer = tables.Find(key, TimerRow.Parser)!;
+            byte[] entity = EntityKeys.EntityOf(due).ToArray();
+            TimerRow timer = tables.Find(EntityKeys.Owned(EntityTable.Timers, entity, EntityKeys.NameOf(due)), TimerRow.Parser)!;
             timer.IsFired = true;
-            tables.Put(key, timer);
+            timer.Cause = keepsCause ? EffectIds.CauseOf(entity, timer) : timer.Cause;
+            Save(tables, entity, timer);
             tables.ChangeType(entity).FiredTimers++;
-            var origin = new Origin { Timer = timer.Name, TimerToken = timer.Token };
-            var call = new EntityCall { Key = ByteString.CopyFrom(entity), Origin = origin, Message = timer.Message, NotBefore = timer.Due };
-            fired.Add((new SpaceKey([.. entity]), new EmittedEffect(OutboundEffect.EntityDestination, "", call.ToByteArray())));
+            fired.Add((entity, timer));
         }
 
         return fired;
     }
 
-    private static TimerRow? Remove(EntityTables tables, ReadOnlySpan<byte> entity, string name)
+    public static EntityCall CallOf(ReadOnlySpan<byte> entity, TimerRow timer) => new()
+    {
+        Key = ByteString.CopyFrom(entity),
+        Origin = new Origin { Timer = timer.Name, TimerToken = timer.Token },
+        Message = timer.Message,
+        NotBefore = timer.Due,
+        Schedule = timer.Schedule,
+    };
+
+    public static TimerRow? Remove(EntityTables tables, ReadOnlySpan<byte> entity, string name)
     {
         byte[] key = KeyOf(entity, name);
         TimerRow? timer = tables.Find(key, TimerRow.Parser);
@@ -86,7 +113,28 @@ internal static class TimerRows
         return timer;
     }
 
+    private static void Cancel(EntityTables tables, ReadOnlySpan<byte> entity, string name)
+    {
+        if (Remove(tables, entity, name) is { IsFired: true } fired)
+        {
+            TimerFirings.Hasten(tables, entity, fired);
+        }
+    }
+
+    private static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        byte[] prefix = KeyOf(entity, "");
+        List<TimerRow> timers = [];
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        {
+            timers.Add(TimerRow.Parser.ParseFrom(row.Value));
+        }
+
+        return timers;
+    }
+
     private static byte[] KeyOf(ReadOnlySpan<byte> entity, string name) => EntityKeys.Owned(EntityTable.Timers, entity, Encoding.UTF8.GetBytes(name));
 
-    private static byte[] DueKeyOf(ReadOnlySpan<byte> entity, TimerRow timer) => EntityKeys.Timed(EntityTable.DueTimers, timer.Due, entity, Encoding.UTF8.GetBytes(timer.Name));
+    private static byte[] DueKeyOf(ReadOnlySpan<byte> entity, TimerRow timer) =>
+        EntityKeys.Timed(EntityTable.DueTimers, timer.Due, entity, Encoding.UTF8.GetBytes(timer.Name));
 }

@@ -18,6 +18,8 @@ internal sealed class OutboxPart : IStatePart
     /// <summary>The command whose effects were taken last, and how many they were: a transaction brings them in pieces.</summary>
     private (Coordinate Origin, EntryOrdinal Command, uint Count) _last;
 
+    public OutboxPart() => Emitted.NextId = NextId;
+
     public StatePartTag Tag => StatePartTag.Outbox;
 
     public OutboxState State { get; private set; } = OutboxState.Empty;
@@ -97,6 +99,16 @@ internal sealed class OutboxPart : IStatePart
     {
         changes.Write(_changes.WrittenSpan);
         _changes.ResetWrittenCount();
+    }
+
+    /// <summary>The machine has taken over all effects and dead letters.</summary>
+    public void Clear() => State = State.WithoutEffects();
+
+    private EffectId NextId(ApplyContext context)
+    {
+        uint ordinal = _last.Origin == context.Coordinate && _last.Command == context.Ordinal ? _last.Count : 0;
+        _last = (context.Coordinate, context.Ordinal, ordinal + 1);
+        return new EffectId(SaltedIncarnationAt(context.Coordinate.Index), context.Coordinate, context.Ordinal, ordinal);
     }
 
     /// <summary>A transaction that was prepared before the salt goes without it: the cluster of a backup may have delivered its effects.</summary>

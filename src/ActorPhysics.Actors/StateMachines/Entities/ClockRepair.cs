@@ -1,0 +1,80 @@
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Actors.StateMachines.Entities;
+
+/// <summary>After the log's time was set back, corrects the retries and timers that a wrong clock has put into the future, a page at a time.</summary>
+internal static class ClockRepair
+{
+    private const int RowsPerStep = 512;
+    private const int BytesPerStep = 1024 * 1024;
+
+    public static ByteString Start { get; } = ByteString.CopyFrom((byte)EntityTable.Lanes);
+
+    public static void Step(EntityTables tables, in ApplyContext context)
+    {
+        ByteString from = tables.Catalog.RepairFrom;
+        bool isInLanes = from[0] == (byte)EntityTable.Lanes;
+        StoreCursor cursor = tables.Store.Scan(from.Span, [(byte)(from[0] + 1)]);
+        List<(byte[] Key, byte[] Value)> rows = [];
+        for (int bytes = 0; rows.Count < RowsPerStep && bytes < BytesPerStep && cursor.MoveNext(); bytes += cursor.Value.Length)
+        {
+            rows.Add((cursor.Key.ToArray(), cursor.Value.ToArray()));
+        }
+
+        ByteString nextTable = isInLanes ? ByteString.CopyFrom((byte)EntityTable.Timers) : ByteString.Empty;
+        tables.ChangeCatalog().RepairFrom = rows is [.., var last] ? ByteString.CopyFrom([.. last.Key, 0]) : nextTable;
+        foreach ((byte[] key, byte[] value) in rows)
+        {
+            if (!isInLanes)
+            {
+                Repair(tables, context, EntityKeys.EntityOf(key), TimerRow.Parser.ParseFrom(value));
+            }
+            else if (LaneRow.Parser.ParseFrom(value) is { State: LaneState.Waiting } lane)
+            {
+                tables.Lanes.Retry(key, lane, time: 0);
+            }
+        }
+    }
+
+    private static void Repair(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer)
+    {
+        ulong now = context.Time.UnixMilliseconds;
+        ulong setAt = timer.SetAt != 0 ? timer.SetAt : RenewalOf(timer);
+        if (setAt <= now + ClockSkew.MaxMs || timer.IsDead)
+        {
+            return;
+        }
+
+        // Its due times may come again, and those firings are new ones.
+        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        {
+            timer.Cause = EffectIds.Derive(EffectIds.CauseOf(entity, timer), $"repaired at {now}");
+            timer.SetAt = now;
+        }
+
+        if (timer.Schedule is null)
+        {
+            timer.Due = now + (timer.Due - Math.Min(timer.Due, setAt));
+            TimerRows.Replace(tables, entity, timer, context.Time);
+            return;
+        }
+
+        // Time zones differ between nodes, so only the leader reads a calendar.
+        timer.Due = now;
+        TimerRows.Replace(tables, entity, timer, context.Time, isFired: true);
+        OwedItem firing = TimerFirings.ItemOf(entity, timer);
+        firing.Ending = Ending.Reschedule;
+        tables.Lanes.Add(context, entity, firing);
+    }
+
+    /// <summary>When an earlier version renewed a periodic timer, by the clock in its token; 0 if its due time does not follow from that.</summary>
+    private static ulong RenewalOf(TimerRow timer)
+    {
+        ulong time = timer.Token >> StreamRequests.ClockCounterBits;
+        return timer.Due > time && timer.Due <= time + timer.PeriodMs ? time : 0;
+    }
+}

@@ -1,0 +1,14 @@
+namespace ActorPhysics.Entities;
+
+/// <summary>How an entity's call to another system is made. See docs/entities-calls.md.</summary>
+public sealed record CallOptions
+{
+    /// <summary>Lets the entity cancel the call, and comes back in its answer. A pending call of that name is cancelled.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>No attempt begins after this time, and the call then ends with a failure. Null for none.</summary>
+    public DateTimeOffset? Deadline { get; init; }
+
+    /// <summary>By default a call waits until the entity's earlier calls to that destination have ended. An unordered one neither waits nor holds up others.</summary>
+    public bool IsUnordered { get; init; }
+}

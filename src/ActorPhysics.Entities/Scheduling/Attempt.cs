@@ -1,0 +1,78 @@
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Scheduling;
+
+/// <summary>What the scheduler sees of its shard at one moment.</summary>
+/// <param name="Time">The time of day.</param>
+/// <param name="IsOwn">Whether no other leader, and no other scheduler, can have attempted the head of a lane.</param>
+internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, MonotonicTime Now, LogTime Time, Func<LaneRow, bool> IsOwn)
+{
+    /// <summary>Whether clients have called this node's entities just now.</summary>
+    public bool HasClients { get; init; }
+}
+
+/// <summary>One attempt at the head of a lane. The lane is claimed from its start until its settlement is applied.</summary>
+internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy, ShardView view)
+{
+    public ByteString Lane => lane;
+
+    public OwedItem Item => row.Head;
+
+    public OutboxPolicy Policy => policy;
+
+    /// <summary>The entity that owes the item.</summary>
+    public ReadOnlySpan<byte> Owner => EntityKeys.EntityOf(lane.Span);
+
+    public MonotonicTime Began { get; } = view.Now;
+
+    public LogTime BeganAt { get; } = view.Time;
+
+    /// <inheritdoc cref="ShardView.IsOwn"/>
+    public bool IsOwn { get; } = !row.Head.IsInherited && view.IsOwn(row);
+
+    /// <summary>Whether it is certain that no earlier attempt has taken effect.</summary>
+    public bool IsFirst => IsOwn && Item.Attempts == 0;
+
+    /// <summary>Whether a failure gives the item up.</summary>
+    public bool IsLast => Item.Attempts + 1 >= policy.MostAttempts;
+
+    public AttemptStage Stage { get; set; }
+
+    /// <summary>The scheduler has passed over a row of its lane meanwhile, and must come back to that.</summary>
+    public bool WasPassed { get; set; }
+}
+
+internal enum AttemptStage
+{
+    /// <summary>It runs and holds a slot.</summary>
+    Running,
+
+    /// <summary>Its handler takes long, so it has given its slot back.</summary>
+    Slow,
+    Ended,
+}
+
+/// <summary>How an attempt ended. The scheduler adds the lane, the count of attempts and the time of a retry to the settlement.</summary>
+internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outcome)
+{
+    /// <summary>The least pause before the next attempt.</summary>
+    public TimeSpan RetryAfter { get; init; }
+
+    /// <summary>Why a timer or message did not reach its entity.</summary>
+    public Exception? Fault { get; init; }
+
+    /// <summary>The item has to wait through no fault of its own, so the attempt does not count.</summary>
+    public bool IsPostponed { get; private init; }
+
+    public static AttemptResult Done() => new(new Settlement(), DeliveryOutcome.Delivered);
+
+    public static AttemptResult Failed(string reason) => new(new Settlement { Kind = SettlementKind.Retry, Reason = reason }, DeliveryOutcome.Failed);
+
+    public static AttemptResult Dead(string reason) => new(new Settlement { Kind = SettlementKind.Dead, Reason = reason }, DeliveryOutcome.Refused);
+
+    public static AttemptResult Postponed() => new(new Settlement { Kind = SettlementKind.Retry }, DeliveryOutcome.Refused) { IsPostponed = true };
+}

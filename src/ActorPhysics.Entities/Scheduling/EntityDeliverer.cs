@@ -1,0 +1,113 @@
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Requests;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Scheduling;
+
+/// <summary>Attempts timers and messages, through the node's own client. Thread-safe.</summary>
+internal sealed class EntityDeliverer(EntityCaller caller)
+{
+    private const string InDoubt = "It is older than the entity's receipts, and may have been handled.";
+
+    /// <summary>It does not throw.</summary>
+    public async Task<AttemptResult> AttemptAsync(Attempt attempt)
+    {
+        OwedItem item = attempt.Item;
+        EntityCall call = item.Call.Origin is not null ? item.Call : new EntityCall
+        {
+            Key = item.Call.Key,
+            Message = item.Call.Message,
+            Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt },
+        };
+
+        AttemptResult result;
+        try
+        {
+            Reply<ReadOnlyMemory<byte>> response = await caller.SendAsync(call, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
+            result = ResultOf(attempt, CallReply.Parser.ParseFrom(response.Result.Span));
+        }
+        catch (Exception fault)
+        {
+            result = AttemptResult.Failed(DeadLetters.Describe(item, fault.Message)) with { Fault = fault };
+        }
+
+        bool givesUp = result.Settlement is { Kind: SettlementKind.Dead, IsInDoubt: false } || (result.Outcome == DeliveryOutcome.Failed && attempt.IsLast);
+        if (!givesUp)
+        {
+            return result;
+        }
+
+        return item.Call.Origin is null ? await CloseAsync(attempt, call, result).ConfigureAwait(false) : GiveUpTimer(attempt, result);
+    }
+
+    private static AttemptResult ResultOf(Attempt attempt, CallReply reply)
+    {
+        OwedItem item = attempt.Item;
+        switch (reply.Kind)
+        {
+            case ReplyKind.Done:
+                return AttemptResult.Done();
+            case ReplyKind.Refused:
+                return AttemptResult.Dead(DeadLetters.Describe(item, reply.Reason));
+            case ReplyKind.NoRoom:
+                return AttemptResult.Postponed();
+            case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
+                return new AttemptResult(new Settlement { Kind = SettlementKind.Early }, DeliveryOutcome.Refused);
+            case ReplyKind.TooEarly:
+                return AttemptResult.Postponed() with { RetryAfter = TimeSpan.FromMilliseconds(item.Call.NotBefore - reply.Time) };
+            case ReplyKind.TooOld when attempt.IsFirst:
+                return SentAt(AttemptResult.Postponed(), reply.Time);
+            case ReplyKind.TooOld:
+                AttemptResult dead = AttemptResult.Dead(DeadLetters.Describe(item, InDoubt));
+                dead.Settlement.IsInDoubt = true;
+                return dead;
+            default:
+                // The receiver had no receipt when this attempt began, by whichever clock.
+                ulong began = attempt.BeganAt.MillisecondsSince(new LogTime(2 * ClockSkew.MaxMs));
+                return SentAt(AttemptResult.Failed(DeadLetters.Describe(item, reply.Reason)), began);
+        }
+    }
+
+    private static AttemptResult SentAt(AttemptResult result, ulong time)
+    {
+        result.Settlement.SentAt = time;
+        return result;
+    }
+
+    private static AttemptResult GiveUpTimer(Attempt attempt, AttemptResult last)
+    {
+        AttemptResult dead = AttemptResult.Dead(last.Settlement.Reason);
+        ulong after = Math.Max(attempt.BeganAt.UnixMilliseconds, attempt.Item.Call.NotBefore);
+        if (attempt.Item.Call.Schedule is { } schedule && Calendar.TryFindNext(schedule, after, out ulong due))
+        {
+            dead.Settlement.NextDue = due;
+        }
+
+        return dead;
+    }
+
+    /// <summary>A message is given up only once its receiver has ruled out every copy. A requeue can then deliver it at any age.</summary>
+    private async Task<AttemptResult> CloseAsync(Attempt attempt, EntityCall call, AttemptResult last)
+    {
+        try
+        {
+            var close = new EntityRequest { Key = call.Key, Close = call.Origin };
+            Reply<ReadOnlyMemory<byte>> verdict = await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
+            return (Verdict)verdict.Result.Span[0] switch
+            {
+                Verdict.Done => AttemptResult.Dead(last.Settlement.Reason),
+                Verdict.Conflict => AttemptResult.Done(),
+                _ => ResultOf(attempt, new CallReply { Kind = ReplyKind.TooOld }),
+            };
+        }
+        catch (Exception fault)
+        {
+            return AttemptResult.Failed(last.Settlement.Reason) with { Fault = fault };
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Line.State;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Scheduling;
+
+/// <summary>
+/// Decides which of a shard's timers, messages and calls are attempted, for one term of its leader. It is pure: rows, results and time go in, and
+/// attempts and settlements come out. It holds only what is under way. See docs/design/scheduler.md.
+/// </summary>
+internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
+{
+    // With the largest answer on top, a command still fits the smallest default of limits.max-command-bytes.
+    private const int FullCommandBytes = 512 * 1024;
+
+    private static readonly TimeSpan LongestPostponement = TimeSpan.FromSeconds(10);
+
+    private readonly SplitMix64 _random = new(randomSeed);
+    private readonly SortedDictionary<string, QueueScheduler> _queues = new(StringComparer.Ordinal);
+
+    // In the order of their ends. The command that is under way holds the first ones.
+    private readonly List<(Attempt Attempt, Settlement Settlement)> _ended = [];
+    private int _settling;
+    private EntityTables? _tables;
+
+    /// <summary>Adds the attempts that begin now, and returns when to be called again if nothing happens before.</summary>
+    public MonotonicTime Plan(ShardView view, List<Attempt> begun)
+    {
+        if (view.Tables != _tables)
+        {
+            // Keys have arrived in bulk.
+            _tables = view.Tables;
+            foreach (QueueScheduler queue in _queues.Values)
+            {
+                queue.ReadFromStart();
+            }
+        }
+
+        MonotonicTime wake = MonotonicTime.Never;
+        foreach (QueueRow row in view.Tables.Queues.Rows)
+        {
+            if (row.Pending == 0)
+            {
+                continue;
+            }
+
+            if (!_queues.TryGetValue(row.Name, out QueueScheduler? queue))
+            {
+                queue = new QueueScheduler(row.Name, policies, (attempt, result) => End(attempt, result, attempt.BeganAt));
+                _queues.Add(row.Name, queue);
+            }
+
+            wake = MonotonicTime.Min(wake, queue.Plan(view, begun));
+        }
+
+        return wake;
+    }
+
+    public void End(Attempt attempt, AttemptResult result, LogTime time)
+    {
+        _queues[attempt.Item.Queue].End(attempt, result.Outcome);
+
+        Settlement settlement = result.Settlement;
+        settlement.Lane = attempt.Lane;
+        settlement.Number = attempt.Item.Number;
+        settlement.Attempts = attempt.Item.Attempts + (result.IsPostponed || attempt.Item.Ending != Ending.None ? 0u : 1u);
+        if (settlement.Kind == SettlementKind.Retry)
+        {
+            settlement.Reason = "";
+            settlement.RetryAt = time.UnixMilliseconds + (ulong)Math.Ceiling(PauseAfter(attempt, result, time).TotalMilliseconds);
+        }
+
+        _ended.Add((attempt, settlement));
+    }
+
+    /// <summary>The next command for the shard; null while one is under way, or nothing has ended. <see cref="OnSettled"/> must follow.</summary>
+    public Settlements? TakeSettlements()
+    {
+        if (_settling > 0 || _ended.Count == 0)
+        {
+            return null;
+        }
+
+        var command = new Settlements();
+        for (int bytes = 0; _settling < _ended.Count && bytes < FullCommandBytes; _settling++)
+        {
+            command.Rows.Add(_ended[_settling].Settlement);
+            bytes += _ended[_settling].Settlement.CalculateSize();
+        }
+
+        return command;
+    }
+
+    /// <param name="isApplied">If not, the settlements are offered again.</param>
+    public void OnSettled(EntityTables tables, bool isApplied)
+    {
+        int applied = isApplied ? _settling : 0;
+        _settling = 0;
+        for (int i = 0; i < applied; i++)
+        {
+            _queues[_ended[i].Attempt.Item.Queue].Release(tables, _ended[i].Attempt);
+        }
+
+        _ended.RemoveRange(0, applied);
+    }
+
+    /// <summary>A postponed item has no count of failures, so its pause grows with its age.</summary>
+    private TimeSpan PauseAfter(Attempt attempt, AttemptResult result, LogTime time)
+    {
+        if (!result.IsPostponed)
+        {
+            return attempt.Policy.PauseAfter(attempt.Item.Attempts + 1, result.RetryAfter, _random);
+        }
+
+        if (result.RetryAfter > TimeSpan.Zero)
+        {
+            return result.RetryAfter;
+        }
+
+        double longest = Math.Min(LongestPostponement.TotalMilliseconds, attempt.Policy.MaxBackoff.TotalMilliseconds);
+        double age = time.MillisecondsSince(new LogTime(attempt.Item.Since));
+        var pause = TimeSpan.FromMilliseconds(Math.Min(longest, attempt.Policy.MinBackoff.TotalMilliseconds + (age / 4)));
+        return _random.Between(pause / 2, pause);
+    }
+}

@@ -1,0 +1,91 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Certificates;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Entities.Services;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Scheduling;
+
+/// <summary>Attempts one shard's calls to other systems, for one term of its leader. Used on the loop.</summary>
+internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carrier, EntityTypes types)
+{
+    private const int MaxHistories = 10_000;
+
+    // Of the calls that have failed and whose entity waits for an answer, by number. A call without one counts as another leader's.
+    private readonly Dictionary<ulong, AttemptHistory> _histories = [];
+
+    /// <param name="ended">Called once, on the loop, never from within this call.</param>
+    public void Begin(Attempt attempt, Action<AttemptResult> ended)
+    {
+        OwedItem item = attempt.Item;
+        var call = new OutgoingCall(item.Call, types.Find(item.Call.Key.Span));
+        bool isHistoryWhole = _histories.Remove(item.Number, out AttemptHistory? history) || item.Attempts == 0;
+        history ??= call.WantsAnswer ? new AttemptHistory() : null;
+
+        TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
+        EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
+        {
+            History = history,
+            KnowsAllAttempts = attempt.IsOwn && (isHistoryWhole || !call.WantsAnswer),
+            Timeout = untilDeadline < attempt.Policy.Timeout ? untilDeadline : null,
+        };
+
+        carrier.Carry(delivery, result =>
+        {
+            AttemptResult end = ResultOf(attempt, call, result);
+            if (end.Settlement.Kind == SettlementKind.Retry && history is not null && isHistoryWhole)
+            {
+                Remember(item.Number, history);
+            }
+
+            ended(end);
+        });
+    }
+
+    private static AttemptResult ResultOf(Attempt attempt, OutgoingCall call, DeliveryResult result)
+    {
+        string reason = result.Outcome == DeliveryOutcome.Delivered ? "" : DeadLetters.Describe(attempt.Item, result.Reason);
+        if (result.Outcome is DeliveryOutcome.Failed or DeliveryOutcome.Fenced && !attempt.IsLast)
+        {
+            return AttemptResult.Failed(reason) with { RetryAfter = result.RetryAfter };
+        }
+
+        if (call.WantsAnswer)
+        {
+            return new AttemptResult(new Settlement { Answer = ServiceAnswers.Encode(call.Judge(result)), Reason = reason }, result.Outcome);
+        }
+
+        return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };
+    }
+
+    private void Remember(ulong number, AttemptHistory history)
+    {
+        // Calls that were cancelled, or have moved with their entity, leave their histories behind.
+        if (_histories.Count == MaxHistories)
+        {
+            _histories.Clear();
+        }
+
+        _histories[number] = history;
+    }
+
+    /// <summary>The state at the last applied entry holds the call, so that entry stands for the one that emitted it.</summary>
+    private EffectDelivery Certify(OutboundEffect effect, uint attempt)
+    {
+        CommitCertificate commit = replica.LastCommit!;
+        ConfigurationTrail trail = replica.Configurations;
+        GroupConfiguration configuration = trail.Find(commit.ConfigEpoch, trail.NewestFrom) ?? trail.Newest;
+        Coordinate applied = replica.Progress.Applied;
+        var token = new FencingToken(replica.Group, replica.Outbox.Generation, replica.Epoch);
+        var evidence = new ExternalizationEvidence(effect.Id, applied, token, commit.Evidence, EpochRuns.Empty.With(applied.Position));
+        return ExternalizationCertificate.TryProve(evidence, configuration, out CertificateRefusal? refusal) is { } certificate
+            ? new EffectDelivery(effect, attempt, certificate, configuration)
+            : throw new InvariantViolationException(InvariantNames.ExternalizationOnce, $"{effect.Id} cannot be proven to be due: {refusal}");
+    }
+}

@@ -1,0 +1,207 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Scheduling;
+
+/// <summary>The shell of a <see cref="Scheduler"/>: it runs while its replica leads, makes the attempts and logs their settlements. Used on the loop.</summary>
+internal sealed class ShardScheduler : ILoopWork, ITimerTarget
+{
+    private static readonly TimeSpan PauseAfterLostCommand = TimeSpan.FromMilliseconds(50);
+
+    private readonly NodeCore _node;
+    private readonly EntityRuntime _runtime;
+    private readonly ReplicaActor _replica;
+    private readonly LoopQueue<(Term Term, Attempt Attempt, AttemptResult Result)> _ended;
+    private readonly List<Attempt> _begun = [];
+
+    // Null while the replica may not deliver.
+    private Term? _term;
+    private LeaderEpoch _lastEpoch;
+
+    // What the last plan saw.
+    private (EntityTables? Tables, long Revision, PausedQueues? Paused) _seen;
+    private TimerHandle _timer;
+    private bool _isPosted;
+
+    public ShardScheduler(NodeCore node, EntityRuntime runtime, ReplicaActor replica)
+    {
+        _node = node;
+        _runtime = runtime;
+        _replica = replica;
+        _ended = new(node.Loop, each => OnEnded(each.Term, each.Attempt, each.Result));
+    }
+
+    /// <summary>A new leader first applies an entry of its own epoch, so that it knows every settlement of the one before.</summary>
+    private bool MayDeliver =>
+        _replica is { Role: LineRole.Leader, KeepsState: true, Engine.State.HasScheduler: true } && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
+
+    private EntityMachine Machine => _replica.Machine<EntityMachine>();
+
+    /// <summary>The replica applied something, or its role changed.</summary>
+    public void OnReplicaMoved()
+    {
+        bool isNews = MayDeliver
+            ? _term?.Epoch != _replica.Epoch || Machine.OwedRevision != _seen.Revision || _replica.Outbox.Paused != _seen.Paused
+            : _term is not null;
+        if (isNews)
+        {
+            Post();
+        }
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag) => Run();
+
+    public void RunOnLoop()
+    {
+        _isPosted = false;
+        Run();
+    }
+
+    private void Post()
+    {
+        if (!_isPosted)
+        {
+            _isPosted = true;
+            _node.Loop.Post(this);
+        }
+    }
+
+    private void Run()
+    {
+        _node.Loop.CancelTimer(_timer);
+        _timer = default;
+        if (!MayDeliver)
+        {
+            _term = null;
+            _seen = default;
+            return;
+        }
+
+        try
+        {
+            MonotonicTime wake = Step(FollowTerm());
+            _timer = wake.IsNever ? default : _node.Loop.SetTimer(wake, this, tag: 0);
+        }
+        catch (InvariantViolationException fault)
+        {
+            _term = null;
+            _replica.Break(fault);
+        }
+    }
+
+    private Term FollowTerm()
+    {
+        bool mayHaveUnknownAttempts = _term is null ? _lastEpoch == _replica.Epoch : _term.Epoch == _replica.Epoch && _seen.Tables != Machine.Tables;
+        if (_term?.Epoch != _replica.Epoch)
+        {
+            var services = new ServiceDeliverer(_replica, _node.Writes, _runtime.Types);
+            _term = new Term(_replica.Epoch, new Scheduler(_node.Policies, _node.Random.NextBits()), services);
+            _lastEpoch = _replica.Epoch;
+        }
+
+        // The replica was halted for a while, or keys have arrived that may have left it earlier in this epoch.
+        if (mayHaveUnknownAttempts)
+        {
+            _term.OwnFrom = _replica.Progress.Applied.Index.Next;
+        }
+
+        return _term;
+    }
+
+    private MonotonicTime Step(Term term)
+    {
+        EntityTables tables = Machine.Tables;
+        if (term.IsSettled is { } isApplied)
+        {
+            term.IsSettled = null;
+            term.Scheduler.OnSettled(tables, isApplied);
+        }
+
+        _seen = (tables, Machine.OwedRevision, _replica.Outbox.Paused);
+        var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
+        {
+            HasClients = _runtime.HasClients,
+        };
+        _begun.Clear();
+        MonotonicTime wake = term.Scheduler.Plan(view, _begun);
+        foreach (Attempt attempt in _begun)
+        {
+            Begin(term, attempt);
+        }
+
+        if (view.Now < term.SettlesFrom)
+        {
+            return MonotonicTime.Min(wake, term.SettlesFrom);
+        }
+
+        if (term.Scheduler.TakeSettlements() is { } settlements)
+        {
+            _runtime.TellShard(_replica.Group, CommandKind.SettleOwed, EntityRequests.Encode(settlements), answer =>
+            {
+                term.IsSettled = answer.IsDone;
+                term.SettlesFrom = answer.IsDone ? default : _node.Loop.Now + PauseAfterLostCommand;
+                Post();
+            });
+        }
+
+        return wake;
+    }
+
+    private bool IsOwn(Term term, LaneRow lane) =>
+        lane.Group == _replica.Group.Value && lane.LeaderEpoch == term.Epoch.Value && lane.ConfigEpoch >= _replica.Outbox.Generation.Value
+        && lane.Index >= term.OwnFrom.Value;
+
+    private void Begin(Term term, Attempt attempt)
+    {
+        if (Queues.IsOfEntities(attempt.Item.Queue))
+        {
+            _ = DeliverAsync(term, attempt);
+        }
+        else
+        {
+            term.Services.Begin(attempt, result => OnEnded(term, attempt, result));
+        }
+    }
+
+    private async Task DeliverAsync(Term term, Attempt attempt) =>
+        _ended.Add((term, attempt, await _runtime.Deliverer.AttemptAsync(attempt).ConfigureAwait(false)));
+
+    private void OnEnded(Term term, Attempt attempt, AttemptResult result)
+    {
+        // Otherwise the next leader finds in the store what is left to do.
+        if (term == _term)
+        {
+            term.Scheduler.End(attempt, result, _node.Clock.WallTime);
+            Post();
+        }
+    }
+
+    /// <summary>An unbroken time in which the replica may deliver.</summary>
+    private sealed class Term(LeaderEpoch epoch, Scheduler scheduler, ServiceDeliverer services)
+    {
+        public LeaderEpoch Epoch => epoch;
+
+        public Scheduler Scheduler => scheduler;
+
+        public ServiceDeliverer Services => services;
+
+        /// <summary>Others may have attempted what became the head of its lane at an earlier entry.</summary>
+        public LogIndex OwnFrom { get; set; }
+
+        /// <summary>Whether the last settlements were applied; null once the scheduler has heard of it.</summary>
+        public bool? IsSettled { get; set; }
+
+        public MonotonicTime SettlesFrom { get; set; }
+    }
+}

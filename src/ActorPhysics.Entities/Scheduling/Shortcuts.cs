@@ -1,0 +1,50 @@
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Scheduling;
+
+/// <summary>The attempts whose end follows from the shard's own state, so that no handler runs and no other system is called.</summary>
+internal static class Shortcuts
+{
+    /// <summary>Null if the attempt must be made.</summary>
+    public static AttemptResult? Find(ShardView view, Attempt attempt)
+    {
+        OwedItem item = attempt.Item;
+        if (item.Deadline != 0 && item.Deadline <= view.Time.UnixMilliseconds)
+        {
+            return EndOf(attempt, Ending.Deadline);
+        }
+
+        if (item.Call.Origin is not { } firing)
+        {
+            return null;
+        }
+
+        if (TimerRows.FindAwaited(view.Tables, attempt.Owner, firing) is null)
+        {
+            return AttemptResult.Done();
+        }
+
+        // The expiry would erase the state that the dead timer needs once it is requeued.
+        bool waitsForDeadTimer = firing.Timer == HandlerContext.Expiry && !item.IsUnordered && TimerRows.HasDead(view.Tables, attempt.Owner);
+        return waitsForDeadTimer ? AttemptResult.Postponed() : null;
+    }
+
+    public static AttemptResult EndOf(Attempt attempt, Ending ending)
+    {
+        if (ending != Ending.Reschedule)
+        {
+            return new AttemptResult(Sends.SettlementOf(attempt.Item, ending, mayHaveHappened: !attempt.IsFirst), DeliveryOutcome.Refused);
+        }
+
+        if (!Calendar.TryFindNext(attempt.Item.Call.Schedule, attempt.BeganAt.UnixMilliseconds, out ulong due))
+        {
+            return AttemptResult.Dead(DeadLetters.Describe(attempt.Item, "This node does not know the timer's time zone."));
+        }
+
+        return new AttemptResult(new Settlement { NextDue = due }, DeliveryOutcome.Delivered);
+    }
+}
