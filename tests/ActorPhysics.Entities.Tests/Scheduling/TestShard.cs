@@ -1,0 +1,174 @@
+using System.Text;
+using ActorPhysics.Actors.Replicas.Capacity;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Scheduling;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Protocol.Sessions;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Tests.Scheduling;
+
+/// <summary>A shard's replicated state and its leader's scheduler. The test plays the handlers and the other systems, and moves the time.</summary>
+internal sealed class TestShard : INodeCapacity
+{
+    public const ulong Start = 1_800_000_000_000;
+
+    private readonly AppliedBatch _results = new();
+    private Scheduler? _scheduler;
+    private ulong _elapsedMs;
+
+    public TestShard(int version = EntityRequests.SchedulerVersion, ulong incarnation = 7)
+    {
+        State = new ReplicatedState(EntityMachine.Definition, new GroupId(1), SessionLimits.Default) { Incarnation = new GroupIncarnation(incarnation) };
+        Raise(version);
+    }
+
+    private TestShard(ReplicatedState state, ulong now)
+    {
+        State = state;
+        Now = now;
+    }
+
+    public ReplicatedState State { get; }
+
+    public EntityMachine Machine => (EntityMachine)State.Machine;
+
+    public ulong Now { get; set; } = Start;
+
+    public OutboxPolicy Policy { get; set; } = new() { MostInFlight = 4 };
+
+    public PausedQueues Paused { get; set; } = PausedQueues.None;
+
+    public bool HasClients { get; set; }
+
+    /// <summary>Whether the leader is the one under which the work was queued.</summary>
+    public bool IsFirstLeader { get; set; } = true;
+
+    public CapacityReading Reading => CapacityReading.Ample;
+
+    public long MaxStateBytes => long.MaxValue;
+
+    private Scheduler Scheduler => _scheduler ??= new Scheduler(new DestinationPolicies(_ => Policy, () => 1), randomSeed: 1);
+
+    public static Send Message(string to, string name = "Note") => new() { Entity = ByteString.CopyFromUtf8(to), Message = new Message { Name = name } };
+
+    public static Send Call(string destination, string type = "Charge") =>
+        new() { Destination = destination, Message = new Message { Name = type }, WantsAnswer = true };
+
+    public static TimerRow Timer(string name, ulong due, ulong periodMs = 0) =>
+        new() { Name = name, Due = due, PeriodMs = periodMs, Message = new Message { Name = name } };
+
+    public static Outcome Sending(params IEnumerable<Send> sends) => new() { Sends = { sends } };
+
+    public static Outcome Setting(params TimerRow[] timers) => new() { Timers = { timers } };
+
+    public static string OwnerOf(Attempt attempt) => Encoding.UTF8.GetString(attempt.Owner);
+
+    public long MaxBacklogOf(string queue) => Policy.MostBacklog;
+
+    public void ReserveDisk(long deltaBytes) => throw new NotSupportedException();
+
+    public void Released(long bytes) => throw new NotSupportedException();
+
+    public void Raise(int version) => Apply(CommandKind.RaiseVersion, BitConverter.GetBytes(version));
+
+    /// <summary>A shard that starts from this one's backup.</summary>
+    public TestShard Restore(ulong incarnation)
+    {
+        using var bytes = new MemoryStream();
+        using (ReplicatedStateCapture capture = State.Capture(default))
+        {
+            capture.WriteTo(bytes);
+        }
+
+        bytes.Position = 0;
+        var state = ReplicatedState.Restore(EntityMachine.Definition, bytes, out _);
+        state.Incarnation = new GroupIncarnation(incarnation);
+        return new TestShard(state, Now) { IsFirstLeader = false };
+    }
+
+    public EntityRequest RequestOf(string entity, Outcome outcome)
+    {
+        outcome.Reply ??= new CallReply();
+        outcome.Origin ??= new Origin();
+        if (!outcome.Deleted)
+        {
+            outcome.State = ByteString.CopyFromUtf8("{}");
+        }
+
+        ulong version = Machine.Tables.RowOf(Encoding.UTF8.GetBytes(entity)).Version;
+        return new EntityRequest { Key = ByteString.CopyFromUtf8(entity), Commit = new() { ExpectedVersion = version, Version = version + 1, Outcomes = { outcome } } };
+    }
+
+    public Verdict Commit(string entity, Outcome outcome) => Apply(RequestOf(entity, outcome));
+
+    public Verdict Apply(EntityRequest request)
+    {
+        Apply(CommandKind.User, request.ToByteArray());
+        Assert.Equal(CommandStatus.Applied, _results[default].Status);
+        return (Verdict)_results[default].Result[0];
+    }
+
+    public void Apply(CommandKind kind, byte[] payload)
+    {
+        var batch = new CommandBatchWriter();
+        batch.Add(new CommandView { Kind = kind, Payload = payload });
+        var at = new Coordinate(new GroupId(1), ConfigEpoch.Founding, new LeaderEpoch(1), State.Applied.Index.Next);
+        State.ApplyCommands(at, new LogTime(Now), batch.Take(), _results);
+    }
+
+    /// <summary>Moves the time on, and logs it.</summary>
+    public void Wait(ulong milliseconds)
+    {
+        Now += milliseconds;
+        _elapsedMs += milliseconds;
+        Apply(CommandKind.NoteTime, []);
+    }
+
+    /// <summary>Settles what has ended, and returns the attempts that begin.</summary>
+    public List<Attempt> Plan()
+    {
+        List<Attempt> begun = [];
+        while (true)
+        {
+            var now = MonotonicTime.FromMilliseconds((long)_elapsedMs);
+            Scheduler.Plan(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { HasClients = HasClients }, begun);
+            if (Scheduler.TakeSettlements() is not { } settlements)
+            {
+                return begun;
+            }
+
+            // Each command arrives twice, as after a lost reply.
+            Apply(CommandKind.SettleOwed, settlements.ToByteArray());
+            Apply(CommandKind.SettleOwed, settlements.ToByteArray());
+            Scheduler.OnSettled(Machine.Tables, isApplied: true);
+        }
+    }
+
+    public void End(Attempt attempt, AttemptResult result) => Scheduler.End(attempt, result, new LogTime(Now));
+
+    public Origin OriginOf(Attempt attempt) =>
+        attempt.Item.Call.Origin ?? new Origin { Receipt = EffectIds.ReceiptOf(attempt.Item), SentAt = attempt.Item.SentAt };
+
+    /// <summary>The entity handles a timer or a message.</summary>
+    public Verdict Handle(Attempt attempt, Outcome? outcome = null)
+    {
+        outcome ??= new Outcome();
+        outcome.Origin = OriginOf(attempt);
+        Verdict verdict = Commit(attempt.Item.Call.Key.ToStringUtf8(), outcome);
+        End(attempt, AttemptResult.Done());
+        return verdict;
+    }
+
+    public QueueStatus Queue(string name) =>
+        Machine.ReadQueues(new LogTime(Now)).FirstOrDefault(queue => queue.Name == name) ?? new QueueStatus(name, 0, 0, Oldest: null);
+
+    public DeadLetterChange ChangeDead(DeadLetterAction action) => Machine.ChangeDead(new DeadLetterFilter(), action, after: null, new LogTime(Now));
+}
