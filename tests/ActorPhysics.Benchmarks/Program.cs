@@ -49,6 +49,18 @@ if (args is ["entities", "fill", var entities])
     return 0;
 }
 
+if (args is ["backlog", "calls", var calls, var provider and ("hangs" or "fails")])
+{
+    await BacklogBenchmark.OweCallsAsync(int.Parse(calls, CultureInfo.InvariantCulture), provider);
+    return 0;
+}
+
+if (args is ["backlog", "messages", var messages])
+{
+    await BacklogBenchmark.WorkOffMessagesAsync(int.Parse(messages, CultureInfo.InvariantCulture));
+    return 0;
+}
+
 if (args is ["churn", var elements])
 {
     await SetChurn.RunAsync(int.Parse(elements, CultureInfo.InvariantCulture));
