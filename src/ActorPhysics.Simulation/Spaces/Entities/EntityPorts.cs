@@ -39,7 +39,26 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
 
     public override void Post(Action work) => After(TimeSpan.Zero, work);
 
-    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => After(DrawDelay(), () => _ = CallAsync(delivery, ended));
+    /// <summary>The attempt's time runs from when the provider is reached.</summary>
+    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => After(DrawDelay(), () =>
+    {
+        bool hasEnded = false;
+        Task call = CallAsync(delivery, EndOnce);
+        if (!call.IsCompleted)
+        {
+            TimeSpan timeout = delivery.Timeout ?? process.Core.Policies.Of(delivery.Effect.Destination).Timeout;
+            After(timeout, () => EndOnce(DeliveryResult.Failed($"no answer within {timeout}")));
+        }
+
+        void EndOnce(DeliveryResult result)
+        {
+            if (!hasEnded)
+            {
+                hasEnded = true;
+                ended(result);
+            }
+        }
+    });
 
     private async Task CallAsync(EffectDelivery delivery, Action<DeliveryResult> ended)
     {

@@ -13,13 +13,14 @@ internal static class EntitySwarm
     private const ulong Purpose = 110;
     private const ulong WorkloadPurpose = 111;
     private const ulong StoragePurpose = 119;
+    private const ulong BacklogPurpose = 150;
 
     // A timer waits for the slowest clock, so the minutes of other runs would only add idle time.
     private const int ClockErrorDivisor = 30;
 
     private static readonly ControlWish[] Wishes = [ControlWish.Split, ControlWish.Split, ControlWish.Merge, ControlWish.Merge, ControlWish.Transfer, ControlWish.Replace];
 
-    public static SpacePlan Draw(ulong seed) => Draw(seed, static (run, random) => new ProbeWorkload(run, random));
+    public static SpacePlan Draw(ulong seed) => Draw(seed, DrawWorkload);
 
     /// <summary>Puts entities in the place of a plan's key-value space and its clients.</summary>
     public static SpacePlan WithEntities(SpacePlan plan) => plan with
@@ -33,7 +34,7 @@ internal static class EntitySwarm
         Kind = ShardingKind.Hash,
         MinInSync = 0,
         Storage = DrawStorage(plan.World.Seed),
-        Entities = run => new ProbeWorkload(run, SeededRandom.For(plan.World.Seed, WorkloadPurpose)),
+        Entities = run => DrawWorkload(run, SeededRandom.For(plan.World.Seed, WorkloadPurpose)),
     };
 
     public static SpacePlan Draw(ulong seed, Func<SpaceRun, SeededRandom, EntityWorkload> workload)
@@ -83,6 +84,9 @@ internal static class EntitySwarm
             Entities = run => workload(run, SeededRandom.For(seed, WorkloadPurpose)),
         };
     }
+
+    private static EntityWorkload DrawWorkload(SpaceRun run, SeededRandom random) =>
+        SeededRandom.For(run.Plan.World.Seed, BacklogPurpose).OneIn(5) ? new BacklogWorkload(run, random) : new ProbeWorkload(run, random);
 
     /// <summary>Mostly the disk, which is the default.</summary>
     private static StateStorage DrawStorage(ulong seed) =>

@@ -5,6 +5,7 @@ using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
@@ -51,7 +52,7 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
 
     protected List<EntityClient> Clients { get; } = [];
 
-    public NodeOptions Configure(NodeOptions options) => options with
+    public virtual NodeOptions Configure(NodeOptions options) => options with
     {
         Effects = options.Effects with { Timeout = TimeSpan.FromSeconds(1), MaxAttempts = 50 },
         Transactions = new TransactionSettings { InDoubtAfter = TimeSpan.FromSeconds(1) },
@@ -67,6 +68,13 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
     public bool IsServedSince(WorldTime since) => _servedAt >= since;
 
     public abstract Judgement Judge();
+
+    /// <summary>Adds what the other workloads of a run expect of a later build.</summary>
+    protected static StateMachineRegistry AsNextBuild(StateMachineRegistry machines)
+    {
+        CrdtWorkload.AddTypeTo(machines.Crdts);
+        return machines;
+    }
 
     /// <summary>If the task throws, so does the run.</summary>
     protected static void Spawn(EntityClient client, Task task) => ((ClientProcess)client.Caller.Runtime).Watch(task);

@@ -215,9 +215,17 @@ internal sealed class ProbeJudge
         (int Sender, string Key, string Answer)[] calls = [.. _seen.FormerServiceCalls, .. _seen.ServiceCalls];
         foreach ((int sender, string key, _) in _seen.ServiceCalls)
         {
-            if (PlaceOf(sender) < 0 || Array.Exists(calls, other => (other.Sender == sender) != (other.Key == key)))
+            if (PlaceOf(sender) < 0 || _seen.ServiceCalls.Exists(other => (other.Sender == sender) != (other.Key == key)))
             {
                 yield return (Symptom.UnfencedEffect, $"{RunOf(sender)} called the service under '{key}': it took no effect, or that is not its one own key");
+            }
+
+            foreach ((int former, string formerKey, _) in _seen.FormerServiceCalls)
+            {
+                if (formerKey == key ? !HaveOneRoot(RunOf(sender), RunOf(former)) : HaveOneCause(RunOf(sender), RunOf(former)))
+                {
+                    yield return (Symptom.UnfencedEffect, $"{RunOf(sender)} called under '{key}', and {RunOf(former)} under '{formerKey}' before the restore");
+                }
             }
         }
 
@@ -234,6 +242,23 @@ internal sealed class ProbeJudge
             }
         }
     }
+
+    /// <summary>Whether the two runs handled the same client's call, message, answer or single firing. They must then use the same key.</summary>
+    private bool HaveOneCause(HandlerRun one, HandlerRun other) => one == other || (one.Cause.Equals(other.Cause) && one.Cause switch
+    {
+        ProbeCall => false,
+        ProbeTimer timer => RunOf(timer.Setter).Timers.FindLast(each => each.Name == timer.Name).Timer?.Period is null,
+        _ => true,
+    });
+
+    /// <summary>Whether the two runs descend from one run by the same steps. Only then may they use the same key.</summary>
+    private bool HaveOneRoot(HandlerRun one, HandlerRun other) => one == other || (one.Entity == other.Entity && (one.Cause, other.Cause) switch
+    {
+        (ProbeTimer a, ProbeTimer b) => a.Name == b.Name && HaveOneRoot(RunOf(a.Setter), RunOf(b.Setter)),
+        (ProbeMessage a, ProbeMessage b) => a.Index == b.Index && HaveOneRoot(RunOf(a.Sender), RunOf(b.Sender)),
+        (ProbeRequest a, ProbeRequest b) => HaveOneRoot(RunOf(a.Sender), RunOf(b.Sender)),
+        _ => false,
+    });
 
     /// <summary>A read must fit a state that is no older than any client had seen before, and whose handler had run by its end.</summary>
     private IEnumerable<(Symptom, string)> ReadFaults()

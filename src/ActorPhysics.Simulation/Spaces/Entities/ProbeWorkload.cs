@@ -6,7 +6,6 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Core;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
-using ActorPhysics.Simulation.Causal.Values;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Backups;
@@ -36,7 +35,7 @@ internal sealed class ProbeWorkload : EntityWorkload
 
     public override StateMachineRegistry Machines { get; } = StateMachineRegistry.WithBuiltIns().AddEntity<Probe>(Probe.Name);
 
-    public override StateMachineRegistry NextMachines => field ??= CreateNextBuild();
+    public override StateMachineRegistry NextMachines => field ??= AsNextBuild(StateMachineRegistry.WithBuiltIns().AddEntity<NextProbe>(Probe.Name));
 
     public override IServiceProvider Services => _history;
 
@@ -95,13 +94,6 @@ internal sealed class ProbeWorkload : EntityWorkload
         (_seen.Feed.Token, _isAuditing) = (FeedOffset.Start.ToString(), true);
         Spawn(client, WatchAsync(client, _seen.Feed));
         await UntilAsync(client, () => Fault is null).ConfigureAwait(false);
-    }
-
-    private static StateMachineRegistry CreateNextBuild()
-    {
-        StateMachineRegistry machines = StateMachineRegistry.WithBuiltIns().AddEntity<NextProbe>(Probe.Name);
-        CrdtWorkload.AddTypeTo(machines.Crdts);
-        return machines;
     }
 
     private static async Task<string> SendAsync(EntityClient client, ProbeOperation operation, int request)
