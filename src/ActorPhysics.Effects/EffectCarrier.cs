@@ -6,23 +6,55 @@ namespace ActorPhysics.Effects;
 
 /// <summary>
 /// Runs deliverers away from the loop, each attempt within the time that the settings give it, and brings their answers back. What the host registered goes before
-/// what the settings name.
+/// what the settings name. A deliverer that outlasts its attempt is not started again beside itself: the next attempt waits for that run.
 /// </summary>
 /// <param name="loop">Where answers are taken.</param>
 /// <param name="registered">Deliverers that the host gave.</param>
 /// <param name="configured">Those that the settings name.</param>
-/// <param name="timeout">For one attempt.</param>
+/// <param name="timeout">For an attempt that has no time-out of its own.</param>
 /// <param name="time">The clock of that time-out.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, EffectDeliverers configured, TimeSpan timeout, TimeProvider time) : IEffectCarrier
 {
-    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => _ = Task.Run(async () =>
-    {
-        DeliveryResult result = await AttemptAsync(delivery).ConfigureAwait(false);
-        loop.Post(new Answer(ended, result));
-    });
+    private readonly DelivererRuns _runs = new();
 
-    private async Task<DeliveryResult> AttemptAsync(EffectDelivery delivery)
+    /// <summary>Gives each destination its own time-out.</summary>
+    internal DestinationPolicies? Policies { get; init; }
+
+    public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended)
+    {
+        ArgumentNullException.ThrowIfNull(delivery);
+
+        // What is left until a deadline may be negative.
+        TimeSpan? own = delivery.Timeout < TimeSpan.Zero ? TimeSpan.Zero : delivery.Timeout;
+        TimeSpan patience = own ?? Policies?.Of(delivery.Effect.Destination).Timeout ?? timeout;
+        _ = Task.Run(async () =>
+        {
+            DeliveryResult result = await AttemptAsync(delivery, patience).ConfigureAwait(false);
+            loop.Post(new Answer(ended, result));
+        });
+    }
+
+    private static DeliveryResult FailureOf(Exception fault) =>
+        DeliveryResult.Failed($"{fault.GetType().Name}: {fault.Message}") with { Fault = fault };
+
+    private static async Task<DeliveryResult> RunAsync(DelivererRun run, IEffectDeliverer deliverer, EffectDelivery delivery, CancellationToken token)
+    {
+        try
+        {
+            DeliveryResult result = await deliverer.DeliverAsync(delivery, token).ConfigureAwait(false);
+            result = result with { Reason = result.Reason ?? "" };
+            run.Ended.SetResult(result);
+            return result;
+        }
+        catch (Exception fault)
+        {
+            run.Ended.SetResult(FailureOf(fault));
+            throw;
+        }
+    }
+
+    private async Task<DeliveryResult> AttemptAsync(EffectDelivery delivery, TimeSpan patience)
     {
         string destination = delivery.Effect.Destination;
         if (!registered.TryGet(destination, out IEffectDeliverer? deliverer) && !configured.TryGet(destination, out deliverer))
@@ -30,25 +62,60 @@ public sealed class EffectCarrier(IEventLoop loop, EffectDeliverers registered, 
             return DeliveryResult.Failed($"no deliverer for '{destination}' is registered on this node");
         }
 
+        using var limit = new CancellationTokenSource(patience, time);
+        if (!_runs.TryBegin(delivery, out DelivererRun run))
+        {
+            return await JoinAsync(run, delivery.History, limit.Token).ConfigureAwait(false)
+                ?? DeliveryResult.Failed($"no answer within {patience}; an earlier attempt still runs");
+        }
+
         // The deliverer's token has no timer of its own: a callback that throws on a timer's thread ends the process.
-        using var limit = new CancellationTokenSource(timeout, time);
         var cancellation = new CancellationTokenSource();
+        DeliveryResult result;
         try
         {
             // A deliverer that blocks or does not listen is not waited for either.
-            DeliveryResult result =
-                await DeliveryContext.RunAsync(() => deliverer.DeliverAsync(delivery, cancellation.Token), limit.Token).ConfigureAwait(false);
-            return result with { Reason = result.Reason ?? "" };
+            result = await DeliveryContext.RunAsync(() => RunAsync(run, deliverer, delivery, cancellation.Token), limit.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
+            _ = _runs.KeepSuccessAsync(run);
             _ = cancellation.CancelAsync();
-            return DeliveryResult.Failed($"no answer within {timeout}");
+            return DeliveryResult.Failed($"no answer within {patience}");
         }
         catch (Exception fault)
         {
-            return DeliveryResult.Failed($"{fault.GetType().Name}: {fault.Message}");
+            result = FailureOf(fault);
         }
+
+        _runs.Forget(run);
+        return result;
+    }
+
+    /// <summary>Waits for the run of an earlier attempt. Null if it outlasts this attempt too.</summary>
+    private async Task<DeliveryResult?> JoinAsync(DelivererRun run, AttemptHistory? history, CancellationToken limit)
+    {
+        // The run reports to its own history. To any other it is an attempt of unknown outcome.
+        bool isOfOtherHistory = history is not null && history != run.History;
+        if (isOfOtherHistory)
+        {
+            history!.Begin();
+        }
+
+        await ((Task)run.Ended.Task.WaitAsync(limit)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!run.Ended.Task.IsCompleted)
+        {
+            return null;
+        }
+
+        _runs.Forget(run);
+        DeliveryResult result = await run.Ended.Task.ConfigureAwait(false);
+        if (result.Outcome == DeliveryOutcome.Delivered)
+        {
+            history?.NoteAccepted();
+        }
+
+        return isOfOtherHistory && result.Outcome == DeliveryOutcome.Refused ? DeliveryResult.Failed(result.Reason) : result;
     }
 
     private sealed class Answer(Action<DeliveryResult> ended, DeliveryResult result) : ILoopWork

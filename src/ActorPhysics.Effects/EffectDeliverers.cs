@@ -14,8 +14,11 @@ public sealed class EffectDeliverers
     };
 
     private readonly SortedDictionary<string, IEffectDeliverer> _byName = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, DestinationPolicy> _policies = new(StringComparer.Ordinal);
 
     internal IEnumerable<string> Names => _byName.Keys;
+
+    internal IReadOnlyDictionary<string, DestinationPolicy> Policies => _policies;
 
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public EffectDeliverers Add(string destination, IEffectDeliverer deliverer)
@@ -34,6 +37,22 @@ public sealed class EffectDeliverers
     /// <summary>Adds a web service that effects are posted to, by a client without credentials; see <see cref="HttpEffectDeliverer"/>.</summary>
     /// <exception cref="ArgumentException">The name is taken.</exception>
     public EffectDeliverers AddWebService(string destination, Uri address) => Add(destination, new HttpEffectDeliverer(Client, address));
+
+    /// <summary>Sets the policy of a destination, or of the queue <c>$timers</c> or <c>$entity</c>. It replaces an earlier one.</summary>
+    /// <remarks>A value in the setting <c>effects.policies</c> takes precedence, so that an operator can change it without a new build.</remarks>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
+    public EffectDeliverers SetPolicy(string destination, DestinationPolicy policy)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(destination);
+        ArgumentNullException.ThrowIfNull(policy);
+        if ((DestinationPolicy.MistakeInName(destination) ?? policy.FindMistake()) is { } mistake)
+        {
+            throw new ArgumentException($"The policy of '{destination}' is wrong: {mistake}.", nameof(policy));
+        }
+
+        _policies[destination] = policy;
+        return this;
+    }
 
     public bool TryGet(string destination, [NotNullWhen(true)] out IEffectDeliverer? deliverer) => _byName.TryGetValue(destination, out deliverer);
 }

@@ -20,7 +20,10 @@ namespace ActorPhysics.Actors.Outbox;
 /// <param name="Requests">The way through the own door to the group.</param>
 /// <param name="Carrier">Brings effects to the outside world.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OutboxHost(NodeId Self, INodeRequests Requests, IEffectCarrier Carrier);
+public sealed record OutboxHost(NodeId Self, INodeRequests Requests, IEffectCarrier Carrier)
+{
+    internal IFailureLog? Failures { get; init; }
+}
 
 /// <summary>
 /// The shell of <see cref="OutboxDispatcher"/>: it lives beside a replica whose group has effects, delivers while that replica leads and has applied an entry of
@@ -42,13 +45,18 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
 
     /// <param name="randomSeed">For pauses that differ between groups.</param>
     public OutboxActor(ActorSettings settings, ReplicaActor replica, OutboxPolicy policy, OutboxHost host, ulong randomSeed)
+        : this(settings, replica, DestinationPolicies.Uniform(policy), host, randomSeed)
+    {
+    }
+
+    internal OutboxActor(ActorSettings settings, ReplicaActor replica, DestinationPolicies policies, OutboxHost host, ulong randomSeed)
         : base(settings)
     {
         ArgumentNullException.ThrowIfNull(replica);
         ArgumentNullException.ThrowIfNull(host);
         _replica = replica;
         _host = host;
-        _dispatcher = new OutboxDispatcher(policy, randomSeed);
+        _dispatcher = new OutboxDispatcher(policies, randomSeed);
     }
 
     /// <summary>The replica applied something, or its role changed. Called on the loop.</summary>
@@ -78,13 +86,14 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
 
         // Whatever wakes it: an effect that has left with its key since the last message must not be begun.
         FollowReplica();
+        ReportFailures(message);
         switch (message)
         {
             case OutboxMovedMail:
                 _movePosted = false;
                 break;
             case CarriedMail carried when carried.Office == _office:
-                _dispatcher.Step(new DeliveryEnded(Loop.Now, carried.Number, carried.Result), _effects);
+                _dispatcher.Step(new DeliveryEnded(Loop.Now, carried.Owed.Number, carried.Result), _effects);
                 break;
             case ToldMail told when told.Office == _office:
                 _dispatcher.Step(new EndsTold(Loop.Now, _replica.Outbox, told.IsDone), _effects);
@@ -145,13 +154,32 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
         _seen = state;
     }
 
+    private void ReportFailures(OutboxMail message)
+    {
+        // The node's carrier reports the attempts that go to other systems.
+        if (message is CarriedMail { Result: var result, Owed.Effect: { Destination: Queues.Messages } effect }
+            && result.Outcome != DeliveryOutcome.Delivered)
+        {
+            _host.Failures?.Report($"Delivery to '{Queues.Of(effect)}'", result.Outcome.ToString(), $"{effect.Id}: {result.Reason}", result.Fault);
+        }
+
+        foreach (EffectId id in message is ToldMail told ? told.GivenUp : [])
+        {
+            // A group with too many dead letters takes no more.
+            if (_replica.Outbox.Dead.TryGetValue(id, out DeadEffect? dead))
+            {
+                _host.Failures?.ReportGivenUp(Queues.Of(dead.Effect), $"{id} after {dead.Attempts} attempt(s): {dead.Reason}");
+            }
+        }
+    }
+
     private void Interpret(DispatchEffect effect)
     {
         switch (effect)
         {
             case BeginDelivery begin:
                 LeaderEpoch office = _office;
-                _host.Carrier.Carry(Prepare(begin), result => Signal(new CarriedMail(office, begin.Owed.Number, result)));
+                _host.Carrier.Carry(Prepare(begin), result => Signal(new CarriedMail(office, begin.Owed, result)));
                 break;
             case TellEnds tell:
                 Tell(tell.Order);
@@ -188,7 +216,12 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
         var wrapped = new CommandView { Kind = CommandKind.Outbox, Payload = OutboxCodec.Encode(order) };
         byte[] operation = ProtoEncoding.ToArray<CommandView.Encoder, CommandView>(wrapped);
         LeaderEpoch office = _office;
+        EffectId[] givenUp =
+        [
+            .. order.Ended.Where(end => !end.IsDelivered && _seen.Pending.ContainsKey(end.Number)).Select(end => _seen.Pending[end.Number].Effect.Id),
+        ];
         _host.Requests.Ask(
-            _host.Self, _replica.Group, RequestKind.Command, operation, OrderPatience, answer => Signal(new ToldMail(office, answer.IsDone)));
+            _host.Self, _replica.Group, RequestKind.Command, operation, OrderPatience,
+            answer => Signal(new ToldMail(office, answer.IsDone, givenUp)));
     }
 }

@@ -12,8 +12,28 @@ namespace ActorPhysics.Actors.Outbox;
 /// keeps nothing that its successor could miss. Used on the loop only.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OutboxDesk(IEventLoop loop, Supervisor supervisor, OutboxPolicy policy, OutboxHost host, IRandomSource random)
+public sealed class OutboxDesk
 {
+    private readonly IEventLoop _loop;
+    private readonly Supervisor _supervisor;
+    private readonly DestinationPolicies _policies;
+    private readonly OutboxHost _host;
+    private readonly IRandomSource _random;
+
+    public OutboxDesk(IEventLoop loop, Supervisor supervisor, OutboxPolicy policy, OutboxHost host, IRandomSource random)
+        : this(loop, supervisor, DestinationPolicies.Uniform(policy), host, random)
+    {
+    }
+
+    internal OutboxDesk(IEventLoop loop, Supervisor supervisor, DestinationPolicies policies, OutboxHost host, IRandomSource random)
+    {
+        _loop = loop;
+        _supervisor = supervisor;
+        _policies = policies;
+        _host = host;
+        _random = random;
+    }
+
     /// <summary>A replica applied something, or its role changed.</summary>
     /// <param name="replica">The replica.</param>
     /// <param name="present">The actor that it has; null for none.</param>
@@ -23,8 +43,8 @@ public sealed class OutboxDesk(IEventLoop loop, Supervisor supervisor, OutboxPol
         ArgumentNullException.ThrowIfNull(replica);
         if (present is null or { IsStopped: true } && !replica.Outbox.IsUnused && replica.Role == LineRole.Leader)
         {
-            ActorSettings settings = ActorSettings.WithDefaults(new ActorName($"{replica.Name}/outbox"), loop, supervisor);
-            present = new OutboxActor(settings, replica, policy, host, random.NextBits());
+            ActorSettings settings = ActorSettings.WithDefaults(new ActorName($"{replica.Name}/outbox"), _loop, _supervisor);
+            present = new OutboxActor(settings, replica, _policies, _host, _random.NextBits());
         }
 
         present?.ReplicaMoved();

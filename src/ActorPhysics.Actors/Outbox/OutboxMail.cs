@@ -15,16 +15,18 @@ internal sealed class OutboxMovedMail : OutboxMail
 }
 
 /// <summary>An attempt that was begun under this epoch ended.</summary>
-internal sealed class CarriedMail(LeaderEpoch office, ulong number, DeliveryResult result) : OutboxMail
+internal sealed class CarriedMail(LeaderEpoch office, OwedEffect owed, DeliveryResult result) : OutboxMail
 {
     public LeaderEpoch Office { get; } = office;
-    public ulong Number { get; } = number;
+    public OwedEffect Owed { get; } = owed;
     public DeliveryResult Result { get; } = result;
 }
 
 /// <summary>The group answered to what it was told under this epoch, or nobody did.</summary>
-internal sealed class ToldMail(LeaderEpoch office, bool isDone) : OutboxMail
+/// <param name="givenUp">The effects that the group was told to give up.</param>
+internal sealed class ToldMail(LeaderEpoch office, bool isDone, EffectId[] givenUp) : OutboxMail
 {
+    public EffectId[] GivenUp { get; } = givenUp;
     public LeaderEpoch Office { get; } = office;
     public bool IsDone { get; } = isDone;
 }

@@ -10,6 +10,6 @@ public interface IEffectDeliverer
 {
     /// <summary>One attempt. Whatever it throws counts as <see cref="DeliveryOutcome.Failed"/>.</summary>
     /// <param name="delivery">Pass its idempotency key and fencing token on to the receiver.</param>
-    /// <param name="cancellation">Cancelled at <c>effects.timeout</c>. The attempt then counts as failed, though it may have taken effect.</param>
+    /// <param name="cancellation">Cancelled at the time-out. The attempt then counts as failed, though it may have taken effect.</param>
     Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation);
 }

@@ -138,6 +138,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
             return command.Kind == CommandKind.HandOut ? CheckHandOut()
                 : command.Kind == CommandKind.TakeIn ? CheckTakeIn(command)
                 : command.Kind == CommandKind.TrackWrites ? CheckTracking()
+                : command.Kind == CommandKind.ControlOutbox ? CheckOutboxControl()
                 : CommandValidation.HasPayloads(command.Kind) ? CheckVersion(command) ?? CheckQuota(command)
                 : null;
         }
@@ -193,6 +194,21 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
         WakeGroup();
         return new Rejection($"snapshot isolation needs a newer release on {nodes}", IsTemporary: true);
+    }
+
+    /// <summary>A connected member that has not reported yet, as after an election, may run an earlier release too.</summary>
+    private Rejection? CheckOutboxControl()
+    {
+        IEnumerable<Member> unheard =
+            MembersWithState.Where(member => member.Replica != self && !_peers.ContainsKey(member.Replica) && !IsOutOfReach(member));
+        string nodes = string.Join(", ", MembersWithoutControls.Concat(unheard).Select(member => member.Node));
+        if (nodes.Length == 0)
+        {
+            return null;
+        }
+
+        WakeGroup();
+        return new Rejection($"pausing queues and filtering dead letters need release 0.4.0 or later on {nodes}", IsTemporary: true);
     }
 
     private Rejection? CheckVersion(in CommandView command) =>

@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Identity;
@@ -13,7 +12,7 @@ internal sealed class EffectSalt(ReplicaEngine engine, ReplicaId self, ulong ran
     private readonly Dictionary<ReplicaId, bool> _takesSalt = new() { [self] = true };
 
     /// <summary>Whether the group's machine can emit effects at all.</summary>
-    public bool HasEffects { get; } = !engine.State.Definition.IsBuiltIn || engine.State.Machine is EntityMachine;
+    public bool HasEffects { get; } = engine.State.CanHaveEffects;
 
     public void Hear(ReplicaId peer, HostReport report) => _takesSalt[peer] = report.TakesEffectSalt;
 

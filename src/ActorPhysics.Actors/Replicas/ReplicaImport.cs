@@ -21,6 +21,9 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
 
     public ImmutableArray<string> MajoritySpaces { get; init; } = [];
 
+    /// <summary>Whether the group starts with all its queues paused.</summary>
+    public bool IsHeld { get; init; }
+
     /// <summary>Whether the journal is empty, or holds only the start of an import that a crash interrupted.</summary>
     public static bool IsDue(IJournal journal, JournalStreamId stream, out JournalEnd replay)
     {
@@ -60,6 +63,12 @@ internal sealed class ReplicaImport(ReplicaSettings settings, GroupConfiguration
 
         state.BeginRestored(generation, former);
         string inputs = $"{founding.Incarnation} {FoundingText.Of(founding)}";
+        if (IsHeld)
+        {
+            state.HoldEffects();
+            inputs += " held";
+        }
+
         if (state.Machine is ConfigMachine config)
         {
             ConfigState kept = RestoredConfig.WithMajorities(RestoredConfig.Without(config.State, SkippedSpaces), MajoritySpaces);

@@ -21,17 +21,3 @@ internal interface IOwingMachine
     /// <param name="after">Null at first, then the <see cref="DeadLetterChange.ContinueAfter"/> of the call before.</param>
     DeadLetterChange ChangeDead(DeadLetterFilter filter, DeadLetterAction action, EffectId? after, LogTime now);
 }
-
-internal enum DeadLetterAction
-{
-    /// <summary>It leaves out the messages that may have taken effect, and whose receipts may have expired.</summary>
-    Requeue,
-
-    /// <summary>It requeues those messages too.</summary>
-    ForceRequeue,
-    Drop,
-}
-
-/// <param name="InDoubt">How many were left dead, because nobody can tell any more whether they took effect.</param>
-/// <param name="ContinueAfter">Null if every dead letter was looked at.</param>
-internal readonly record struct DeadLetterChange(int Changed, int InDoubt, EffectId? ContinueAfter);

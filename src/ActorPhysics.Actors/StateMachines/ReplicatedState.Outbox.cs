@@ -17,7 +17,7 @@ public sealed partial class ReplicatedState
             return CommandStatus.Refused;
         }
 
-        results.Results.Write(OutboxCodec.EncodeAnswer(_parts.Outbox.Obey(order, context)));
+        results.Results.Write(OutboxControlCodec.EncodeAnswer(ObeyEverywhere(order, context)));
         return CommandStatus.Applied;
     }
 

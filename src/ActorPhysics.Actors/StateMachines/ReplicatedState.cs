@@ -294,6 +294,9 @@ public sealed partial class ReplicatedState
             case CommandKind.Outbox:
                 results.Add(ObeyOutboxOrder(context, command, results), place, repeated: false, start);
                 break;
+            case CommandKind.ControlOutbox:
+                results.Add(ObeyOutboxControl(context, command, results), place, repeated: false, start);
+                break;
             default:
                 throw Broken("EntryDecodable", $"command {place} is of the unknown kind {(uint)command.Kind}");
         }

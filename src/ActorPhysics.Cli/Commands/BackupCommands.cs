@@ -51,21 +51,25 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "A file that 'backup' wrote." };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
+        var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume'." };
         var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
         {
-            file, data, majority, verify, json,
+            file, data, majority, hold, verify, json,
         };
         command.SetAction(parsed =>
         {
             string path = parsed.GetValue(file)!;
             return (parsed.GetValue(data), parsed.GetValue(verify)) switch
             {
+                (null, true) when parsed.GetValue(hold) => throw new ArgumentException("--hold needs --data, because --verify restores nothing"),
                 (null, true) => Verify(path, parsed.GetValue(json)),
-                ({ Length: > 0 } folder, false) => Report("restored", path, BackupFile.Restore(path, folder, parsed.GetValue(majority) ?? []), folder, parsed.GetValue(json)),
+                ({ Length: > 0 } folder, false) => Report("restored", path, Restore(folder), folder, parsed.GetValue(json)),
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
+
+            BackupSummary Restore(string folder) => BackupFile.Restore(path, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
         });
         return command;
     }
@@ -81,6 +85,7 @@ internal static class BackupCommands
         long bytes = new FileInfo(path).Length;
         string takenAt = summary.TakenAt.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
         string? settings = folder is null ? null : BackupFile.SettingsIn(folder);
+        bool isHeld = folder is not null && RestoreFolder.In(folder).IsHeld;
         if (asJson)
         {
             JsonText.Print(new JsonObject
@@ -90,6 +95,7 @@ internal static class BackupCommands
                 ["groups"] = summary.Groups,
                 ["bytes"] = bytes,
                 ["settings"] = settings,
+                ["held"] = isHeld,
                 ["incomplete"] = !summary.Gaps.IsEmpty,
                 ["gaps"] = JsonText.ArrayOf(summary.Gaps, gap => new JsonObject { ["space"] = gap.Space, ["node"] = gap.Node == default ? null : gap.Node.Value, ["reason"] = gap.Reason }),
                 ["skippedSpaces"] = JsonText.ArrayOf(summary.SkippedSpaces, space => space),
@@ -118,6 +124,9 @@ internal static class BackupCommands
         {
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
             Console.WriteLine("Under Akka.Hosting, set the option RestoreFrom to the folder, and start nodes 1, 2, ... on empty databases.");
+            Console.WriteLine(isHeld
+                ? "It starts with timers, calls and effects paused. Check them with 'actorphysics outbox', then run 'actorphysics outbox resume'."
+                : "Its timers, calls and effects go on as soon as it starts. To check them first, restore with --hold instead.");
         }
 
         return ExitCodes.Done;

@@ -37,7 +37,8 @@ internal static class HealthCommand
                 Console.WriteLine(health);
             }
 
-            return health.Level <= (parsed.GetValue(strict) ? HealthLevel.Healthy : HealthLevel.Degraded) ? ExitCodes.Done : ExitCodes.Failed;
+            bool passes = parsed.GetValue(strict) ? health.IsSound : health.Level != HealthLevel.Unhealthy;
+            return passes ? ExitCodes.Done : ExitCodes.Failed;
         });
         return command;
     }

@@ -9,7 +9,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Client.Outbox;
 
-/// <summary>Lists a group's pending effects, and requeues or drops its dead letters.</summary>
+/// <summary>Lists a group's pending effects, pauses its queues, and requeues or drops its dead letters.</summary>
 /// <remarks>While a group has no leader, a call waits for one until <see cref="ClientOptions.RequestTimeout"/>.</remarks>
 public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 {
@@ -58,6 +58,23 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     /// <returns>How many of them were there.</returns>
     public Task<int> DropAsync(ImmutableArray<EffectId> effects, CancellationToken cancellation = default) => OrderAsync(OutboxOrder.Drop(effects), cancellation);
 
+    /// <summary>Retries the dead letters that the filter chooses, with their original idempotency keys. Many take several commands.</summary>
+    /// <param name="force">Also requeues messages to entities that may have taken effect already, so they may take effect twice.</param>
+    public Task<RequeueResult> RequeueMatchingAsync(DeadLetterFilter filter, bool force = false, CancellationToken cancellation = default) =>
+        Orders(cancellation).RequeueAsync(filter, force);
+
+    /// <summary>Deletes the dead letters that the filter chooses, and returns their number. Their receiver may have processed them.</summary>
+    public Task<long> DropMatchingAsync(DeadLetterFilter filter, CancellationToken cancellation = default) => Orders(cancellation).DropAsync(filter);
+
+    /// <summary>Begins no more attempts in a queue of this group, until it is resumed. Attempts that are under way go on.</summary>
+    /// <param name="queue">A destination or <c>$timers</c>; null for all of them.</param>
+    /// <exception cref="ArgumentException">The name is empty or too long, or is <c>$entity</c>.</exception>
+    public Task PauseAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: true);
+
+    /// <summary>Ends a pause, or the hold of a restored group.</summary>
+    /// <inheritdoc cref="PauseAsync"/>
+    public Task ResumeAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: false);
+
     private async Task<OutboxPage> ReadAsync(MembershipView? known, int most, CancellationToken cancellation)
     {
         byte[] query = OutboxCodec.EncodeQuery(most);
@@ -70,11 +87,25 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
 
     private async Task<int> OrderAsync(OutboxOrder order, CancellationToken cancellation)
     {
-        ReadOnlyMemory<byte> answer = await AskLeaderAsync(
-            known: null,
-            leader => client.OrderAsync(leader, Group, CommandKind.Outbox, OutboxCodec.Encode(order), cancellation),
-            cancellation).ConfigureAwait(false);
+        ReadOnlyMemory<byte> answer = await SendAsync(CommandKind.Outbox, OutboxCodec.Encode(order), cancellation).ConfigureAwait(false);
         return OutboxCodec.TryDecodeAnswer(answer.Span, out int changed) ? changed : throw new ReplyUnreadableException("expected an outbox response.", default);
+    }
+
+    private OutboxOrders Orders(CancellationToken cancellation) => new((kind, payload) => SendAsync(kind, payload, cancellation));
+
+    private async Task<ReadOnlyMemory<byte>> SendAsync(CommandKind kind, byte[] payload, CancellationToken cancellation)
+    {
+        try
+        {
+            return await AskLeaderAsync(known: null, leader => client.OrderAsync(leader, Group, kind, payload, cancellation), cancellation)
+                .ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (kind == CommandKind.ControlOutbox && refusal.Outcome == ResponseOutcome.BadRequest)
+        {
+            throw new RequestRefusedException(
+                refusal.Outcome,
+                $"{refusal.Message} Pausing queues and filtering dead letters need release 0.4.0 or later on every member of {Group}.");
+        }
     }
 
     /// <param name="known">A recent view of the group, which saves the first survey of the nodes.</param>

@@ -40,6 +40,11 @@ public static class ActorPhysicsServiceCollectionExtensions
                 deliverers.Add(registered.Destination, registered.Make(provider));
             }
 
+            foreach (RegisteredPolicy registered in provider.GetServices<RegisteredPolicy>())
+            {
+                deliverers.SetPolicy(registered.Destination, registered.Policy);
+            }
+
             return deliverers;
         });
         services.AddSingleton<NodeHostedService>();
@@ -59,6 +64,12 @@ public static class ActorPhysicsServiceCollectionExtensions
     public static IServiceCollection AddEffectDeliverer(
         this IServiceCollection services, string destination, Func<EffectDelivery, CancellationToken, Task<DeliveryResult>> deliver) =>
         services.AddEffectDeliverer(destination, _ => new DelegateDeliverer(deliver));
+
+    /// <summary>Sets the policy of a destination; see <see cref="EffectDeliverers.SetPolicy"/>. A wrong value stops the host's start.</summary>
+    public static IServiceCollection AddDestinationPolicy(this IServiceCollection services, string destination, DestinationPolicy policy) =>
+        services.AddSingleton(new RegisteredPolicy(destination, policy));
+
+    private sealed record RegisteredPolicy(string Destination, DestinationPolicy Policy);
 
     private sealed record RegisteredDeliverer(string Destination, Func<IServiceProvider, IEffectDeliverer> Make);
 }

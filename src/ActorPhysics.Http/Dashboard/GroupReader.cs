@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Core.History;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Access;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
@@ -25,16 +26,21 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
     public async Task<GroupView> ReadAsync(ulong? index, ulong? epoch)
     {
         var at = new LogIndex(index ?? _replicas[0].Status.Committed.Value);
-        Task<(EffectRow[] Rows, string? Note)> outbox = ReadEffectsAsync();
+        Task<(OutboxPage? Page, string? Note)> outbox = ReadEffectsAsync();
         PeerAnswer[] answers = await Task.WhenAll(_replicas.Select(replica => AskAsync(replica, RequestKind.History, ReplicaHistory.EncodeQuery(at)))).ConfigureAwait(false);
         ReplicaHistory[] histories = [.. ReplicaHistory.Current([.. answers.Where(answer => answer.IsDone).Select(answer => ReplicaHistory.Decode(answer.Result.Span)).OfType<ReplicaHistory>()])];
         HistoryTree tree = ReplicaHistory.TreeOf(group, histories);
         IEnumerable<string> notes = tree.Contradictions
             .Select(found => $"Contradiction ({found.Invariant}) at {NameOf(found.Replica)}: {found.Detail}")
             .Union(answers.Zip(_replicas, NoteOn).OfType<string>());
-        (EffectRow[] effects, string? effectsNote) = await outbox.ConfigureAwait(false);
+        (OutboxPage? page, string? effectsNote) = await outbox.ConfigureAwait(false);
+        EffectRow[] effects = page is null
+            ? []
+            : [.. page.Pending.Select(owed => RowOf(owed.Effect, givenUp: null)), .. page.Dead.Select(dead => RowOf(dead.Effect, dead.Reason))];
         EntryView? entry = histories is [] || at == LogIndex.Zero ? null : EntryOf(tree, histories, at, epoch);
-        return new GroupView(Newest.Ownership?.ToString(), [.. Members().OrderBy(member => member.Node, StringComparer.Ordinal)], [.. LinesOf(tree)], [.. notes], entry, effects, effectsNote);
+        MemberRow[] members = [.. Members().OrderBy(member => member.Node, StringComparer.Ordinal)];
+        QueueRow[] queues = [.. (page?.Queues ?? []).Select(RowOf)];
+        return new GroupView(Newest.Ownership?.ToString(), members, [.. LinesOf(tree)], [.. notes], entry, queues, effects, effectsNote);
     }
 
     private Task<PeerAnswer> AskAsync(PolledReplica replica, RequestKind kind, byte[] operation) =>
@@ -97,17 +103,22 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
             commit is null ? null : ViewOf(commit));
     }
 
-    private async Task<(EffectRow[] Rows, string? Note)> ReadEffectsAsync()
+    private async Task<(OutboxPage? Page, string? Note)> ReadEffectsAsync()
     {
-        if (Newest.Activity is { EffectsOwed: 0, DeadLetters: 0 })
+        if (Newest is { Activity: { EffectsOwed: 0, DeadLetters: 0 }, BacklogNotices.IsEmpty: true })
         {
-            return ([], null);
+            return (null, null);
         }
 
         PeerAnswer answer = await AskAsync(_replicas[0], RequestKind.ReadOutbox, OutboxCodec.EncodeQuery(MaxEffects)).ConfigureAwait(false);
-        return answer.IsDone && OutboxPage.TryDecode(answer.Result.Span, out OutboxPage? page)
-            ? ([.. page.Pending.Select(owed => RowOf(owed.Effect, givenUp: null)), .. page.Dead.Select(dead => RowOf(dead.Effect, dead.Reason))], null)
-            : ([], $"Not shown: {answer.Detail}");
+        return answer.IsDone && OutboxPage.TryDecode(answer.Result.Span, out OutboxPage? page) ? (page, null) : (null, $"Not shown: {answer.Detail}");
+    }
+
+    private static QueueRow RowOf(QueueStatus queue)
+    {
+        var now = new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        long? ageSeconds = queue.Oldest is { } oldest ? (long)now.MillisecondsSince(oldest) / 1000 : null;
+        return new QueueRow(queue.Name, queue.Pending, queue.Dead, ageSeconds, queue.IsPaused);
     }
 
     private static EffectRow RowOf(OutboundEffect effect, string? givenUp) => new(effect.Id.ToString(), effect.Destination, effect.OrderingKey, effect.EmittedAt.UnixMilliseconds, givenUp);

@@ -47,7 +47,12 @@ internal sealed record FindingRow(string Title, string? Group, string Evidence, 
 
 /// <param name="LogNotes">Contradictions, and why a part of the history is missing.</param>
 /// <param name="EffectsNote">Why effects are not listed.</param>
-internal sealed record GroupView(string? Keys, MemberRow[] Members, LineView[] Lines, string[] LogNotes, EntryView? Entry, EffectRow[] Effects, string? EffectsNote);
+internal sealed record GroupView(
+    string? Keys, MemberRow[] Members, LineView[] Lines, string[] LogNotes, EntryView? Entry,
+    QueueRow[] Queues, EffectRow[] Effects, string? EffectsNote);
+
+/// <param name="AgeSeconds">Of the oldest pending item; null if there is none.</param>
+internal sealed record QueueRow(string Name, long Pending, long Dead, long? AgeSeconds, bool IsPaused);
 
 /// <param name="Boundaries">Trimmed, stable for reads, applied, committed, durable, appended; null if the member does not answer.</param>
 internal sealed record MemberRow(string Node, string Replica, string Role, string? Trouble, ulong[]? Boundaries);

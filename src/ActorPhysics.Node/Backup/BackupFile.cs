@@ -48,7 +48,12 @@ public static class BackupFile
 
     /// <inheritdoc cref="Restore(string, string)"/>
     /// <param name="majoritySpaces">Spaces that get majority quorums for good, because their own rule does not fit the new nodes.</param>
-    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces)
+    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces) =>
+        Restore(path, folder, majoritySpaces, hold: false);
+
+    /// <inheritdoc cref="Restore(string, string, IReadOnlyCollection{string})"/>
+    /// <param name="hold">Whether the restored cluster starts with its timers, calls and effects paused, until an operator resumes them.</param>
+    public static BackupSummary Restore(string path, string folder, IReadOnlyCollection<string> majoritySpaces, bool hold)
     {
         ArgumentNullException.ThrowIfNull(majoritySpaces);
         if (File.Exists(folder) || (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any(entry => Path.GetFileName(entry) != "lost+found")))
@@ -62,7 +67,7 @@ public static class BackupFile
             throw new ArgumentException($"The backup has no space '{unknown}' with quorums.");
         }
 
-        RestoreFolder.In(folder).Unpack(path, [.. majoritySpaces]);
+        RestoreFolder.In(folder).Unpack(path, [.. majoritySpaces], hold);
         return contents.Summary;
     }
 

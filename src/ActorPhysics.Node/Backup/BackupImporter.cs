@@ -96,6 +96,7 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
                 {
                     SkippedSpaces = _manifest.SkippedSpaces,
                     MajoritySpaces = _manifest.MajoritySpaces,
+                    IsHeld = folder.IsHeld,
                 };
                 if (import.Write(state, source.Incarnation, replay, storage.Journal, storage.Snapshots) is { } warning)
                 {

@@ -25,7 +25,10 @@ internal class RestoreFolder(string path)
 
     private string SettingsPath => path + ".conf";
 
-    private string ManifestPath => Path.Combine(path, "manifest");
+    /// <summary>Whether the restored groups start with their queues paused.</summary>
+    public bool IsHeld => Exists(ManifestPathFor(hold: true));
+
+    private string ManifestPath => ManifestPathFor(IsHeld);
 
     public static RestoreFolder In(string folder) => new(Path.GetFullPath(Path.Combine(folder, "restore")));
 
@@ -44,7 +47,7 @@ internal class RestoreFolder(string path)
         : null;
 
     /// <summary>The settings appear last, and mark the folder as complete.</summary>
-    public void Unpack(string backup, ImmutableArray<string> majoritySpaces)
+    public void Unpack(string backup, ImmutableArray<string> majoritySpaces, bool hold)
     {
         Directory.CreateDirectory(path);
         using FileStream held = BackupFile.Create(Path.Combine(path, "lock"));
@@ -53,7 +56,8 @@ internal class RestoreFolder(string path)
             throw new ArgumentException($"Another restore into '{path}' has just finished. A restore overwrites nothing.");
         }
 
-        BackupManifest manifest = WriteManifest(BackupFile.Read(backup, WriteState) with { MajoritySpaces = majoritySpaces }, DateTimeOffset.UtcNow);
+        BackupManifest manifest = BackupFile.Read(backup, WriteState) with { MajoritySpaces = majoritySpaces };
+        manifest = WriteManifest(manifest, DateTimeOffset.UtcNow, hold);
         string settings = Path.Combine(path, "settings");
         Write(settings, file => file.Write(Encoding.UTF8.GetBytes(SettingsFor(manifest))));
         FileSync.SyncFolder(path);
@@ -67,7 +71,7 @@ internal class RestoreFolder(string path)
     public void WriteState(BackupGroup group, BackupReader reader) => Write(StatePath(group.Id), file => reader.CopySection(file));
 
     /// <returns>The manifest under the new cluster's id.</returns>
-    public BackupManifest WriteManifest(BackupManifest manifest, DateTimeOffset now)
+    public BackupManifest WriteManifest(BackupManifest manifest, DateTimeOffset now, bool hold = false)
     {
         ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
             .Append(manifest.TakenAt.UnixMilliseconds)
@@ -75,7 +79,7 @@ internal class RestoreFolder(string path)
             .Max();
         manifest = manifest with { Cluster = ClusterPrefix + generation.ToString(CultureInfo.InvariantCulture) };
         byte[] encoded = manifest.Encode();
-        Write(ManifestPath, file => file.Write([.. SHA256.HashData(encoded), .. encoded]));
+        Write(ManifestPathFor(hold), file => file.Write([.. SHA256.HashData(encoded), .. encoded]));
         return manifest;
     }
 
@@ -124,6 +128,9 @@ internal class RestoreFolder(string path)
         input.ReadExactly(bytes);
         return bytes;
     }
+
+    /// <summary>The name carries the hold, so that a release which would ignore it finds no manifest and does not start.</summary>
+    private string ManifestPathFor(bool hold) => Path.Combine(path, hold ? "manifest.held" : "manifest");
 
     private string StatePath(GroupId group) => Path.Combine(path, $"{group.Value}.state");
 

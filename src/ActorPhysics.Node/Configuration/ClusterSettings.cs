@@ -174,7 +174,7 @@ public sealed record EffectSettings
     [Within("10 ms", "1 h")]
     public required TimeSpan Timeout { get; init; }
 
-    /// <summary>Deliveries of one group under way at once.</summary>
+    /// <summary>Deliveries of one group to one destination under way at once.</summary>
     [Within("1", "10000")]
     public required int MaxInFlight { get; init; }
 
@@ -188,6 +188,14 @@ public sealed record EffectSettings
     /// <summary>After so many failures under one leader an effect is given up.</summary>
     [Within("1", "1000000")]
     public required int MaxAttempts { get; init; }
+
+    /// <summary>While a shard of entities has so many items in one queue, whatever would add to it waits.</summary>
+    [Within("1", "1000000000")]
+    public long MaxBacklog { get; init; } = 1_000_000;
+
+    /// <summary>What single destinations have instead of the values above.</summary>
+    [ElementDefaults("policy-defaults")]
+    public ImmutableArray<DestinationPolicySettings> Policies { get; init; } = [];
 
     /// <exception cref="TransportConfigurationException">A file of certificates cannot be used.</exception>
     internal EffectDeliverers ToDeliverers(ILogger logger, TimeProvider time)
@@ -216,6 +224,7 @@ public sealed record EffectSettings
         MinBackoff = MinBackoff,
         MaxBackoff = MaxBackoff > MinBackoff ? MaxBackoff : MinBackoff,
         MostAttempts = (uint)MaxAttempts,
+        MostBacklog = MaxBacklog,
     };
 }
 

@@ -36,6 +36,7 @@ internal static class NodeRules
             ProblemKind.FullDisk => As("Disk full", "Free space or enlarge the volume; the node resumes by itself. Never delete files of its journal.").AtOnce(),
             ProblemKind.Quota => As("Quota reached", "Delete data, split the shard or raise the quota. See docs/operations/capacity.md.").AtOnce(),
             ProblemKind.Warning => As("Mistake in the application", "Do what it says, and deploy. See docs/operations/diagnosis.md.").AtOnce(),
+            ProblemKind.Backlog => As("Owed work waits", "'actorphysics outbox' shows each queue. See docs/operations/effects.md.").AtOnce(),
             ProblemKind.ClusterSplit => As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/akka-cluster.md.").AtOnce(),
             ProblemKind.FoundedTwice => As("Founded twice", "Copy the storage of all nodes, then do what it says. A restart does not help.").AtOnce(),
             ProblemKind.NotServing => As("Not serving", "Read the node's log. A new space waits until enough nodes run a build that has it.").IfLasting(problem.Node),

@@ -10,7 +10,7 @@ public enum HealthLevel
 {
     Healthy,
 
-    /// <summary>Requests are served, but a node or a replica is out of service.</summary>
+    /// <summary>Requests are served, but a node or a replica is out of service, or owed work is late, given up or paused.</summary>
     Degraded,
 
     /// <summary>Some requests cannot be served.</summary>
@@ -45,6 +45,9 @@ internal enum ProblemKind
     ClusterSplit,
     NotServing,
     FoundedTwice,
+
+    /// <summary>Owed work is late, given up or paused. Nodes and replicas are not at fault.</summary>
+    Backlog,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -58,6 +61,9 @@ public sealed class Health
     public ImmutableArray<HealthProblem> Problems { get; }
 
     public HealthLevel Level => Problems.IsEmpty ? HealthLevel.Healthy : Problems[0].Level;
+
+    /// <summary>Whether every node and replica is in order. A backlog does not count: a deployment may be its remedy.</summary>
+    internal bool IsSound => Problems.All(problem => problem.Kind == ProblemKind.Backlog);
 
     /// <summary>
     /// A node is unhealthy until it has started and caught up, while one of its running replicas knows no leader, while its build cannot run one of its
@@ -82,6 +88,7 @@ public sealed class Health
             .. Warnings(replicas),
             .. Splits(status),
             .. NodeProblems(status, HealthLevel.Unhealthy),
+            .. Backlogs(replicas),
         ]);
     }
 
@@ -116,6 +123,7 @@ public sealed class Health
             .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
             .. Outages(replicas, _ => HealthLevel.Degraded),
+            .. Backlogs(replicas),
         ]);
     }
 
@@ -222,6 +230,9 @@ public sealed class Health
 
     private static IEnumerable<HealthProblem> Warnings(IEnumerable<LocalReplica> replicas) =>
         replicas.SelectMany(replica => replica.Group.Warnings.Select(warning => About(replica, HealthLevel.Degraded, ProblemKind.Warning, $"warns: {warning}")));
+
+    private static IEnumerable<HealthProblem> Backlogs(IEnumerable<LocalReplica> replicas) => replicas.SelectMany(replica =>
+        replica.Group.BacklogNotices.Select(notice => About(replica, HealthLevel.Degraded, ProblemKind.Backlog, $"warns: {notice}")));
 
     private static IEnumerable<HealthProblem> Starting(NodeStatus status, HealthLevel level) => status.GroupsStarted < status.GroupsToStart
         ? [new(level, $"{status.Node} has started {status.GroupsStarted} of {status.GroupsToStart} groups") { Kind = ProblemKind.Starting, Node = status.Node }]

@@ -30,6 +30,7 @@ internal sealed class NodeGauges(NodeCore node)
         Add("outbox.pending", "{effect}", "Effects not yet delivered.", Enumerable.Sum, sample => sample.Status.Activity?.EffectsOwed ?? 0);
         Add("outbox.dead", "{effect}", "Effects that were given up.", Enumerable.Sum, sample => sample.Status.Activity?.DeadLetters ?? 0);
         Add("outbox.age", "s", "The age of the effect that has waited longest.", Enumerable.Max, sample => sample.OutboxAgeSeconds ?? 0);
+        QueueGauges.AddTo(meter, () => ReadNode()?.Queues);
         Add("diverged", "{replica}", "Replicas whose state differs from their peers', or whose results differed from the log's.", Enumerable.Sum, sample => sample.DivergedSeconds is null ? 0 : 1);
         Add("diverged.age", "s", "How long ago that was first seen.", Enumerable.Max, sample => sample.DivergedSeconds ?? 0);
         Add("warnings", "{warning}", "Mistakes of the application that degrade a replica's health.", Enumerable.Sum, sample => sample.Status.Warnings.Length);
@@ -111,6 +112,7 @@ internal sealed class NodeGauges(NodeCore node)
     }
 
     private NodeSample Take() => new(
+        QueueGauges.Sample(node),
         SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted, [.. node.Ports.Network.DirectLinks]);
 
     private Sample[] SampleReplicas() =>
@@ -125,6 +127,7 @@ internal sealed class NodeGauges(NodeCore node)
     private double? SecondsSince(LogTime? time) => time is { } since ? Math.Max(0, (double)node.Clock.WallTime.UnixMilliseconds - since.UnixMilliseconds) / 1000 : null;
 
     private sealed record NodeSample(
+        QueueGauges Queues,
         Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup, (NodeId Peer, bool IsUp)[] DirectLinks);
 
     private sealed record Sample(GroupStatus Status, bool NeedsLeader, double? OutboxAgeSeconds, double? DivergedSeconds)

@@ -93,7 +93,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         : null;
 
     public override (LogTime? Effect, LogTime? Divergence) Oldest =>
-        Actor is { } actor ? (actor.Outbox.Pending.IsEmpty ? null : actor.Outbox.Pending.Values.First().Effect.EmittedAt, Warnings.DivergedSince(actor)) : default;
+        Actor is { } actor ? (Backlog.Of(Node, actor).Oldest, Warnings.DivergedSince(actor)) : default;
 
     public override GroupStatus Status(StatusOperation asked)
     {
@@ -103,9 +103,11 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         }
 
         string? refusal = actor.Snapshots.Refusal is { } reason ? $"it cannot restore its leader's snapshot. {reason}" : null;
+        var backlog = Backlog.Of(Node, actor);
         return ReplicaReport.StatusOf(actor, Node.Id, Name, StoppedBecause ?? RetiredBecause ?? refusal ?? "") with
         {
-            Activity = new((ulong)Commands, Traffic.Reads, Traffic.WriteLatency, (uint)actor.Outbox.Pending.Count, (uint)actor.Outbox.Dead.Count),
+            Activity = new((ulong)Commands, Traffic.Reads, Traffic.WriteLatency, backlog.Pending, backlog.Dead),
+            BacklogNotices = actor.Role == LineRole.Leader ? backlog.Notices(Node.Destinations) : [],
             Divergence = Digests?.Difference?.ToString() ?? "",
             Warnings = Warnings.Read(actor),
             Evidence = asked.WithEvidence ? ReplicaReport.EvidenceOf(actor) with { Digests = Digests?.Recent ?? [] } : null,

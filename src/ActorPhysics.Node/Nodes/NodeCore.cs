@@ -84,11 +84,12 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
-        OutboxPolicy effects = options.Effects.ToPolicy();
-        Policies = new DestinationPolicies(_ => effects, () => 1);
-        IEffectCarrier carrier = ports.Effects?.Carrier ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time);
-        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
-        Outboxes = new OutboxDesk(Loop, supervisor, options.Effects.ToPolicy(), new OutboxHost(Id, Requests, Writes), Random);
+        Policies = NodePolicies.Of(this, registered);
+        Failures = new FailureLog(Loop, Logger);
+        IEffectCarrier carrier = ports.Effects?.Carrier
+            ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time) { Policies = Policies };
+        Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, new ReportingCarrier(carrier, Failures), Loop, Clock);
+        Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
         (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options, ports.RestoreFolderAt));
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
@@ -179,6 +180,8 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public string[] Destinations => Ports.Effects?.Destinations ?? [.. _deliverers.SelectMany(each => each.Names).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
 
     public DestinationPolicies Policies { get; }
+
+    public FailureLog Failures { get; }
 
     public WriteTelemetry Writes { get; }
 

@@ -341,7 +341,17 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return ReplicaRequests.LeaderKnownTo(replica);
         }
 
-        group.Replies.Served(token, QueryOutcome.Answered, OutboxPage.Of(replica.Outbox, limit).Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
+        if (replica.Role == LineRole.Leader && replica.Progress.Applied.LeaderEpoch != replica.Epoch)
+        {
+            return new RequestRefusal(ResponseOutcome.Unavailable, "the new leader has not applied its predecessor's entries yet");
+        }
+
+        if (replica.ReadOutbox(limit, group.Node.Clock.WallTime) is not { } page)
+        {
+            return new RequestRefusal(ResponseOutcome.Unavailable, "the replica's store cannot be read");
+        }
+
+        group.Replies.Served(token, QueryOutcome.Answered, page.Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
         return null;
     }
 

@@ -22,6 +22,9 @@ public sealed record DeadLetterFilter
     /// <summary>The latest time at which it was given up.</summary>
     public LogTime GivenUpBy { get; init; } = LogTime.Never;
 
+    /// <summary>Whether it names ids and sets no other condition.</summary>
+    internal bool IsOnlyIds => !Ids.IsEmpty && this == new DeadLetterFilter { Ids = Ids };
+
     internal bool Matches(DeadEffect dead) =>
         (Ids.IsEmpty || Ids.Contains(dead.Effect.Id))
         && (Queue is null || Queue == Queues.Of(dead.Effect))

@@ -12,6 +12,13 @@ internal sealed class DestinationPolicies(Func<string, OutboxPolicy> policyOf, F
 
     private readonly SortedDictionary<string, (MonotonicTime Time, double Microseconds)> _nextFree = new(StringComparer.Ordinal);
 
+    /// <summary>The same policy for every queue, on a node that shares no rate.</summary>
+    public static DestinationPolicies Uniform(OutboxPolicy policy)
+    {
+        ArgumentNullException.ThrowIfNull(policy);
+        return new DestinationPolicies(_ => policy, static () => 1);
+    }
+
     public OutboxPolicy Of(string queue) => policyOf(queue);
 
     /// <summary>Returns the time at which the caller may begin one attempt. Callers are served in the order of their reservations.</summary>

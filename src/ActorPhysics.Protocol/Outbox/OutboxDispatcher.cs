@@ -11,7 +11,8 @@ namespace ActorPhysics.Protocol.Outbox;
 /// </summary>
 /// <remarks>
 /// Invariants: an effect is under way only once; effects of one ordering key leave one after the other, each when the end of the one before is part of the state;
-/// an end is told only after the receiver said so.
+/// an end is told only after the receiver said so; no attempt begins in a paused queue. Each destination has its own queue and policy, so only
+/// a shared ordering key makes one wait for another.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OutboxDispatcher
@@ -21,32 +22,40 @@ public sealed class OutboxDispatcher
 
     private static readonly TimeSpan PauseAfterLostOrder = TimeSpan.FromMilliseconds(50);
 
-    private readonly OutboxPolicy _policy;
+    private readonly DestinationPolicies _policies;
+    private readonly int _mostEnds;
     private readonly SplitMix64 _random;
     private readonly SortedDictionary<ulong, Errand> _errands = [];
 
     /// <summary>Errands of one ordering key, in order; only the first of each may leave.</summary>
     private readonly SortedDictionary<string, Queue<Errand>> _lanes = new(StringComparer.Ordinal);
 
-    /// <summary>What may leave, by when.</summary>
-    private readonly SortedSet<Errand> _due = new(Comparer<Errand>.Create(static (a, b) =>
-        a.Due.CompareTo(b.Due) is var order && order != 0 ? order : a.Owed.Number.CompareTo(b.Owed.Number)));
+    /// <summary>The queues that have errands or attempts, by name.</summary>
+    private readonly SortedDictionary<string, ErrandQueue> _queues = new(StringComparer.Ordinal);
+
+    /// <summary>The queue of each attempt, which may outlast its errand.</summary>
+    private readonly SortedDictionary<ulong, ErrandQueue> _underWay = [];
 
     /// <summary>What ended and is still part of the state.</summary>
     private readonly SortedDictionary<ulong, EffectEnd> _ended = [];
 
     /// <summary>Those of them that the group is being told of.</summary>
     private readonly SortedSet<ulong> _told = [];
+    private PausedQueues _paused = PausedQueues.None;
     private ulong _seen;
-    private int _underWay;
     private bool _isTelling;
     private MonotonicTime _tellAfter;
 
     /// <param name="randomSeed">For pauses that differ between groups.</param>
     public OutboxDispatcher(OutboxPolicy policy, ulong randomSeed)
+        : this(DestinationPolicies.Uniform(policy), randomSeed)
     {
-        ArgumentNullException.ThrowIfNull(policy);
-        _policy = policy;
+    }
+
+    internal OutboxDispatcher(DestinationPolicies policies, ulong randomSeed)
+    {
+        _policies = policies;
+        _mostEnds = policies.Of("").MostEnds;
         _random = new SplitMix64(randomSeed);
     }
 
@@ -89,18 +98,27 @@ public sealed class OutboxDispatcher
         }
 
         Tell(input.Now, effects);
-        Begin(input.Now, effects);
-        Wake(input.Now, effects);
+        MonotonicTime nextStart = MonotonicTime.Never;
+        foreach (ErrandQueue queue in _queues.Values)
+        {
+            nextStart = MonotonicTime.Min(nextStart, Begin(queue, input.Now, effects));
+        }
+
+        Wake(nextStart, input.Now, effects);
     }
 
     private void Clear()
     {
         _errands.Clear();
         _lanes.Clear();
-        _due.Clear();
+        _queues.Clear();
+        _underWay.Clear();
         _ended.Clear();
         _told.Clear();
-        (_seen, _underWay, _isTelling, _tellAfter, IsInOffice) = (0, 0, false, default, false);
+        _seen = 0;
+        _isTelling = false;
+        _tellAfter = default;
+        IsInOffice = false;
     }
 
     /// <summary>Lets go of what is not pending any more, told or gone with its key to another group, and takes up what is new.</summary>
@@ -133,23 +151,31 @@ public sealed class OutboxDispatcher
         }
 
         _seen = state.Next;
+        _paused = state.Paused;
     }
 
     private void Take(OwedEffect owed, MonotonicTime now)
     {
-        var errand = new Errand(owed) { Due = now };
+        string name = Queues.Of(owed.Effect);
+        if (!_queues.TryGetValue(name, out ErrandQueue? queue))
+        {
+            _queues.Add(name, queue = new ErrandQueue(name, new Throttle(name, _policies)));
+        }
+
+        queue.Errands++;
+        var errand = new Errand(owed, queue) { Due = now };
         _errands.Add(owed.Number, errand);
         string key = owed.Effect.OrderingKey;
         if (key.Length == 0)
         {
-            _due.Add(errand);
+            queue.Due.Add(errand);
             return;
         }
 
         if (!_lanes.TryGetValue(key, out Queue<Errand>? lane))
         {
             _lanes.Add(key, lane = new Queue<Errand>());
-            _due.Add(errand);
+            queue.Due.Add(errand);
         }
 
         lane.Enqueue(errand);
@@ -170,8 +196,10 @@ public sealed class OutboxDispatcher
     {
         _errands.Remove(errand.Owed.Number);
         _ended.Remove(errand.Owed.Number);
-        _due.Remove(errand);
+        errand.Queue.Due.Remove(errand);
+        errand.Queue.Errands--;
         errand.IsGone = true;
+        RemoveIfIdle(errand.Queue);
         if (errand.Owed.Effect.OrderingKey is not { Length: > 0 } key || !_lanes.TryGetValue(key, out Queue<Errand>? lane) || lane.Peek() != errand)
         {
             // Behind the first of its lane: it is passed over when its turn comes.
@@ -186,7 +214,7 @@ public sealed class OutboxDispatcher
         if (lane.TryPeek(out Errand? first))
         {
             first.Due = now;
-            _due.Add(first);
+            first.Queue.Due.Add(first);
         }
         else
         {
@@ -194,9 +222,22 @@ public sealed class OutboxDispatcher
         }
     }
 
+    private void RemoveIfIdle(ErrandQueue queue)
+    {
+        if (queue is { Errands: 0, Throttle.InFlight: 0 })
+        {
+            _queues.Remove(queue.Name);
+        }
+    }
+
     private void OnEnded(DeliveryEnded ended)
     {
-        _underWay--;
+        if (_underWay.Remove(ended.Number, out ErrandQueue? queue))
+        {
+            queue.Throttle.End(ended.Result.Outcome);
+            RemoveIfIdle(queue);
+        }
+
         if (!_errands.TryGetValue(ended.Number, out Errand? errand))
         {
             // It changed its group meanwhile; there it is tried again, and known again by its receiver.
@@ -207,7 +248,7 @@ public sealed class OutboxDispatcher
         {
             _ended[ended.Number] = EffectEnd.Delivered(ended.Number);
         }
-        else if (ended.Result.Outcome == DeliveryOutcome.Refused || (errand.Attempts >= _policy.MostAttempts && !ended.Result.MustRetry))
+        else if (ended.Result.Outcome == DeliveryOutcome.Refused || (errand.IsOutOfAttempts && !ended.Result.MustRetry))
         {
             _ended[ended.Number] = new EffectEnd(
                 ended.Number, IsDelivered: false, errand.Attempts, ended.Result.Reason[..Math.Min(ended.Result.Reason.Length, MostReasonCharacters)]);
@@ -221,12 +262,8 @@ public sealed class OutboxDispatcher
 
     private void TryLater(Errand errand, MonotonicTime now, TimeSpan retryAfter = default)
     {
-        // Half of the pause is chance, so that what failed together does not come back together.
-        double doubled = _policy.MinBackoff.Ticks * Math.Pow(2, Math.Min(errand.Attempts, 30) - 1);
-        var pause = TimeSpan.FromTicks((long)Math.Min(doubled, _policy.MaxBackoff.Ticks));
-        var requested = TimeSpan.FromTicks(Math.Clamp(retryAfter.Ticks, 0, _policy.MaxRetryAfter.Ticks));
-        errand.Due = MonotonicTime.Max(now + requested, now + _random.Between(pause / 2, pause));
-        _due.Add(errand);
+        errand.Due = now + errand.Queue.Throttle.Policy.PauseAfter(errand.Attempts, retryAfter, _random);
+        errand.Queue.Due.Add(errand);
     }
 
     /// <summary>What was told and is pending all the same was not accepted: nothing more can be given up now, so it goes on being tried.</summary>
@@ -251,30 +288,35 @@ public sealed class OutboxDispatcher
         }
 
         _isTelling = true;
-        EffectEnd[] ends = [.. _ended.Values.Take(_policy.MostEnds)];
+        EffectEnd[] ends = [.. _ended.Values.Take(_mostEnds)];
         _told.UnionWith(ends.Select(end => end.Number));
         effects.Add(new TellEnds(OutboxOrder.End([.. ends])));
     }
 
-    private void Begin(MonotonicTime now, List<DispatchEffect> effects)
+    /// <summary>Begins what the queue may begin now, and returns when it may begin more.</summary>
+    private MonotonicTime Begin(ErrandQueue queue, MonotonicTime now, List<DispatchEffect> effects)
     {
-        while (_underWay < _policy.MostInFlight && _due.Min is { } errand && errand.Due <= now)
+        while (!_paused.Contains(queue.Name) && queue.Due.Min is { } errand)
         {
-            _due.Remove(errand);
+            MonotonicTime start = errand.Due > now ? errand.Due : queue.Throttle.NextStart(now);
+            if (start > now)
+            {
+                return start;
+            }
+
+            queue.Due.Remove(errand);
+            queue.Throttle.Begin(now);
             errand.Attempts++;
-            _underWay++;
+            _underWay.Add(errand.Owed.Number, queue);
             effects.Add(new BeginDelivery(errand.Owed, errand.Attempts));
         }
+
+        return MonotonicTime.Never;
     }
 
-    private void Wake(MonotonicTime now, List<DispatchEffect> effects)
+    private void Wake(MonotonicTime nextStart, MonotonicTime now, List<DispatchEffect> effects)
     {
-        MonotonicTime due = MonotonicTime.Never;
-        if (_underWay < _policy.MostInFlight && _due.Min is { } errand)
-        {
-            due = errand.Due;
-        }
-
+        MonotonicTime due = nextStart;
         if (!_isTelling && _ended.Count > 0)
         {
             due = MonotonicTime.Min(due, _tellAfter);
@@ -287,15 +329,36 @@ public sealed class OutboxDispatcher
     }
 
     /// <summary>An effect that this office has to see done.</summary>
-    private sealed class Errand(OwedEffect owed)
+    private sealed class Errand(OwedEffect owed, ErrandQueue queue)
     {
         public OwedEffect Owed { get; } = owed;
 
-        /// <summary>Changes only while it is not in <see cref="_due"/>.</summary>
+        public ErrandQueue Queue { get; } = queue;
+
+        /// <summary>Changes only while it is not in <see cref="ErrandQueue.Due"/>.</summary>
         public MonotonicTime Due { get; set; }
 
         public uint Attempts { get; set; }
 
+        public bool IsOutOfAttempts => Attempts >= Queue.Throttle.Policy.MostAttempts;
+
         public bool IsGone { get; set; }
+    }
+
+    /// <summary>The errands of one destination.</summary>
+    private sealed class ErrandQueue(string name, Throttle throttle)
+    {
+        private static readonly Comparer<Errand> ByDueTime = Comparer<Errand>.Create(static (a, b) =>
+            a.Due.CompareTo(b.Due) is var order && order != 0 ? order : a.Owed.Number.CompareTo(b.Owed.Number));
+
+        public string Name { get; } = name;
+
+        public Throttle Throttle { get; } = throttle;
+
+        /// <summary>What may leave, by when.</summary>
+        public SortedSet<Errand> Due { get; } = new(ByDueTime);
+
+        /// <summary>All of its errands, also those that wait in a lane or are under way.</summary>
+        public int Errands { get; set; }
     }
 }

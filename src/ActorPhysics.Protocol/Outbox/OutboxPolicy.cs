@@ -5,7 +5,7 @@ namespace ActorPhysics.Protocol.Outbox;
 /// <summary>How the effects of a group are delivered.</summary>
 public sealed record OutboxPolicy
 {
-    /// <summary>Deliveries under way at once.</summary>
+    /// <summary>Deliveries to one destination under way at once.</summary>
     public int MostInFlight { get; init; } = 64;
 
     /// <summary>After a failed attempt the next one waits for about this long, twice as long after each further one.</summary>
@@ -79,6 +79,9 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
 
     /// <summary>The effect is not given up after this failure, whatever the number of attempts: an entity has yet to get its answer.</summary>
     internal bool MustRetry { get; init; }
+
+    /// <summary>What the deliverer threw, for the log.</summary>
+    internal Exception? Fault { get; init; }
 
     public static DeliveryResult Delivered => new(DeliveryOutcome.Delivered, "");
 

@@ -61,8 +61,11 @@ public sealed record OutboxState
 
     public long PendingBytes { get; private init; }
 
-    /// <summary>Whether the group never had an effect.</summary>
-    public bool IsUnused => Next == 0 && Generation == default && Dead.IsEmpty;
+    /// <summary>Derived from <see cref="Pending"/>, so that a health probe need not walk a backlog.</summary>
+    private QueueIndex ByQueue { get; init; } = QueueIndex.Empty;
+
+    /// <summary>Whether the group never had an effect, and has paused no queue.</summary>
+    public bool IsUnused => Next == 0 && Generation == default && Dead.IsEmpty && Paused.IsEmpty;
 
     public bool IsFull => Pending.Count >= MostPending || PendingBytes >= MostPendingBytes;
 
@@ -82,6 +85,7 @@ public sealed record OutboxState
             Generation = generation,
             Runs = runs,
         };
+        restored = restored with { ByQueue = restored.Pending.Values.Aggregate(QueueIndex.Empty, (index, owed) => index.With(owed)) };
         bool isSound = restored.Pending.Values.All(owed => owed.Number < next && runs.Contains(owed.Owed.Position)) && (restored.Pending.Count > 0 || runs.Runs.IsEmpty);
         return isSound
             ? restored with { PendingBytes = restored.Pending.Values.Sum(owed => owed.Effect.CostBytes) }
@@ -99,9 +103,11 @@ public sealed record OutboxState
     public OutboxState With(OutboundEffect effect, Coordinate owed)
     {
         ArgumentNullException.ThrowIfNull(effect);
+        var added = new OwedEffect(Next, effect, owed);
         return this with
         {
-            Pending = Pending.Add(Next, new OwedEffect(Next, effect, owed)),
+            Pending = Pending.Add(Next, added),
+            ByQueue = ByQueue.With(added),
             PendingBytes = PendingBytes + effect.CostBytes,
             Next = Next + 1,
             Runs = Runs.With(owed.Position),
@@ -169,13 +175,23 @@ public sealed record OutboxState
         return this with { Generation = generation };
     }
 
+    /// <summary>What waits in the queues here. A queue can appear twice, once for its pending effects and once for its dead letters.</summary>
+    internal IEnumerable<QueueStatus> ReadQueues() => ByQueue.Read(Pending).Concat(
+        Dead.Values.CountBy(dead => Queues.Of(dead.Effect), StringComparer.Ordinal)
+            .Select(dead => new QueueStatus(dead.Key, Pending: 0, dead.Value, Oldest: null)));
+
     /// <summary>Under another number only a delivery counts: an effect that was given up may have been requeued since.</summary>
     private OwedEffect? Find(EffectEnd end) =>
         Pending.TryGetValue(end.Number, out OwedEffect? numbered) && (end.Id is null || end.Id == numbered.Effect.Id) ? numbered
         : end is { Id: { } id, IsDelivered: true } ? Pending.Values.FirstOrDefault(owed => owed.Effect.Id == id)
         : null;
 
-    private OutboxState Without(OwedEffect owed) => this with { Pending = Pending.Remove(owed.Number), PendingBytes = PendingBytes - owed.Effect.CostBytes };
+    private OutboxState Without(OwedEffect owed) => this with
+    {
+        Pending = Pending.Remove(owed.Number),
+        ByQueue = ByQueue.Without(owed),
+        PendingBytes = PendingBytes - owed.Effect.CostBytes,
+    };
 
     /// <summary>Forgets the epochs below the oldest pending effect.</summary>
     private OutboxState Trimmed()

@@ -17,6 +17,13 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
     public PausedQueues With(string queue, bool isPaused) =>
         this with { Exceptions = isPaused == ByDefault ? Exceptions.Remove(queue) : Exceptions.Add(queue) };
 
+    /// <summary>Sums the parts by name, adds the queues that are paused by name although they are empty, and marks all paused ones.</summary>
+    public ImmutableArray<QueueStatus> Describe(IEnumerable<QueueStatus> parts)
+    {
+        IEnumerable<QueueStatus> named = Exceptions.Select(name => new QueueStatus(name, Pending: 0, Dead: 0, Oldest: null));
+        return [.. QueueStatus.Sum(parts.Concat(named)).Select(queue => queue with { IsPaused = Contains(queue.Name) })];
+    }
+
     /// <summary>A queue is paused if it is in either.</summary>
     public PausedQueues Union(PausedQueues other) => Exceptions.Union(other.Exceptions).Aggregate(
         ByDefault || other.ByDefault ? All : None, (united, queue) => united.With(queue, Contains(queue) || other.Contains(queue)));

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Outbox;
@@ -7,5 +8,19 @@ namespace ActorPhysics.Protocol.Outbox;
 /// <param name="Oldest">Since when the oldest pending item has been owed; null if none is pending. For a timer this is its due time.</param>
 public sealed record QueueStatus(string Name, long Pending, long Dead, LogTime? Oldest)
 {
+    /// <summary>Whether an operator has stopped its attempts.</summary>
     public bool IsPaused { get; init; }
+
+    /// <summary>Adds up the queues of each name, and orders them by name. A sum is paused if any part is.</summary>
+    internal static ImmutableArray<QueueStatus> Sum(IEnumerable<QueueStatus> parts) =>
+    [
+        .. parts.GroupBy(part => part.Name, StringComparer.Ordinal).OrderBy(same => same.Key, StringComparer.Ordinal).Select(same =>
+            new QueueStatus(same.Key, same.Sum(part => part.Pending), same.Sum(part => part.Dead), same.Min(part => part.Oldest))
+            {
+                IsPaused = same.Any(part => part.IsPaused),
+            }),
+    ];
+
+    /// <summary>How long the oldest pending item has waited; zero if none does.</summary>
+    internal TimeSpan AgeAt(LogTime now) => TimeSpan.FromMilliseconds(Oldest is { } oldest ? (long)now.MillisecondsSince(oldest) : 0);
 }

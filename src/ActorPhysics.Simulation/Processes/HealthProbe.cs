@@ -24,7 +24,7 @@ internal sealed class HealthProbe(SimulatedNode node)
     /// <summary>What the shipped health check holds against one of the nodes; null if nothing.</summary>
     public static string? ProblemOf(IEnumerable<SimulatedNode> nodes) => nodes
         .Select(node => node.Process is not { } process ? $"{node.Node} is down"
-            : Health.OfNode(process.Core.Status.Read()) is { Level: not HealthLevel.Healthy } health ? $"{node.Node} is {health}"
+            : Health.OfNode(process.Core.Status.Read()) is { IsSound: false } health ? $"{node.Node} is {health}"
             : null)
         .FirstOrDefault(problem => problem is not null);
 
@@ -54,7 +54,7 @@ internal sealed class HealthProbe(SimulatedNode node)
     private void Judge(SimulatedReplica replica, bool isFull)
     {
         NodeStatus status = node.Process!.Core.Status.Read(replica.Stream.Group);
-        if (Health.OfNode(status).Level == HealthLevel.Healthy)
+        if (Health.OfNode(status).IsSound)
         {
             Report(replica, $"{node.Node} says that it is healthy, and {(isFull ? "its disk is full" : $"{replica.Subject.Id} is {replica.Subject.Role}")}");
         }

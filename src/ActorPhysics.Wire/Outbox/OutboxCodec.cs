@@ -68,6 +68,17 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
 {
     public const int MostEffects = 1000;
 
+    /// <summary>The queues that hold something, or were paused or resumed by name. Empty from a node of release 0.3.0 or earlier.</summary>
+    public ImmutableArray<QueueStatus> Queues { get; init; } = [];
+
+    /// <summary>Whether every queue is paused, as after <c>restore --hold</c>, except those that <see cref="Queues"/> shows as running.</summary>
+    public bool IsHeld => Paused.ByDefault;
+
+    internal PausedQueues Paused { get; init; } = PausedQueues.None;
+
+    /// <summary>The group's machine cannot emit effects, so there is nothing to pause.</summary>
+    internal bool HasNoEffects { get; init; }
+
     /// <summary>Payloads are left out: they may be large, and are nobody's business who only asks what is late.</summary>
     public static OutboxPage Of(OutboxState outbox, int most)
     {
@@ -76,12 +87,18 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
             outbox.Pending.Count,
             outbox.Dead.Count,
             [.. outbox.Pending.Values.Take(most).Select(owed => owed with { Effect = owed.Effect with { Payload = default } })],
-            [.. outbox.Dead.Values.Take(most).Select(dead => dead with { Effect = dead.Effect with { Payload = default } })]);
+            [.. outbox.Dead.Values.Take(most).Select(dead => dead with { Effect = dead.Effect with { Payload = default } })])
+        {
+            Queues = outbox.Paused.Describe(outbox.ReadQueues()),
+            Paused = outbox.Paused,
+        };
     }
 
     public byte[] Encode()
     {
-        var message = new Protos.OutboxPage { Pending = (ulong)PendingCount, Dead = (ulong)DeadCount };
+        var message = new Protos.OutboxPage { Pending = (ulong)PendingCount, Dead = (ulong)DeadCount, HasNoEffects = HasNoEffects };
+        message.Paused = Paused.IsEmpty ? null : OutboxMapping.ToMessage(Paused);
+        message.Queues.Add(Queues.Select(OutboxMapping.ToMessage));
         message.PendingEffects.Add(Pending.Select(OutboxMapping.ToMessage));
         message.DeadEffects.Add(Dead.Select(OutboxMapping.ToMessage));
         return message.ToByteArray();
@@ -102,7 +119,13 @@ public sealed record OutboxPage(long PendingCount, long DeadCount, ImmutableArra
             return false;
         }
 
-        page = new OutboxPage((long)message.Pending, (long)message.Dead, [.. pending.OfType<OwedEffect>()], [.. dead.OfType<DeadEffect>()]);
+        PausedQueues paused = OutboxMapping.FromMessage(message.Paused);
+        page = new OutboxPage((long)message.Pending, (long)message.Dead, [.. pending.OfType<OwedEffect>()], [.. dead.OfType<DeadEffect>()])
+        {
+            Queues = paused.Describe(message.Queues.Select(OutboxMapping.FromMessage)),
+            Paused = paused,
+            HasNoEffects = message.HasNoEffects,
+        };
         return true;
     }
 }

@@ -24,6 +24,7 @@ public static class OutboxFormat
             new Protos.OutboxItem { Salt = new Protos.EffectSalt { FromIndex = salt.From.Value, Value = salt.Value } }.WriteDelimitedTo(output);
         }
 
+        Write(outbox.Paused, output);
         foreach (OwedEffect owed in outbox.Pending.Values)
         {
             new Protos.OutboxItem { Owed = OutboxMapping.ToMessage(owed) }.WriteDelimitedTo(output);
@@ -63,6 +64,7 @@ public static class OutboxFormat
             return OutboxState.Restore(items.Owed, items.Dead, header.Next, new ConfigEpoch(header.Generation), runs) with
             {
                 Salt = items.Salt is { } salt ? (new LogIndex(salt.FromIndex), salt.Value) : null,
+                Paused = OutboxMapping.FromMessage(items.Paused),
                 Former = [.. header.Former.Select(former => (new LogIndex(former.Through), new GroupIncarnation(former.Incarnation)))],
             };
         }
@@ -74,9 +76,21 @@ public static class OutboxFormat
 
     /// <summary>Reads what changes its group.</summary>
     /// <exception cref="InvalidDataException">The bytes are no such part.</exception>
-    public static (ImmutableArray<OutboundEffect> Moving, ImmutableArray<DeadEffect> Dead) ReadMoving(Stream input)
+    public static (ImmutableArray<OutboundEffect> Moving, ImmutableArray<DeadEffect> Dead) ReadMoving(Stream input) => ReadMoving(input, out _);
+
+    /// <summary>Writes nothing while no queue is paused, so that earlier releases can still read the outbox.</summary>
+    internal static void Write(PausedQueues paused, Stream output)
+    {
+        if (!paused.IsEmpty)
+        {
+            new Protos.OutboxItem { Paused = OutboxMapping.ToMessage(paused) }.WriteDelimitedTo(output);
+        }
+    }
+
+    internal static (ImmutableArray<OutboundEffect> Moving, ImmutableArray<DeadEffect> Dead) ReadMoving(Stream input, out PausedQueues paused)
     {
         Items items = ReadItems(input);
+        paused = OutboxMapping.FromMessage(items.Paused);
         return items.Header is null && items.Owed.Length == 0 ? (items.Moving, items.Dead) : throw new InvalidDataException("A whole outbox came where a part was to come.");
     }
 
@@ -84,6 +98,7 @@ public static class OutboxFormat
     {
         Protos.OutboxHeader? header = null;
         Protos.EffectSalt? salt = null;
+        Protos.PausedQueues? paused = null;
         ImmutableArray<OwedEffect>.Builder owed = ImmutableArray.CreateBuilder<OwedEffect>();
         ImmutableArray<DeadEffect>.Builder dead = ImmutableArray.CreateBuilder<DeadEffect>();
         ImmutableArray<OutboundEffect>.Builder moving = ImmutableArray.CreateBuilder<OutboundEffect>();
@@ -99,6 +114,9 @@ public static class OutboxFormat
                         break;
                     case Protos.OutboxItem.ItemOneofCase.Salt when header is not null && salt is null:
                         salt = item.Salt;
+                        break;
+                    case Protos.OutboxItem.ItemOneofCase.Paused when paused is null:
+                        paused = item.Paused;
                         break;
                     case Protos.OutboxItem.ItemOneofCase.Owed when OutboxMapping.FromMessage(item.Owed) is { } effect:
                         owed.Add(effect);
@@ -119,7 +137,7 @@ public static class OutboxFormat
             throw new InvalidDataException("The outbox is damaged.", fault);
         }
 
-        return new Items(header, salt, owed.ToImmutable(), dead.ToImmutable(), moving.ToImmutable());
+        return new Items(header, salt, paused, owed.ToImmutable(), dead.ToImmutable(), moving.ToImmutable());
     }
 
     /// <summary>Null at the end. The parser's own method does not tell an end from an empty message.</summary>
@@ -171,6 +189,7 @@ public static class OutboxFormat
     private readonly record struct Items(
         Protos.OutboxHeader? Header,
         Protos.EffectSalt? Salt,
+        Protos.PausedQueues? Paused,
         ImmutableArray<OwedEffect> Owed,
         ImmutableArray<DeadEffect> Dead,
         ImmutableArray<OutboundEffect> Moving);

@@ -58,6 +58,25 @@ internal static class OutboxMapping
         ? new OwedEffect(message.Number, effect, FromMessage(message.Owed))
         : null;
 
+    public static Protos.PausedQueues ToMessage(PausedQueues paused) => new() { ByDefault = paused.ByDefault, Exceptions = { paused.Exceptions } };
+
+    public static PausedQueues FromMessage(Protos.PausedQueues? message) =>
+        message is null ? PausedQueues.None : new PausedQueues(message.ByDefault, PausedQueues.None.Exceptions.Union(message.Exceptions));
+
+    public static Protos.QueueStatus ToMessage(QueueStatus queue)
+    {
+        var message = new Protos.QueueStatus { Name = queue.Name, Pending = (ulong)queue.Pending, Dead = (ulong)queue.Dead };
+        if (queue.Oldest is { } oldest)
+        {
+            message.OldestMs = oldest.UnixMilliseconds;
+        }
+
+        return message;
+    }
+
+    public static QueueStatus FromMessage(Protos.QueueStatus message) =>
+        new(message.Name, (long)message.Pending, (long)message.Dead, message.HasOldestMs ? new LogTime(message.OldestMs) : null);
+
     public static Protos.DeadEffect ToMessage(DeadEffect dead) => new()
     {
         Effect = ToMessage(dead.Effect),

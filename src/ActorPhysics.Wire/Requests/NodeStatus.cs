@@ -134,6 +134,9 @@ public sealed record GroupStatus(
     /// <summary>Mistakes of the application that do not stop the replica, each with its remedy.</summary>
     internal ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <summary>From a leader: owed work that is late, given up or paused, each with its remedy.</summary>
+    internal ImmutableArray<string> BacklogNotices { get; init; } = [];
+
     internal DrainRule Drain { get; init; }
 
     /// <inheritdoc cref="NodeStatus.Evidence"/>
@@ -304,6 +307,7 @@ internal static class StatusMapping
             Fitness = (uint)status.Fitness,
             Divergence = status.Divergence,
             Warnings = { status.Warnings },
+            BacklogNotices = { status.BacklogNotices },
             Drain = (uint)status.Drain,
             Evidence = status.Evidence?.ToMessage(),
             Design = { status.Design ?? [] },
@@ -339,6 +343,7 @@ internal static class StatusMapping
         Fitness = (ReplicaFitness)message.Fitness,
         Divergence = message.Divergence,
         Warnings = message.Warnings.Count == 0 ? [] : [.. message.Warnings],
+        BacklogNotices = message.BacklogNotices.Count == 0 ? [] : [.. message.BacklogNotices],
         Drain = (DrainRule)message.Drain,
         Evidence = ReplicaEvidence.FromMessage(message.Evidence),
         Design = message.Design.Count == 0 ? null : message.Design,

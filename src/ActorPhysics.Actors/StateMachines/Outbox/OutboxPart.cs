@@ -71,6 +71,8 @@ internal sealed class OutboxPart : IStatePart
         return changed;
     }
 
+    public void Pause(PausedQueues paused) => State = State with { Paused = paused };
+
     public void BeginAnew(ConfigEpoch generation) => State = State.BornAnew(generation);
 
     /// <summary>Effects of the entries through this index keep the name of the incarnation that applied them.</summary>
@@ -83,13 +85,13 @@ internal sealed class OutboxPart : IStatePart
     public IStateCapture? Partition(KeyRange range, ShardingKind kind)
     {
         State = State.Without(range, kind, out ImmutableArray<OutboundEffect> pending, out ImmutableArray<DeadEffect> dead);
-        return pending.IsEmpty && dead.IsEmpty ? null : new MovingPicture(pending, dead);
+        return pending.IsEmpty && dead.IsEmpty && State.Paused.IsEmpty ? null : new MovingPicture(pending, dead, State.Paused);
     }
 
     public void Absorb(Stream part)
     {
-        (ImmutableArray<OutboundEffect> pending, ImmutableArray<DeadEffect> dead) = OutboxFormat.ReadMoving(part);
-        State = State.With(pending, dead, _at);
+        (ImmutableArray<OutboundEffect> pending, ImmutableArray<DeadEffect> dead) = OutboxFormat.ReadMoving(part, out PausedQueues paused);
+        State = State.With(pending, dead, _at) with { Paused = State.Paused.Union(paused) };
     }
 
     /// <summary>What was emitted. How effects end is told by commands, which the digest has.</summary>
@@ -125,9 +127,13 @@ internal sealed class OutboxPart : IStatePart
         }
     }
 
-    private sealed class MovingPicture(ImmutableArray<OutboundEffect> pending, ImmutableArray<DeadEffect> dead) : IStateCapture
+    private sealed class MovingPicture(ImmutableArray<OutboundEffect> pending, ImmutableArray<DeadEffect> dead, PausedQueues paused) : IStateCapture
     {
-        public void WriteTo(Stream output) => OutboxFormat.Write(pending, dead, output);
+        public void WriteTo(Stream output)
+        {
+            OutboxFormat.Write(paused, output);
+            OutboxFormat.Write(pending, dead, output);
+        }
 
         public void Dispose()
         {

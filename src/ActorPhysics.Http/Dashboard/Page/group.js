@@ -31,7 +31,7 @@ export function showGroup(cluster, id, details) {
   render("group-findings", ...diagnosis(cluster.findings.filter(finding => finding.group === null || finding.group === id), cluster.checked));
   if (typeof details === "string") {
     render("history", note(details));
-    ["members", "entry", "effects"].forEach(part => render(part));
+    ["members", "entry", "queues", "effects"].forEach(part => render(part));
     return;
   }
 
@@ -40,6 +40,7 @@ export function showGroup(cluster, id, details) {
     ...details.logNotes.map(text => html("p", { class: "finding" }, text)));
   render("members", members(details.members), details.keys && note(`Keys: ${details.keys}`));
   render("entry", ...details.entry ? entry(details.entry) : [note("There is no entry to show.")]);
+  render("queues", ...details.queues.length ? [queues(details.queues)] : []);
   render("effects", details.effects.length ? effects(details.effects) : note(details.effectsNote ?? "Nothing is owed."));
 }
 
@@ -48,6 +49,13 @@ const members = rows => table(["Member", "Role"], BOUNDARIES, rows.map(({ node, 
   detailed(node, replica),
   trouble ? detailed(badge("bad", role), trouble) : role === "leader" ? html("strong", {}, "★\u00a0leader") : role,
   ...BOUNDARIES.map((_, i) => number(boundaries?.[i] ?? null)),
+]));
+
+/** @param {QueueRow[]} rows */
+const queues = rows => table(["Queue", "State"], ["Pending", "Oldest, in seconds", "Dead letters"], rows.map(queue => [
+  queue.name,
+  queue.isPaused ? badge("bad", "paused") : "running",
+  number(queue.pending), number(queue.ageSeconds), number(queue.dead),
 ]));
 
 /** @param {EffectRow[]} rows */

@@ -33,8 +33,10 @@ interface GroupView {
   entry: EntryView | null;
   effects: EffectRow[];
   effectsNote: string | null;
+  queues: QueueRow[];
 }
 interface MemberRow { node: string; replica: string; role: string; trouble: string | null; boundaries: number[] | null }
+interface QueueRow { name: string; pending: number; dead: number; ageSeconds: number | null; isPaused: boolean }
 interface EffectRow { id: string; destination: string; key: string; emittedAtMs: number; givenUp: string | null }
 
 type Fate = "committed" | "uncommitted" | "pruned" | "unknown";

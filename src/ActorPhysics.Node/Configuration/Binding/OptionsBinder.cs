@@ -24,6 +24,7 @@ internal sealed class OptionsBinder(Findings findings, bool emptyTextIsEmptyList
         [typeof(GroupSettings)] = items => ToArray<GroupSettings>(items),
         [typeof(SpaceSetting)] = items => ToArray<SpaceSetting>(items),
         [typeof(EffectDestinationSettings)] = items => ToArray<EffectDestinationSettings>(items),
+        [typeof(DestinationPolicySettings)] = items => ToArray<DestinationPolicySettings>(items),
     }.ToFrozenDictionary();
 
     private static readonly FrozenDictionary<Type, Func<List<KeyValuePair<NodeId, object>>, object>> Maps = new Dictionary<Type, Func<List<KeyValuePair<NodeId, object>>, object>>

@@ -86,7 +86,7 @@ internal static class SettingConverter
             return $"{Shown.Quote(text)} is out of range: from {range.Least} to {range.Greatest}";
         }
 
-        if (!decimal.IsInteger(amount))
+        if (type != typeof(double) && !decimal.IsInteger(amount))
         {
             string unit = type == typeof(TimeSpan) ? "times 100 ns" : type == typeof(ClockDriftBound) ? "of ppm" : "of bytes";
             return $"{Shown.Quote(text)} is not a whole number {unit}";
@@ -115,7 +115,7 @@ internal static class SettingConverter
 
         return setting.IsSize
             ? UnitText.TryParseBytes(text, out amount)
-            : UnitText.TryParseNumber(text, out amount) && decimal.IsInteger(amount);
+            : UnitText.TryParseNumber(text, out amount) && (type == typeof(double) || decimal.IsInteger(amount));
     }
 
     private static string Expectation(Setting setting, Type type)
@@ -130,6 +130,11 @@ internal static class SettingConverter
             return "a rate; write a number and % or ppm";
         }
 
+        if (type == typeof(double))
+        {
+            return "a number";
+        }
+
         return setting.IsSize ? "a size; write a number and one of B, kB, KiB, MB, MiB, GB, GiB" : "a whole number";
     }
 
@@ -140,6 +145,7 @@ internal static class SettingConverter
         _ when type == typeof(ClockDriftBound) => new ClockDriftBound((uint)amount),
         _ when type == typeof(int) => (int)amount,
         _ when type == typeof(long) => (long)amount,
+        _ when type == typeof(double) => (double)amount,
         _ when type == typeof(NodeId) => new NodeId((ulong)amount),
         _ when type == typeof(GroupId) => new GroupId((ulong)amount),
         _ => throw new NotSupportedException($"settings of type {type} cannot be read"),

@@ -57,6 +57,21 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Effects of {{ $labels.job }} are late or were given up. Run actorphysics outbox." }
+      - alert: ActorPhysicsDestinationBehind
+        expr: max by (job, destination) (actorphysics_queue_age_seconds{destination!="$timers"} unless actorphysics_queue_paused == 1) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Work for {{ $labels.destination }} has waited for {{ $value }} s. The nodes' logs name the cause." }
+      - alert: ActorPhysicsTimersLate
+        expr: max by (job) (actorphysics_queue_age_seconds{destination="$timers"} unless actorphysics_queue_paused == 1) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Timers of {{ $labels.job }} are {{ $value }} s late. Run actorphysics diagnose." }
+      - alert: ActorPhysicsQueuePaused
+        expr: max by (job) (actorphysics_queue_paused or actorphysics_outbox_held) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations: { summary: "Timers or calls of {{ $labels.job }} are still paused. Run actorphysics outbox, then actorphysics outbox resume." }
       - alert: ActorPhysicsConsumerBehind
         expr: max by (job, space, consumer) (actorphysics_consumer_lag) > 10000
         for: 10m

@@ -1,0 +1,90 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Outbox;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Outbox;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary><c>outbox pause</c> and <c>outbox resume</c>.</summary>
+internal static class PauseCommands
+{
+    // A split may add a group while the command runs, so it reads again until every group agrees.
+    private const int MaxRounds = 5;
+
+    public static Command CreatePause(OutboxScope scope) =>
+        Create(scope, "pause", "Pause a destination, the timers, or all queues. Example: actorphysics outbox pause cards", isPause: true);
+
+    public static Command CreateResume(OutboxScope scope) =>
+        Create(scope, "resume", "End a pause, or the hold of a restored cluster. Example: actorphysics outbox resume", isPause: false);
+
+    private static Command Create(OutboxScope scope, string name, string description, bool isPause)
+    {
+        var destination = new Argument<string?>("destination") { Description = "Only this destination.", Arity = ArgumentArity.ZeroOrOne };
+        var timers = new Option<bool>("--timers") { Description = "Only the timers of entities." };
+        var all = new Option<bool>("--all") { Description = "All destinations and timers. This is the default." };
+        var command = new Command(name, description) { destination, timers, all };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            bool[] choices = [parsed.GetValue(destination) is not null, parsed.GetValue(timers), parsed.GetValue(all)];
+            var control = new SetPaused(parsed.GetValue(timers) ? Queues.Timers : parsed.GetValue(destination), isPause);
+            if ((choices.Count(isGiven => isGiven) > 1 ? "give only one of a destination, --timers and --all" : control.Mistake) is { } mistake)
+            {
+                throw new ArgumentException(mistake);
+            }
+
+            await using ActorPhysicsClient client = await scope.Access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            return await RunAsync(scope, client, parsed, control, cancellation).ConfigureAwait(false);
+        });
+        return command;
+    }
+
+    private static async Task<int> RunAsync(
+        OutboxScope scope, ActorPhysicsClient client, ParseResult parsed, SetPaused control, CancellationToken cancellation)
+    {
+        HashSet<GroupId> changed = [];
+        for (int round = 0; round < MaxRounds; round++)
+        {
+            IReadOnlyDictionary<GroupId, OutboxPage> pages = await scope.ReadAsync(client, parsed, most: 0, cancellation).ConfigureAwait(false);
+            GroupId[] left = [.. pages.Where(page => !page.Value.HasNoEffects && !control.IsInForce(page.Value.Paused)).Select(page => page.Key)];
+            if (left is [])
+            {
+                Print(control, changed.Count, [.. pages.Values.Where(page => !page.HasNoEffects)], parsed.GetValue(scope.Json));
+                return ExitCodes.Done;
+            }
+
+            foreach (GroupId group in left)
+            {
+                var outbox = new OutboxClient(client, group);
+                Task sent = control.IsPaused ? outbox.PauseAsync(control.Queue, cancellation) : outbox.ResumeAsync(control.Queue, cancellation);
+                await sent.ConfigureAwait(false);
+                changed.Add(group);
+            }
+        }
+
+        await Console.Error.WriteLineAsync("The groups or their pauses keep changing. Run the command again.").ConfigureAwait(false);
+        return ExitCodes.Failed;
+    }
+
+    private static void Print(SetPaused control, int changed, OutboxPage[] pages, bool isJson)
+    {
+        if (isJson)
+        {
+            Console.WriteLine(new JsonObject { ["changed"] = changed, ["groups"] = pages.Length }.ToJsonString());
+            return;
+        }
+
+        string what = control.Queue is null ? "all queues" : $"'{control.Queue}'";
+        Console.WriteLine($"{(control.IsPaused ? "paused" : "resumed")} {what} in {changed} of {pages.Length} groups");
+
+        // Groups learn the names of destinations only from their effects, so a misspelt one cannot be refused.
+        bool isOwedAnything = pages.SelectMany(page => page.Queues).Any(queue => queue.Name == control.Queue && queue.Pending + queue.Dead > 0);
+        if (control is { IsPaused: true, Queue: not (null or Queues.Timers) } && !isOwedAnything)
+        {
+            Console.WriteLine($"Nothing is owed to {what} now. Check the name if you expected otherwise.");
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Effects;
+
+/// <summary>How effects and calls go to one destination. What is null comes from the settings in <c>effects</c>.</summary>
+public sealed record DestinationPolicy
+{
+    /// <summary>The attempts of one group that may be under way at once, from 1 to 10,000.</summary>
+    public int? MaxInFlight { get; init; }
+
+    /// <summary>The attempts that may begin in a second in the whole cluster, from 0.001 to 1,000,000. Each node gets an equal share.</summary>
+    public double? RatePerSecond { get; init; }
+
+    /// <summary>How long an attempt may take, from 10 ms to 1 h.</summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>The pause after a first failure, from 1 ms to 1 h. It doubles with each further one.</summary>
+    public TimeSpan? MinBackoff { get; init; }
+
+    /// <summary>The longest pause, from 1 ms to 1 d.</summary>
+    public TimeSpan? MaxBackoff { get; init; }
+
+    /// <summary>After so many failures under one leader an item is given up; from 1 to 1,000,000.</summary>
+    public int? MaxAttempts { get; init; }
+
+    /// <summary>While a shard of entities owes so many items to the destination, whatever would add to them waits; from 1 to 1,000,000,000.</summary>
+    public long? MaxBacklog { get; init; }
+
+    /// <summary>What is wrong with the name of a policy; null if nothing is.</summary>
+    internal static string? MistakeInName(string destination) => destination.StartsWith('$') && !Queues.IsOfEntities(destination)
+        ? $"the only queues whose names begin with $ are {Queues.Timers} and {Queues.Messages}"
+        : null;
+
+    /// <summary>The first value that is wrong; null if none is.</summary>
+    internal string? FindMistake() => this switch
+    {
+        { MaxInFlight: < 1 or > 10_000 } => $"{nameof(MaxInFlight)} must be from 1 to 10,000",
+        { RatePerSecond: < 0.001 or > 1_000_000 or double.NaN } => $"{nameof(RatePerSecond)} must be from 0.001 to 1,000,000",
+        { Timeout: { TotalMilliseconds: < 10 } or { TotalHours: > 1 } } => $"{nameof(Timeout)} must be from 10 ms to 1 h",
+        { MinBackoff: { TotalMilliseconds: < 1 } or { TotalHours: > 1 } } => $"{nameof(MinBackoff)} must be from 1 ms to 1 h",
+        { MaxBackoff: { TotalMilliseconds: < 1 } or { TotalDays: > 1 } } => $"{nameof(MaxBackoff)} must be from 1 ms to 1 d",
+        { MaxAttempts: < 1 or > 1_000_000 } => $"{nameof(MaxAttempts)} must be from 1 to 1,000,000",
+        { MaxBacklog: < 1 or > 1_000_000_000 } => $"{nameof(MaxBacklog)} must be from 1 to 1,000,000,000",
+        _ when MinBackoff > MaxBackoff => $"{nameof(MinBackoff)} must not be longer than {nameof(MaxBackoff)}",
+        _ => null,
+    };
+
+    /// <summary>Replaces what is set here. An inherited bound of the backoff gives way to one that is set here.</summary>
+    internal OutboxPolicy Over(OutboxPolicy inherited) => inherited with
+    {
+        MostInFlight = MaxInFlight ?? inherited.MostInFlight,
+        RatePerSecond = RatePerSecond ?? inherited.RatePerSecond,
+        Timeout = Timeout ?? inherited.Timeout,
+        MinBackoff = MinBackoff ?? (MaxBackoff < inherited.MinBackoff ? MaxBackoff.Value : inherited.MinBackoff),
+        MaxBackoff = MaxBackoff ?? (MinBackoff > inherited.MaxBackoff ? MinBackoff.Value : inherited.MaxBackoff),
+        MostAttempts = (uint?)MaxAttempts ?? inherited.MostAttempts,
+        MostBacklog = MaxBacklog ?? inherited.MostBacklog,
+    };
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Hosting.Monitoring;
+
+/// <summary>The queues of one replica at one moment, for its status, its health and the gauges.</summary>
+internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Paused, LogTime Now)
+{
+    private const int MaxQueuesNamed = 3;
+
+    private static readonly TimeSpan LateAfter = TimeSpan.FromMinutes(1);
+    private static readonly Backlog None = new([], PausedQueues.None, default);
+
+    public uint Pending => uint.CreateSaturating(All.Sum(queue => queue.Pending));
+
+    public uint Dead => uint.CreateSaturating(All.Sum(queue => queue.Dead));
+
+    public LogTime? Oldest => All.Min(queue => queue.Oldest);
+
+    /// <summary>Call it on the loop.</summary>
+    public static Backlog Of(NodeCore node, ReplicaActor replica)
+    {
+        if (!replica.Engine.State.CanHaveEffects)
+        {
+            return None;
+        }
+
+        LogTime now = node.Clock.WallTime;
+        return new Backlog(replica.ReadQueues(now), replica.Outbox.Paused, now);
+    }
+
+    /// <summary>What an operator should know, each with its remedy.</summary>
+    /// <param name="destinations">Those that the node can deliver to.</param>
+    public ImmutableArray<string> Notices(string[] destinations)
+    {
+        QueueStatus[] late = [.. All.Where(queue => !queue.IsPaused && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
+        string?[] notices = [Pauses(), UnknownDestinations(destinations), .. late.Take(MaxQueuesNamed).Select(Lateness), DeadLetters()];
+        return [.. notices.OfType<string>()];
+    }
+
+    private static string Quoted(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"'{name}'"));
+
+    private static string Few(IReadOnlyCollection<string> names) =>
+        Quoted(names.Take(MaxQueuesNamed)) + (names.Count > MaxQueuesNamed ? $" and {names.Count - MaxQueuesNamed} more" : "");
+
+    private string? Pauses() => Paused switch
+    {
+        { IsEmpty: true } => null,
+        { ByDefault: false } => $"Delivery to {Few(Paused.Exceptions)} is paused. 'actorphysics outbox resume' lets it go on.",
+        _ => $"It is held: its timers, calls and effects are paused{(Paused.Exceptions.IsEmpty ? "" : $", except {Few(Paused.Exceptions)}")}. "
+            + "'actorphysics outbox resume' lets them go on. After a restore, first compare them with the receivers' records.",
+    };
+
+    private string? UnknownDestinations(string[] known)
+    {
+        string[] unknown =
+        [
+            .. All.Where(queue => queue.Pending + queue.Dead > 0 && !Queues.IsOfEntities(queue.Name))
+                .Select(queue => queue.Name).Except(known, StringComparer.Ordinal),
+        ];
+        return unknown is [] ? null
+            : $"Effects for {Few(unknown)} cannot be delivered, because this node has no such destination; "
+                + $"it has {(known is [] ? "none" : Quoted(known))}. "
+                + "They are kept: register a deliverer under that name, and requeue those that 'actorphysics outbox --dead' lists.";
+    }
+
+    private string Lateness(QueueStatus queue)
+    {
+        long seconds = (long)queue.AgeAt(Now).TotalSeconds;
+        string facts = queue.Name switch
+        {
+            Queues.Timers => $"{queue.Pending} timer(s) are due, and the oldest is {seconds} s late.",
+            Queues.Messages => $"{queue.Pending} message(s) to entities wait, the oldest for {seconds} s.",
+            _ => $"{queue.Pending} item(s) wait for '{queue.Name}', the oldest for {seconds} s.",
+        };
+        return $"{facts} The node's log names the cause if attempts fail; otherwise the queue's policy may be too tight.";
+    }
+
+    private string? DeadLetters() => Dead == 0 ? null
+        : $"It has {Dead} dead letter(s), in {Few([.. All.Where(queue => queue.Dead > 0).Select(queue => queue.Name)])}. "
+            + "'actorphysics outbox --dead' lists them: requeue or drop them.";
+}

@@ -1,0 +1,41 @@
+using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Protocol.Outbox;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>Gives each queue its policy: the defaults in <c>effects</c>, then the policy in code, then the one in <c>effects.policies</c>.</summary>
+internal static partial class NodePolicies
+{
+    public static DestinationPolicies Of(NodeCore node, EffectDeliverers registered)
+    {
+        OutboxPolicy defaults = node.Options.Effects.ToPolicy();
+        Dictionary<string, OutboxPolicy> named = Merge(defaults, registered, node.Options.Effects.Policies);
+        foreach (string name in named.Keys.Except(node.Destinations, StringComparer.Ordinal))
+        {
+            if (node.Options.Node.TakesReplicas && !Queues.IsOfEntities(name))
+            {
+                LogUnusedPolicy(node.Logger, name);
+            }
+        }
+
+        // A node does not know where other groups are led. It counts every node, so that the shares never add up to more than the rate.
+        return new DestinationPolicies(queue => named.GetValueOrDefault(queue, defaults), () => node.Directory.Nodes.Length);
+    }
+
+    public static Dictionary<string, OutboxPolicy> Merge(
+        OutboxPolicy defaults, EffectDeliverers registered, IEnumerable<DestinationPolicySettings> configured)
+    {
+        var named = registered.Policies.ToDictionary(each => each.Key, each => each.Value.Over(defaults), StringComparer.Ordinal);
+        foreach (DestinationPolicySettings settings in configured)
+        {
+            named[settings.Name] = settings.ToPolicy().Over(named.GetValueOrDefault(settings.Name, defaults));
+        }
+
+        return named;
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The policy for '{Destination}' has no effect, because this node has no such destination.")]
+    private static partial void LogUnusedPolicy(ILogger logger, string destination);
+}
