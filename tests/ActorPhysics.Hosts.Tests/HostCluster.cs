@@ -53,6 +53,9 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     /// <summary>Deleted with the cluster.</summary>
     public string Folder => Standalone.Folder;
 
+    /// <summary>What the nodes have logged.</summary>
+    public IEnumerable<string> Transcript => Standalone.Transcript;
+
     private IEnumerable<int> All => Enumerable.Range(1, nodes);
 
     /// <summary>On Akka.NET it only supplies the folder, the client ports and the transcript.</summary>

@@ -41,7 +41,7 @@ public sealed class ReferenceFileTests
         {
             Type type = setting.Type.IsGenericType ? setting.Type.GetGenericArguments()[^1] : setting.Type;
             bool isMeasured = type == typeof(int) || type == typeof(long) || type == typeof(TimeSpan) || type == typeof(ClockDriftBound) || type == typeof(GroupId)
-                || (type == typeof(NodeId) && !setting.Type.IsGenericType);
+                || type == typeof(double) || (type == typeof(NodeId) && !setting.Type.IsGenericType);
             Assert.True(isMeasured == setting.Range is not null, $"{setting.Key}: range {(isMeasured ? "missing" : "without meaning")}");
             if (setting.Range is { } range)
             {
@@ -116,6 +116,7 @@ public sealed class ReferenceFileTests
                 "grant-defaults" => "grants",
                 "space-defaults" => "spaces",
                 "destination-defaults" => "destinations",
+                "policy-defaults" => "policies",
                 _ => field.Key,
             };
             if (field.Key == "spaces")
@@ -129,6 +130,12 @@ public sealed class ReferenceFileTests
             {
                 yield return $"{path}grants.client";
                 yield return $"{path}grants.role";
+                continue;
+            }
+
+            if (field.Key == "policies")
+            {
+                yield return $"{path}policies.name";
                 continue;
             }
 

@@ -80,7 +80,7 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         await Service.KillAsync(1);
         await load;
 
-        await SucceedsAsync("restore", backup, "--data", restored);
+        await SucceedsAsync("restore", backup, "--data", restored, "--hold");
         foreach (int node in All)
         {
             Assert.Equal(0, (await Cli.Tests.Cli.ShellAsync(Service.Folder, $"cp -R restored restored{node}")).ExitCode);
@@ -89,6 +89,8 @@ public sealed class TemplateOperationTests : IAsyncLifetime
 
         await UntilHealthyAsync(All);
         await AssertKeptAsync(3, beforeBackup);
+        Assert.Contains("It is held", await UntilSucceedsAsync("health", "--strict"), StringComparison.Ordinal);
+        await UntilSucceedsAsync("outbox", "resume");
         await UntilAlertsAreAsync();
     }
 

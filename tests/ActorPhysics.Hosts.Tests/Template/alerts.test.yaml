@@ -91,6 +91,23 @@ tests:
         eval_time: 19m
         exp_samples:
           - { labels: '{alertname="ActorPhysicsEffectsStuck"}', value: 1 }
+  - name: A paused queue is reported as paused, and others as late
+    interval: 1m
+    input_series:
+      - { series: 'actorphysics_queue_age_seconds{job="actorphysics", destination="cards"}', values: 290x34 310x10 }
+      - { series: 'actorphysics_queue_age_seconds{job="actorphysics", destination="$timers"}', values: 50x34 70x10 }
+      - { series: 'actorphysics_queue_age_seconds{job="actorphysics", destination="mail"}', values: 900x45 }
+      - { series: 'actorphysics_queue_paused{job="actorphysics", destination="mail"}', values: 1x45 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 29m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 44m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsDestinationBehind"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsTimersLate"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsQueuePaused"}', value: 1 }
   - name: A backup is missing at first, counts after a restart, and grows old
     interval: 1m
     input_series:
