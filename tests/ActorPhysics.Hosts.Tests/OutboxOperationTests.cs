@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Text;
 using System.Text.Json.Nodes;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.Tests.StateMachines.Outbox;
 using ActorPhysics.Akka;
 using ActorPhysics.Akka.Effects;
 using ActorPhysics.Cli.Tests;
@@ -111,6 +112,45 @@ public sealed class OutboxOperationTests : IDisposable
         await cluster.SucceedsAsync("outbox", "resume");
         await UntilQueuesAreAsync(cluster, "");
         Assert.Equal(2, AttemptsAt("hanging"));
+    }
+
+    [Fact]
+    public async Task The_commands_reach_what_a_machine_keeps_in_its_own_store()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, Groups)
+        {
+            Machines = (_, machines) => machines.Add(new StateMachineDefinition("sender", version: 1, Owing)),
+        }.StartAsync();
+        await UntilQueuesAreAsync(cluster, "$entity 0/5, $timers 1/0");
+        Assert.Contains("1 timer(s) are due, and the oldest is", await cluster.SucceedsAsync("health", "--strict"), StringComparison.Ordinal);
+        Assert.Contains(1.0, Gauge("actorphysics.queue.pending", Queues.Timers));
+
+        CliResult requeue = await cluster.RunAsync("outbox", "requeue", "--all");
+        Assert.Equal(1, requeue.ExitCode);
+        Assert.StartsWith("3 dead effects were requeued\n2 stay dead", requeue.Output, StringComparison.Ordinal);
+        string id = (string)JsonNode.Parse(await cluster.SucceedsAsync("outbox", "--dead", "--json"))!["effects"]![0]!["id"]!;
+        Assert.Equal("""{"changed":0,"inDoubt":1}""", (await cluster.RunAsync("outbox", "requeue", id, "--json")).Output.Trim());
+        Assert.Equal("1 of 1 dead effects were requeued\n", await cluster.SucceedsAsync("outbox", "requeue", id, "--force"));
+        await cluster.SucceedsAsync("outbox", "pause", "--timers");
+        await UntilQueuesAreAsync(cluster, "$entity 4/1, $timers 1/0 paused");
+
+        static OwingMachine Owing()
+        {
+            var machine = new OwingMachine { Pending = { Item(0, orderingKey: "") } };
+            foreach (OutboundEffect message in ((uint[])[1, 2, 3, 4, 5]).Select(number => Item(number, "receiver")))
+            {
+                machine.Dead.Add(message.Id, new DeadEffect(message, 1, default, message.Id.Ordinal % 2 == 0 ? OwingMachine.InDoubt : "refused"));
+            }
+
+            return machine;
+        }
+
+        static OutboundEffect Item(uint number, string orderingKey)
+        {
+            var origin = new Coordinate(new GroupId(1), ConfigEpoch.Founding, new LeaderEpoch(1), new LogIndex(1));
+            var id = new EffectId(new GroupIncarnation(7), origin, default, number);
+            return new OutboundEffect(id, Queues.Messages, orderingKey, default, default, null);
+        }
     }
 
     [Theory]

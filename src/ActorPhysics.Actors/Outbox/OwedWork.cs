@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
@@ -9,6 +10,15 @@ namespace ActorPhysics.Actors.Outbox;
 /// <summary>All that a group owes, as an operator sees it: its outbox, and the store of an <see cref="IOwingMachine"/>.</summary>
 internal static class OwedWork
 {
+    /// <summary>If the store cannot be read, these are the queues of the outbox alone. A failing disk stops the replica.</summary>
+    public static ImmutableArray<QueueStatus> ReadQueues(ReplicaActor replica, LogTime now) =>
+        (HasLostStore(replica) ? null : replica.ReadState<ImmutableArray<QueueStatus>?>(state => ReadQueues(state, now)))
+        ?? replica.Outbox.Paused.Describe(replica.Outbox.ReadQueues());
+
+    /// <summary>Null if the store cannot be read. A failing disk stops the replica.</summary>
+    public static OutboxPage? ReadPage(ReplicaActor replica, int most, LogTime now) =>
+        HasLostStore(replica) ? null : replica.ReadState(state => ReadPage(state, most, now));
+
     public static ImmutableArray<QueueStatus> ReadQueues(ReplicatedState state, LogTime now)
     {
         IOwingMachine? store = StoreOf(state);
@@ -42,6 +52,9 @@ internal static class OwedWork
             Queues = page.Paused.Describe(page.Queues.Concat(queues)),
         };
     }
+
+    private static bool HasLostStore(ReplicaActor replica) =>
+        (replica.IsStopped || replica.IsStateBroken) && StoreOf(replica.Engine.State) is not null;
 
     private static IOwingMachine? StoreOf(ReplicatedState state) => state.IsLogOnly ? null : state.Machine as IOwingMachine;
 }

@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.ControlPlane;
-using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.Replicas.Halting;
@@ -28,7 +26,6 @@ using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Reads;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
-using ActorPhysics.Wire.Outbox;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Actors.Replicas;
@@ -192,16 +189,6 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     /// <summary>What the group owes to the outside world, as far as this replica has applied its log.</summary>
     public OutboxState Outbox => _engine.State.Outbox;
-
-    /// <summary>The queues of the outbox and of the machine's own store. A replica that has stopped or is broken shows only the outbox.</summary>
-    internal ImmutableArray<QueueStatus> ReadQueues(LogTime now) =>
-        (IsStopped || IsStateBroken ? null : ReadState<ImmutableArray<QueueStatus>?>(state => OwedWork.ReadQueues(state, now)))
-        ?? Outbox.Paused.Describe(Outbox.ReadQueues());
-
-    /// <summary>Null if the machine's own store cannot be read.</summary>
-    internal OutboxPage? ReadOutbox(int most, LogTime now) => (IsStopped || IsStateBroken) && _engine.State.Machine is IOwingMachine
-        ? null
-        : ReadState(state => OwedWork.ReadPage(state, most, now));
 
     /// <summary>The certificate under which this replica applied entries last; null before the first one of this run.</summary>
     public CommitCertificate? LastCommit => _engine.LastCommit;
@@ -461,7 +448,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     }
 
     /// <summary>Reads for a caller outside this actor. A failing disk stops the replica, and not the caller.</summary>
-    private T? ReadState<T>(Func<ReplicatedState, T> read)
+    internal T? ReadState<T>(Func<ReplicatedState, T> read)
     {
         try
         {

@@ -1,12 +1,15 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using ActorPhysics.Actors.Levels;
+using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Halting;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Protocol.Outbox;
@@ -65,6 +68,17 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         return replica.LeaderNode == default
             ? new RequestRefusal(ResponseOutcome.Unavailable, "nobody is known to lead")
             : new RequestRefusal(ResponseOutcome.NotLeader, "this replica does not lead", new LeaderHint(replica.LeaderNode, replica.Epoch));
+    }
+
+    /// <summary>A new leader may lack what its predecessor committed, so it answers only once it has applied an entry of its own epoch.</summary>
+    internal static bool TryReadOutbox(
+        ReplicaActor replica, int most, LogTime now, [NotNullWhen(true)] out OutboxPage? page, [NotNullWhen(false)] out RequestRefusal? refusal)
+    {
+        bool isStale = replica.Role == LineRole.Leader && replica.Progress.Applied.LeaderEpoch != replica.Epoch;
+        page = isStale ? null : OwedWork.ReadPage(replica, most, now);
+        string reason = isStale ? "the new leader has not applied its predecessor's entries yet" : "the replica's store cannot be read";
+        refusal = page is null ? new RequestRefusal(ResponseOutcome.Unavailable, reason) : null;
+        return page is not null;
     }
 
     private static RequestRefusal Bad(string detail) => new(ResponseOutcome.BadRequest, detail);

@@ -11,6 +11,11 @@ public sealed partial class ReplicatedState
 {
     private CommandStatus ObeyOutboxOrder(in ApplyContext context, in CommandView command, AppliedBatch results)
     {
+        if (command.Kind == CommandKind.ControlOutbox)
+        {
+            return ObeyOutboxControl(context, command, results);
+        }
+
         if (!OutboxCodec.TryDecode(command.Payload, out OutboxOrder? order))
         {
             results.Results.Write("The order cannot be read."u8);

@@ -291,11 +291,8 @@ public sealed partial class ReplicatedState
             case CommandKind.RaiseVersion:
                 results.Add(RaiseVersion(command.Payload), place, repeated: false, start);
                 break;
-            case CommandKind.Outbox:
+            case CommandKind.Outbox or CommandKind.ControlOutbox:
                 results.Add(ObeyOutboxOrder(context, command, results), place, repeated: false, start);
-                break;
-            case CommandKind.ControlOutbox:
-                results.Add(ObeyOutboxControl(context, command, results), place, repeated: false, start);
                 break;
             default:
                 throw Broken("EntryDecodable", $"command {place} is of the unknown kind {(uint)command.Kind}");

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Nodes;
@@ -29,7 +30,7 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         }
 
         LogTime now = node.Clock.WallTime;
-        return new Backlog(replica.ReadQueues(now), replica.Outbox.Paused, now);
+        return new Backlog(OwedWork.ReadQueues(replica, now), replica.Outbox.Paused, now);
     }
 
     /// <summary>What an operator should know, each with its remedy.</summary>

@@ -341,14 +341,9 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return ReplicaRequests.LeaderKnownTo(replica);
         }
 
-        if (replica.Role == LineRole.Leader && replica.Progress.Applied.LeaderEpoch != replica.Epoch)
+        if (!ReplicaRequests.TryReadOutbox(replica, limit, group.Node.Clock.WallTime, out OutboxPage? page, out RequestRefusal? refusal))
         {
-            return new RequestRefusal(ResponseOutcome.Unavailable, "the new leader has not applied its predecessor's entries yet");
-        }
-
-        if (replica.ReadOutbox(limit, group.Node.Clock.WallTime) is not { } page)
-        {
-            return new RequestRefusal(ResponseOutcome.Unavailable, "the replica's store cannot be read");
+            return refusal;
         }
 
         group.Replies.Served(token, QueryOutcome.Answered, page.Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);

@@ -1,6 +1,7 @@
 using System.Text;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.Tests.Replicas;
 using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 using ActorPhysics.Core.Coordinates;
@@ -8,10 +9,12 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Protocol.Line.Messages;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Requests;
 using static ActorPhysics.Actors.Tests.StateMachines.Handoffs.ShardReplica;
 
 namespace ActorPhysics.Actors.Tests.StateMachines.Outbox;
@@ -144,14 +147,30 @@ public sealed class OutboxControlTests
     }
 
     [Fact]
+    public void A_new_leader_shows_its_outbox_only_after_it_has_applied_an_entry_of_its_epoch()
+    {
+        var world = new ReplicaWorld(voters: 2, OwingMachine.Definition);
+        world.Elect();
+        world.Receive(new PreVoteAnswer(world.FromPeer(default) with { Epoch = LeaderEpoch.None }, new LeaderEpoch(1), granted: true));
+        world.MakeDurable();
+        world.Receive(new VoteAnswer(world.FromPeer(default), granted: true));
+        world.MakeDurable();
+        Assert.False(ReplicaRequests.TryReadOutbox(world.Actor, most: 1, default, out _, out RequestRefusal? refusal));
+        Assert.Equal(ResponseOutcome.Unavailable, refusal.Outcome);
+
+        world.Receive(new AppendAccepted(world.FromPeer(default), new LogIndex(1)));
+        Assert.True(ReplicaRequests.TryReadOutbox(world.Actor, most: 1, default, out _, out _));
+    }
+
+    [Fact]
     public void A_failing_store_stops_its_replica_and_not_the_reader()
     {
         var world = new ReplicaWorld(voters: 1, OwingMachine.Definition);
         world.Elect();
         world.Actor.Machine<OwingMachine>().HasFailingDisk = true;
 
-        Assert.Empty(world.Actor.ReadQueues(default));
-        Assert.Null(world.Actor.ReadOutbox(most: 1, default));
+        Assert.Empty(OwedWork.ReadQueues(world.Actor, default));
+        Assert.Null(OwedWork.ReadPage(world.Actor, most: 1, default));
         world.Loop.RunUntilIdle();
         Assert.True(world.Actor.IsStopped);
     }
