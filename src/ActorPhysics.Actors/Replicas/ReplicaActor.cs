@@ -448,7 +448,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     }
 
     /// <summary>Reads for a caller outside this actor. A failing disk stops the replica, and not the caller.</summary>
-    private T? ReadState<T>(Func<ReplicatedState, T> read)
+    internal T? ReadState<T>(Func<ReplicatedState, T> read)
     {
         try
         {

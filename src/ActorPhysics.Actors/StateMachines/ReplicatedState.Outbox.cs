@@ -11,13 +11,18 @@ public sealed partial class ReplicatedState
 {
     private CommandStatus ObeyOutboxOrder(in ApplyContext context, in CommandView command, AppliedBatch results)
     {
+        if (command.Kind == CommandKind.ControlOutbox)
+        {
+            return ObeyOutboxControl(context, command, results);
+        }
+
         if (!OutboxCodec.TryDecode(command.Payload, out OutboxOrder? order))
         {
             results.Results.Write("The order cannot be read."u8);
             return CommandStatus.Refused;
         }
 
-        results.Results.Write(OutboxCodec.EncodeAnswer(_parts.Outbox.Obey(order, context)));
+        results.Results.Write(OutboxControlCodec.EncodeAnswer(ObeyEverywhere(order, context)));
         return CommandStatus.Applied;
     }
 

@@ -295,7 +295,7 @@ public sealed partial class ReplicatedState
             case CommandKind.RaiseVersion:
                 results.Add(RaiseVersion(command.Payload), place, repeated: false, start);
                 break;
-            case CommandKind.Outbox:
+            case CommandKind.Outbox or CommandKind.ControlOutbox:
                 results.Add(ObeyOutboxOrder(context, command, results), place, repeated: false, start);
                 break;
             default:

@@ -341,7 +341,12 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             return ReplicaRequests.LeaderKnownTo(replica);
         }
 
-        group.Replies.Served(token, QueryOutcome.Answered, OutboxPage.Of(replica.Outbox, limit).Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
+        if (!ReplicaRequests.TryReadOutbox(replica, limit, group.Node.Clock.WallTime, out OutboxPage? page, out RequestRefusal? refusal))
+        {
+            return refusal;
+        }
+
+        group.Replies.Served(token, QueryOutcome.Answered, page.Encode(), level: default, frontier: default, knownLagEntries: 0, proof: default);
         return null;
     }
 
