@@ -95,6 +95,7 @@
     - href: design/loops-and-transport.md
     - href: design/membership.md
     - href: design/outbox.md
+    - href: design/scheduler.md
     - href: design/http-keys.md
     - href: design/overload.md
     - href: design/persistence-plugins.md

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Actors.Ports;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
@@ -11,12 +10,14 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Carries the outbox of entity shards: timers and messages to entities, and calls to other systems, whose answers it brings back. Used on the loop.</summary>
-internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPolicy policy) : IEffectCarrier
+/// <summary>
+/// Carries the outbox of entity shards before version 3 of their machine: timers and messages to entities, and calls to other systems, whose answers it
+/// brings back. Used on the loop.
+/// </summary>
+internal sealed class EntityEffects(NodeCore node, EntityCaller caller) : IEffectCarrier
 {
     private readonly EntityTypes _types = EntityTypes.Of(node.Machines);
     private readonly LoopQueue<(Action<DeliveryResult> Ended, DeliveryResult Result)> _ended = new(node.Loop, static each => each.Ended(each.Result));
-    private readonly Dictionary<(GroupId, string), ServiceCalls> _services = [];
 
     // The outbox passes the same effect to every attempt, and lets go of it when the call has ended.
     private readonly ConditionalWeakTable<OutboundEffect, AttemptHistory> _histories = [];
@@ -32,40 +33,11 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
 
         var outgoing = new OutgoingCall(call, _types.Find(call.Key.Span));
         AttemptHistory? history = outgoing.WantsAnswer ? _histories.GetOrCreateValue(delivery.Effect) : null;
-        CallService(outgoing.ToDelivery(delivery) with { History = history }, result =>
+        node.Writes.Carry(outgoing.ToDelivery(delivery) with { History = history }, result =>
         {
-            bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || delivery.Attempt >= policy.MostAttempts;
+            bool isLast = delivery.Attempt >= node.Policies.Of(delivery.Effect.Destination).MostAttempts;
+            bool isFinal = result.Outcome is DeliveryOutcome.Delivered or DeliveryOutcome.Refused || isLast;
             _ = EndAsync(call, outgoing.WantsAnswer && isFinal ? AnswerAsync(call, outgoing.Judge(result)) : Task.FromResult(result), ended);
-        });
-    }
-
-    /// <summary>The outbox lets many deliveries hang, so <c>effects.max-in-flight</c> is kept here.</summary>
-    private void CallService(EffectDelivery request, Action<DeliveryResult> ended)
-    {
-        (GroupId, string) key = (request.Token.Group, request.Effect.Destination);
-        ServiceCalls calls = _services.GetValueOrDefault(key) ?? (_services[key] = new ServiceCalls());
-        if (calls.InFlight >= policy.MostInFlight)
-        {
-            calls.Waiting.Enqueue((request, ended));
-            return;
-        }
-
-        calls.InFlight++;
-        node.Writes.Carry(request, result =>
-        {
-            calls.InFlight--;
-            ended(result);
-            while (calls.InFlight < policy.MostInFlight && calls.Waiting.TryDequeue(out (EffectDelivery Request, Action<DeliveryResult> Ended) next))
-            {
-                if (node.Replicas.ActorOf(key.Item1) is { Role: Protocol.Line.LineRole.Leader } leader && leader.Epoch == next.Request.Token.Epoch)
-                {
-                    CallService(next.Request, next.Ended);
-                }
-                else
-                {
-                    next.Ended(DeliveryResult.Fenced("this replica no longer leads"));
-                }
-            }
         });
     }
 
@@ -104,11 +76,5 @@ internal sealed class EntityEffects(NodeCore node, EntityCaller caller, OutboxPo
         }
 
         _ended.Add((ended, result.Outcome == DeliveryOutcome.Delivered ? result : result with { Reason = $"{call.Key.ToStringUtf8()} {call.Message.Name}: {result.Reason}" }));
-    }
-
-    private sealed class ServiceCalls
-    {
-        public int InFlight { get; set; }
-        public Queue<(EffectDelivery Request, Action<DeliveryResult> Ended)> Waiting { get; } = new();
     }
 }

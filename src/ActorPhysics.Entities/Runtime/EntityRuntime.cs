@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
@@ -16,7 +17,6 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
@@ -30,9 +30,6 @@ namespace ActorPhysics.Entities.Runtime;
 /// <summary>A node's activations, in every host. An entity has one only while calls wait for it. Used on the loop. See docs/design/entities.md.</summary>
 internal sealed partial class EntityRuntime : IEntityRuntime
 {
-    // So many deliveries of a shard may hang before its other entities notice.
-    private const int DeliveriesInFlight = 1024;
-
     private static readonly TimeSpan ShardTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ClientPresence = TimeSpan.FromMilliseconds(100);
 
@@ -55,9 +52,8 @@ internal sealed partial class EntityRuntime : IEntityRuntime
         Deliverer = new EntityDeliverer(caller);
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));
-        OutboxPolicy policy = node.Options.Effects.ToPolicy();
-        var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller, policy));
-        Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), policy with { MostInFlight = policy.MostInFlight + DeliveriesInFlight }, host, node.Random);
+        var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
+        Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), node.Policies, host, node.Random);
         new StateSweep(node, this).Start();
     }
 
@@ -195,10 +191,16 @@ internal sealed partial class EntityRuntime : IEntityRuntime
         }
     }
 
-    /// <summary>A refusal is news only if no caller hears it.</summary>
+    /// <summary>A refusal is news only if no caller hears it. Timers and messages are retried, so their failures are summarized.</summary>
     public void LogFailure(PendingCall call, Exception? fault)
     {
-        if (fault is not null && (fault is not RefusedException || call.IsDelivery))
+        if (fault is not null && call.IsDelivery)
+        {
+            string type = Encoding.UTF8.GetString(EntityRequests.TypeOf(call.Call.Key.Span));
+            string detail = $"Entity {call.Call.Key.ToStringUtf8()} failed to handle {call.Call.Message.Name}, and nothing was changed";
+            _node.Failures.Report($"The handler of {call.Call.Message.Name} in '{type}'", fault.GetType().Name, detail, fault);
+        }
+        else if (fault is not (null or RefusedException))
         {
             HandlerFailed(_node.Logger, fault, call.Call.Key.ToStringUtf8(), call.Call.Message.Name);
         }

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
@@ -182,8 +183,24 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         // Otherwise the next leader finds in the store what is left to do.
         if (term == _term)
         {
+            Report(attempt, result);
             term.Scheduler.End(attempt, result, _node.Clock.WallTime);
             Post();
+        }
+    }
+
+    /// <summary>The node's carrier logs the failures of calls, and an entity's own node those of its handlers.</summary>
+    private void Report(Attempt attempt, AttemptResult result)
+    {
+        OwedItem item = attempt.Item;
+        if (result.Fault is { } fault)
+        {
+            _node.Failures.Report($"Delivery to '{item.Queue}'", fault.GetType().Name, result.Settlement.Reason, fault);
+        }
+
+        if (result.Settlement.Kind == SettlementKind.Dead)
+        {
+            _node.Failures.ReportGivenUp(item.Queue, $"{EffectIds.Decode(item.Id)} after {item.Attempts + 1} attempt(s): {result.Settlement.Reason}");
         }
     }
 

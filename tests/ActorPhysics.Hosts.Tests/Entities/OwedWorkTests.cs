@@ -23,7 +23,7 @@ public sealed class OwedWorkTests
             }),
         }.StartAsync();
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(TimeSpan.FromMinutes(2));
-        EntityRef<Customer> customer = entities.Get<Customer>("a");
+        EntityRef customer = entities.Get<Customer>("a");
 
         // Only a shard with the scheduler takes a calendar timer, so this call waits for that.
         await customer.AskAsync(new Order("ring each second"));

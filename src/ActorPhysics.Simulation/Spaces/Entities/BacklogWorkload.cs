@@ -3,8 +3,8 @@ using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Simulation.Monitors;
 using ActorPhysics.Simulation.Randomness;
+using ActorPhysics.Simulation.Workloads;
 
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
