@@ -117,7 +117,7 @@ public sealed class OutboxOperationTests : IDisposable
     [Fact]
     public async Task The_commands_reach_what_a_machine_keeps_in_its_own_store()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, Groups)
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, $"group-defaults.members = [1], {Groups}")
         {
             Machines = (_, machines) => machines.Add(new StateMachineDefinition("sender", version: 1, Owing)),
         }.StartAsync();

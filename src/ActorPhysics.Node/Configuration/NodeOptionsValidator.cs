@@ -2,7 +2,6 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Protocol.Transactions;
@@ -34,7 +33,8 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckSpaces();
         AuthorityChecks.Run(options, findings);
         CheckEffects();
-        CheckPolicies();
+        RequireUnique(options.Effects.Policies, policy => policy.Name, PolicyChecks.Key, "name");
+        PolicyChecks.Run(options.Effects.Policies, findings);
         CheckTiming();
         CheckAccess();
         Require(
@@ -98,23 +98,6 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
                 "a certificate is shown only where the address begins with https://",
                 $"{Destinations}[{i}].certificate",
                 $"{Destinations}[{i}].url");
-        }
-    }
-
-    private void CheckPolicies()
-    {
-        const string Policies = $"{Root}.effects.policies";
-        RequireUnique(options.Effects.Policies, policy => policy.Name, Policies, "name");
-        for (int i = 0; i < options.Effects.Policies.Length; i++)
-        {
-            DestinationPolicySettings policy = options.Effects.Policies[i];
-            string? mistake = DestinationPolicy.MistakeInName(policy.Name);
-            Require(mistake is null, mistake ?? "", $"{Policies}[{i}].name");
-            Require(
-                !(policy.MinBackoff > policy.MaxBackoff),
-                "min-backoff must not be longer than max-backoff",
-                $"{Policies}[{i}].min-backoff",
-                $"{Policies}[{i}].max-backoff");
         }
     }
 
