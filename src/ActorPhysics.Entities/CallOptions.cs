@@ -9,6 +9,8 @@ public sealed record CallOptions
     /// <summary>No attempt begins after this time, and the call then ends with a failure. Null for none.</summary>
     public DateTimeOffset? Deadline { get; init; }
 
-    /// <summary>By default a call waits until the entity's earlier calls to that destination have ended. An unordered one neither waits nor holds up others.</summary>
+    /// <summary>
+    /// By default a call waits until the entity's earlier calls to that destination have ended. An unordered one neither waits nor holds up others.
+    /// </summary>
     public bool IsUnordered { get; init; }
 }

@@ -37,7 +37,9 @@ public abstract class Entity
         Context.SetTimerAt(Names.Require(name, "timer's name"), instant, message);
     }
 
-    /// <summary>Sets a durable timer that fires by the calendar, in place of any other of that name. Times that pass during an outage are skipped.</summary>
+    /// <summary>
+    /// Sets a durable timer that fires by the calendar, in place of any other of that name. Times that pass during an outage are skipped.
+    /// </summary>
     /// <param name="cron">Five fields, such as <c>0 9 * * MON-FRI</c>, or six that begin with the seconds.</param>
     /// <param name="timeZone">An IANA id, such as <c>Europe/Berlin</c>, or <c>UTC</c>. Every node must know it.</param>
     /// <param name="message">This entity handles it each time.</param>
@@ -84,7 +86,8 @@ public abstract class Entity
         Context.Call(destination, request, options ?? throw new ArgumentNullException(nameof(options)));
 
     /// <summary>
-    /// Lets no further attempt at the named call begin. Its answer still comes, and says whether it may have been carried out. Nothing happens if the call has ended.
+    /// Lets no further attempt at the named call begin. Its answer still comes, and says whether it may have been carried out. Nothing happens if the
+    /// call has ended.
     /// </summary>
     protected void CancelCall(string name) => Context.CancelCall(Names.Require(name, "call's name"));
 }
@@ -120,7 +123,9 @@ public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, s
     /// <summary>The call's <see cref="CallOptions.Name"/>; null if it had none.</summary>
     public string? Name { get; init; }
 
-    /// <summary>Whether the call failed because the entity cancelled it. <see cref="IsInDoubt"/> says whether it may have been carried out before.</summary>
+    /// <summary>
+    /// Whether the call failed because the entity cancelled it. <see cref="IsInDoubt"/> says whether it may have been carried out before.
+    /// </summary>
     public bool IsCancelled { get; init; }
 }
 

@@ -77,7 +77,7 @@ public sealed class EntityTester<TEntity, TState>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
         DateTimeOffset end = Now + time;
-        while (_timers.Values.MinBy(each => each.Due) is { } next && DueOf(next) <= end)
+        while (_timers.Values.MinBy(each => (each.Due, IsExpiry: each.Name == HandlerContext.Expiry)) is { } next && DueOf(next) <= end)
         {
             Now = DueOf(next) > Now ? DueOf(next) : Now;
             await RunAsync(next.Message, next).ConfigureAwait(false);

@@ -6,7 +6,9 @@ using ActorPhysics.Entities;
 
 namespace ActorPhysics.Benchmarks;
 
-/// <summary>What a large backlog costs the entities that have nothing to do with it. Three Akka.NET nodes in this process, with entities on disk.</summary>
+/// <summary>
+/// What a large backlog costs the entities that have nothing to do with it. Three Akka.NET nodes in this process, with entities on disk.
+/// </summary>
 internal static class BacklogBenchmark
 {
     private const int Clients = 64;
@@ -50,7 +52,8 @@ internal static class BacklogBenchmark
             await Task.Delay(TimeSpan.FromSeconds(1));
         }
 
-        Console.WriteLine($"The rest took {elapsed.Elapsed.TotalSeconds:F0} s, at {(messages - handled) / elapsed.Elapsed.TotalSeconds:F0} a second.");
+        Console.WriteLine(
+            $"The rest took {elapsed.Elapsed.TotalSeconds:F0} s, at {(messages - handled) / elapsed.Elapsed.TotalSeconds:F0} a second.");
         await MeasureAsync(entities, "nothing owed", before);
     }
 
@@ -98,7 +101,8 @@ internal static class BacklogBenchmark
         double rate = calls / elapsed.Elapsed.TotalSeconds;
         double[] late = [.. LateMs.Order()];
         long resident = Process.GetCurrentProcess().PeakWorkingSet64 >> 20;
-        Console.WriteLine($"| {state} | {rate:F0} | {rate / baseline:F2} | {errors} | {late.ElementAtOrDefault(late.Length * 99 / 100):F0} | {resident} |");
+        Console.WriteLine(
+            $"| {state} | {rate:F0} | {rate / baseline:F2} | {errors} | {late.ElementAtOrDefault(late.Length * 99 / 100):F0} | {resident} |");
         return rate;
     }
 

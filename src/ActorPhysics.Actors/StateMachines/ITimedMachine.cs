@@ -17,7 +17,9 @@ internal interface ITimedMachine
     {
     }
 
-    /// <summary>The log's time was set back, because a wrong clock had moved it ahead. Later entries carry times from <paramref name="now"/> on.</summary>
+    /// <summary>
+    /// The log's time was set back, because a wrong clock had moved it ahead. Later entries carry times from <paramref name="now"/> on.
+    /// </summary>
     void OnTimeRewound(LogTime now)
     {
     }

@@ -47,7 +47,8 @@ public sealed partial class ReplicatedState
     private EntityTables Entities => ((EntityMachine)_machine).Tables;
 
     private string? FullQueueOf(ReadOnlySpan<byte> command, List<string> full) =>
-        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit && _keys?.Owns(request.Key.Span) != false
+        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
+            && _keys?.Owns(request.Key.Span) != false
             ? Backpressure.FullQueueOf(commit, full)
             : null;
 
@@ -72,8 +73,8 @@ public sealed partial class ReplicatedState
     }
 
     /// <summary>
-    /// Call after each command. The outbox has effects when the version has just been raised, when keys come from a shard of an earlier version, and when a
-    /// transaction commits that was prepared under one.
+    /// Call after each command. The outbox has effects when the version has just been raised, when keys come from a shard of an earlier version, and
+    /// when a transaction commits that was prepared under one.
     /// </summary>
     private void AdoptOutbox(in ApplyContext context)
     {

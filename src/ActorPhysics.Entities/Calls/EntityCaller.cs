@@ -83,8 +83,11 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         Submit(RequestKind.Entity, call.Key, call, timeout, cancellation);
 
     /// <summary>Sends a command, or a linearizable query, about one key.</summary>
-    public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation) =>
-        Submit(request is { Commit: null, Answer: null, Close: null } ? RequestKind.Read : RequestKind.Command, request.Key, request, timeout, cancellation);
+    public ValueTask<Reply<ReadOnlyMemory<byte>>> AskShardAsync(EntityRequest request, TimeSpan timeout, CancellationToken cancellation)
+    {
+        RequestKind kind = request is { Commit: null, Answer: null, Close: null } ? RequestKind.Read : RequestKind.Command;
+        return Submit(kind, request.Key, request, timeout, cancellation);
+    }
 
     /// <summary>Asks one of the shards' nodes what its build expects of stored states. Release 0.3.0 refuses that.</summary>
     public async Task<Schemas> ReadSchemasAsync(TimeSpan timeout, CancellationToken cancellation)

@@ -11,8 +11,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
-/// Carries the outbox of entity shards before version 3 of their machine: timers and messages to entities, and calls to other systems, whose answers it
-/// brings back. Used on the loop.
+/// Carries the outbox of entity shards before version 3 of their machine: timers and messages to entities, and calls to other systems, whose answers
+/// it brings back. Used on the loop.
 /// </summary>
 internal sealed class EntityEffects(NodeCore node, EntityCaller caller) : IEffectCarrier
 {

@@ -36,7 +36,8 @@ internal sealed class EntityDeliverer(EntityCaller caller)
             result = AttemptResult.Failed(DeadLetters.Describe(item, fault.Message)) with { Fault = fault };
         }
 
-        bool givesUp = result.Settlement is { Kind: SettlementKind.Dead, IsInDoubt: false } || (result.Outcome == DeliveryOutcome.Failed && attempt.IsLast);
+        bool givesUp = result.Settlement is { Kind: SettlementKind.Dead, IsInDoubt: false }
+            || (result.Outcome == DeliveryOutcome.Failed && attempt.IsLast);
         if (!givesUp)
         {
             return result;
@@ -97,7 +98,8 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         try
         {
             var close = new EntityRequest { Key = call.Key, Close = call.Origin };
-            Reply<ReadOnlyMemory<byte>> verdict = await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> verdict =
+                await caller.AskShardAsync(close, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
             return (Verdict)verdict.Result.Span[0] switch
             {
                 Verdict.Done => AttemptResult.Dead(last.Settlement.Reason),

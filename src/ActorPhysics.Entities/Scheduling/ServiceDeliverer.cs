@@ -17,31 +17,32 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 {
     private const int MaxHistories = 10_000;
 
-    // Of the calls that have failed and whose entity waits for an answer, by number. A call without one counts as another leader's.
-    private readonly Dictionary<ulong, AttemptHistory> _histories = [];
+    // Of the calls that have failed and whose entity waits for an answer, by number. One that lacks attempts counts as another leader's.
+    private readonly Dictionary<ulong, (AttemptHistory History, bool IsWhole)> _histories = [];
 
     /// <param name="ended">Called once, on the loop, never from within this call.</param>
     public void Begin(Attempt attempt, Action<AttemptResult> ended)
     {
         OwedItem item = attempt.Item;
         var call = new OutgoingCall(item.Call, types.Find(item.Call.Key.Span));
-        bool isHistoryWhole = _histories.Remove(item.Number, out AttemptHistory? history) || item.Attempts == 0;
-        history ??= call.WantsAnswer ? new AttemptHistory() : null;
+        (AttemptHistory history, bool isWhole) = _histories.Remove(item.Number, out (AttemptHistory, bool) known)
+            ? known
+            : (new AttemptHistory(), item.Attempts == 0);
 
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
         EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
         {
-            History = history,
-            KnowsAllAttempts = attempt.IsOwn && (isHistoryWhole || !call.WantsAnswer),
+            History = call.WantsAnswer ? history : null,
+            KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
             Timeout = untilDeadline < attempt.Policy.Timeout ? untilDeadline : null,
         };
 
         carrier.Carry(delivery, result =>
         {
             AttemptResult end = ResultOf(attempt, call, result);
-            if (end.Settlement.Kind == SettlementKind.Retry && history is not null && isHistoryWhole)
+            if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)
             {
-                Remember(item.Number, history);
+                Remember(item.Number, (history, isWhole));
             }
 
             ended(end);
@@ -64,7 +65,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };
     }
 
-    private void Remember(ulong number, AttemptHistory history)
+    private void Remember(ulong number, (AttemptHistory, bool) history)
     {
         // Calls that were cancelled, or have moved with their entity, leave their histories behind.
         if (_histories.Count == MaxHistories)

@@ -15,10 +15,13 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Scheduling;
 
-/// <summary>The shell of a <see cref="Scheduler"/>: it runs while its replica leads, makes the attempts and logs their settlements. Used on the loop.</summary>
+/// <summary>
+/// The shell of a <see cref="Scheduler"/>: it runs while its replica leads, makes the attempts and logs their settlements. Used on the loop.
+/// </summary>
 internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 {
     private static readonly TimeSpan PauseAfterLostCommand = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PauseAfterFault = TimeSpan.FromSeconds(1);
 
     private readonly NodeCore _node;
     private readonly EntityRuntime _runtime;
@@ -45,7 +48,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 
     /// <summary>A new leader first applies an entry of its own epoch, so that it knows every settlement of the one before.</summary>
     private bool MayDeliver =>
-        _replica is { Role: LineRole.Leader, KeepsState: true, Engine.State.HasScheduler: true } && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
+        _replica is { Role: LineRole.Leader, KeepsState: true, Engine.State.HasScheduler: true }
+            && _replica.Progress.Applied.LeaderEpoch == _replica.Epoch;
 
     private EntityMachine Machine => _replica.Machine<EntityMachine>();
 
@@ -98,6 +102,13 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         {
             _term = null;
             _replica.Break(fault);
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            // The store holds all that matters, so a new term misses nothing.
+            _term = null;
+            _node.Failures.Report($"The scheduler of {_replica.Group}", fault.GetType().Name, fault.Message, fault);
+            _timer = _node.Loop.SetTimer(_node.Loop.Now + PauseAfterFault, this, tag: 0);
         }
     }
 

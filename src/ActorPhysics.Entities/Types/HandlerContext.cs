@@ -64,7 +64,8 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         }
         catch (TimeZoneNotFoundException fault)
         {
-            throw new ArgumentException($"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata.", nameof(timeZone), fault);
+            throw new ArgumentException(
+                $"This machine knows no time zone '{timeZone}'. A container may lack the package tzdata.", nameof(timeZone), fault);
         }
 
         Outcome.Timers.Add(new TimerRow

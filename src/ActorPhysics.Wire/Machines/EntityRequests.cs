@@ -143,5 +143,6 @@ internal static class EntityRequests
 
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes
-        : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime } && (send.Destination.Length > 0 || IsKey(send.Entity.Span));
+        : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime }
+            && (send.Destination.Length > 0 || IsKey(send.Entity.Span));
 }

@@ -176,7 +176,8 @@ public sealed class FairnessTests
 
         for (int i = 0; i < 95; i++)
         {
-            Assert.InRange(_shard.Queue("cards").Oldest!.Value.UnixMilliseconds, Start + (ulong)Math.Max(0, i - 40) * 1000, Start + ((ulong)i * 1000));
+            Assert.InRange(
+                _shard.Queue("cards").Oldest!.Value.UnixMilliseconds, Start + ((ulong)Math.Max(0, i - 40) * 1000), Start + ((ulong)i * 1000));
             _shard.End(Assert.Single(_shard.Plan()), AttemptResult.Done());
             _shard.Paused = PausedQueues.All;
             _shard.Plan();

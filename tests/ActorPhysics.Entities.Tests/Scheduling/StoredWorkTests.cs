@@ -73,7 +73,8 @@ public sealed class StoredWorkTests
         giver.Commit("order/a", Sending(Message("order/b")));
         giver.End(Assert.Single(giver.Plan()), AttemptResult.Dead("no"));
         giver.Plan();
-        giver.Commit("order/a", Sending(Call("cards", "first"), new Send(Call("cards")) { Name = "pay" }, new Send(Call("cards")) { Deadline = Start + 9 }));
+        giver.Commit(
+            "order/a", Sending(Call("cards", "first"), new Send(Call("cards")) { Name = "pay" }, new Send(Call("cards")) { Deadline = Start + 9 }));
         Assert.Empty(taker.Plan());
 
         using var part = new MemoryStream();
@@ -175,6 +176,7 @@ public sealed class StoredWorkTests
         Assert.Null(ReplyTo(sentAt: ReplyTo(Start - 1000)!.Time));
 
         CallReply? ReplyTo(ulong sentAt) =>
-            Receipts.FirstReply(shard.Machine.Tables, "a/1"u8, new EntityRow(), new Origin { Receipt = ByteString.CopyFromUtf8("m1"), SentAt = sentAt }, out _);
+            Receipts.FirstReply(
+                shard.Machine.Tables, "a/1"u8, new EntityRow(), new Origin { Receipt = ByteString.CopyFromUtf8("m1"), SentAt = sentAt }, out _);
     }
 }

@@ -26,7 +26,8 @@ internal sealed class TestShard : INodeCapacity
 
     public TestShard(int version = EntityRequests.SchedulerVersion, ulong incarnation = 7)
     {
-        State = new ReplicatedState(EntityMachine.Definition, new GroupId(1), SessionLimits.Default) { Incarnation = new GroupIncarnation(incarnation) };
+        State =
+            new ReplicatedState(EntityMachine.Definition, new GroupId(1), SessionLimits.Default) { Incarnation = new GroupIncarnation(incarnation) };
         Raise(version);
     }
 
@@ -57,7 +58,8 @@ internal sealed class TestShard : INodeCapacity
 
     private Scheduler Scheduler => _scheduler ??= new Scheduler(new DestinationPolicies(_ => Policy, () => 1), randomSeed: 1);
 
-    public static Send Message(string to, string name = "Note") => new() { Entity = ByteString.CopyFromUtf8(to), Message = new Message { Name = name } };
+    public static Send Message(string to, string name = "Note") =>
+        new() { Entity = ByteString.CopyFromUtf8(to), Message = new Message { Name = name } };
 
     public static Send Call(string destination, string type = "Charge") =>
         new() { Destination = destination, Message = new Message { Name = type }, WantsAnswer = true };
@@ -104,7 +106,8 @@ internal sealed class TestShard : INodeCapacity
         }
 
         ulong version = Machine.Tables.RowOf(Encoding.UTF8.GetBytes(entity)).Version;
-        return new EntityRequest { Key = ByteString.CopyFromUtf8(entity), Commit = new() { ExpectedVersion = version, Version = version + 1, Outcomes = { outcome } } };
+        var commit = new Commit { ExpectedVersion = version, Version = version + 1, Outcomes = { outcome } };
+        return new EntityRequest { Key = ByteString.CopyFromUtf8(entity), Commit = commit };
     }
 
     public Verdict Commit(string entity, Outcome outcome) => Apply(RequestOf(entity, outcome));

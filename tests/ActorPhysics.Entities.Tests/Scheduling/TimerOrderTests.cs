@@ -32,6 +32,19 @@ public sealed class TimerOrderTests
         Assert.Equal("", Assert.Single(_shard.Plan()).Item.Call.Origin.Timer);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(255)]
+    public void An_expiry_follows_a_timer_of_the_same_instant(int timersBefore)
+    {
+        _shard.Commit("other/a", Setting([.. Enumerable.Range(0, timersBefore).Select(i => Timer($"{i}", Start))]));
+        _shard.Commit("hold/a", Setting(Timer("", Start + 10), Timer("release", Start + 10)));
+        _shard.Wait(100);
+        _shard.Wait(1);
+
+        Assert.Equal("release", Assert.Single(_shard.Plan(), attempt => OwnerOf(attempt) == "hold/a").Item.Call.Origin.Timer);
+    }
+
     [Fact]
     public void Cancelling_a_failing_timer_frees_the_later_ones_at_once()
     {

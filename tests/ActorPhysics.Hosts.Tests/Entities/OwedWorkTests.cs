@@ -28,7 +28,8 @@ public sealed class OwedWorkTests
         // Only a shard with the scheduler takes a calendar timer, so this call waits for that.
         await customer.AskAsync(new Order("ring each second"));
         await customer.AskAsync(new Order("charge", Count: 1501));
-        await Assert.ThrowsAnyAsync<Exception>(() => entities.WithTimeout(TimeSpan.FromMilliseconds(300)).Get<Customer>("a").AskAsync(new Order("charge")));
+        await Assert.ThrowsAnyAsync<Exception>(() =>
+            entities.WithTimeout(TimeSpan.FromMilliseconds(300)).Get<Customer>("a").AskAsync(new Order("charge")));
         await customer.AskAsync(new Order("cancel"));
 
         CustomerState state = await UntilAsync(entities, "a", state => state.Rings >= 2 && state.Notes >= 2 && state.Answers.Count == 2);
@@ -41,7 +42,8 @@ public sealed class OwedWorkTests
     [BothHosts]
     public async Task Dead_timers_and_messages_take_effect_once_after_a_fix_and_the_expiry_waits_for_them(Host host)
     {
-        await using HostCluster cluster = await new HostCluster(host, nodes: 1, "effects { max-attempts = 2, min-backoff = 10 ms, max-backoff = 50 ms }")
+        await using HostCluster cluster =
+            await new HostCluster(host, nodes: 1, "effects { max-attempts = 2, min-backoff = 10 ms, max-backoff = 50 ms }")
         {
             Machines = (_, machines) => machines.AddEntity<Customer>("customer"),
         }.StartAsync();
@@ -54,7 +56,8 @@ public sealed class OwedWorkTests
         await cluster.SucceedsAsync("outbox", "requeue", "--all");
 
         await HostCluster.UntilAsync(async () => await entities.States<CustomerState>().GetAsync($"{host}") is null);
-        await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox")).StartsWith("0 to be delivered, 0 given up", StringComparison.Ordinal));
+        await HostCluster.UntilAsync(async () =>
+            (await cluster.SucceedsAsync("outbox")).StartsWith("0 to be delivered, 0 given up", StringComparison.Ordinal));
         Assert.Equal(2, (await entities.States<CustomerState>().GetAsync("ledger"))?.Notes);
     }
 

@@ -288,8 +288,7 @@ public sealed class ServiceCallTests(ServiceCallTests.Shop shop) : IClassFixture
         });
 
         /// <summary>The call as a leader sees it who has not emitted it.</summary>
-        private static EffectDelivery Inherited(EffectDelivery delivery) =>
-            delivery with { Effect = delivery.Effect with { Id = delivery.Effect.Id with { Origin = default } } };
+        private static EffectDelivery Inherited(EffectDelivery delivery) => delivery with { KnowsAllAttempts = false };
 
         private static IResult Bytes(HttpContext http, int status, string contentType, byte[] body, (string Name, string Value)? header = null)
         {

@@ -6,7 +6,9 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Actors.StateMachines.Entities;
 
-/// <summary>After the log's time was set back, corrects the retries and timers that a wrong clock has put into the future, a page at a time.</summary>
+/// <summary>
+/// After the log's time was set back, corrects the retries and timers that a wrong clock has put into the future, a page at a time.
+/// </summary>
 internal static class ClockRepair
 {
     private const int RowsPerStep = 512;

@@ -74,7 +74,9 @@ internal static class EntityCommands
         return Verdict.Done;
     }
 
-    /// <summary>Stores a refusal as the receipt of a message, unless it has one. A message that is given up then has certainly not taken effect.</summary>
+    /// <summary>
+    /// Stores a refusal as the receipt of a message, unless it has one. A message that is given up then has certainly not taken effect.
+    /// </summary>
     public static Verdict Close(EntityTables tables, in ApplyContext context, ByteString key, Origin message)
     {
         EntityRow row = tables.RowOf(key.Span);

@@ -37,7 +37,8 @@ internal sealed class EntityMachine(StateStore store)
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        if (!EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) || context.MachineVersion < EntityRequests.VersionOf(request))
+        if (!EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
+            || context.MachineVersion < EntityRequests.VersionOf(request))
         {
             return Refused(result);
         }
@@ -105,8 +106,10 @@ internal sealed class EntityMachine(StateStore store)
     public IReadOnlyList<(SpaceKey Owner, EmittedEffect Effect)> TakeDueEffects(LogTime now)
     {
         List<(SpaceKey, EmittedEffect)> fired = [];
-        foreach ((byte[] entity, TimerRow timer) in TimerRows.TakeDue(Tables, now, TimersPerEntry, keepsCause: false))
+        foreach (byte[] due in Tables.DueTimers.TakeThrough(now.UnixMilliseconds, TimersPerEntry))
         {
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
+            TimerRow timer = TimerRows.MarkFired(Tables, due, keepsCause: false);
             fired.Add((new SpaceKey([.. entity]), new EmittedEffect(Queues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
         }
 

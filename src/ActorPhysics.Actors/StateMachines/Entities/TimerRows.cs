@@ -69,23 +69,17 @@ internal static class TimerRows
         }
     }
 
-    /// <summary>Marks the first due timers as fired.</summary>
+    /// <param name="due">The key that was taken from the table of due timers.</param>
     /// <param name="keepsCause">Whether a timer of an earlier version keeps its cause, which derives from a token that each period renews.</param>
-    public static List<(byte[] Entity, TimerRow Timer)> TakeDue(EntityTables tables, LogTime now, int limit, bool keepsCause = true)
+    public static TimerRow MarkFired(EntityTables tables, ReadOnlySpan<byte> due, bool keepsCause)
     {
-        List<(byte[], TimerRow)> fired = [];
-        foreach (byte[] due in tables.DueTimers.TakeThrough(now.UnixMilliseconds, limit))
-        {
-            byte[] entity = EntityKeys.EntityOf(due).ToArray();
-            TimerRow timer = tables.Find(EntityKeys.Owned(EntityTable.Timers, entity, EntityKeys.NameOf(due)), TimerRow.Parser)!;
-            timer.IsFired = true;
-            timer.Cause = keepsCause ? EffectIds.CauseOf(entity, timer) : timer.Cause;
-            Save(tables, entity, timer);
-            tables.ChangeType(entity).FiredTimers++;
-            fired.Add((entity, timer));
-        }
-
-        return fired;
+        ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
+        TimerRow timer = tables.Find(EntityKeys.Owned(EntityTable.Timers, entity, EntityKeys.NameOf(due)), TimerRow.Parser)!;
+        timer.IsFired = true;
+        timer.Cause = keepsCause ? EffectIds.CauseOf(entity, timer) : timer.Cause;
+        Save(tables, entity, timer);
+        tables.ChangeType(entity).FiredTimers++;
+        return timer;
     }
 
     public static EntityCall CallOf(ReadOnlySpan<byte> entity, TimerRow timer) => new()

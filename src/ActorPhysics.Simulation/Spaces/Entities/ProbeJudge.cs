@@ -224,7 +224,8 @@ internal sealed class ProbeJudge
             {
                 if (formerKey == key ? !HaveOneRoot(RunOf(sender), RunOf(former)) : HaveOneCause(RunOf(sender), RunOf(former)))
                 {
-                    yield return (Symptom.UnfencedEffect, $"{RunOf(sender)} called under '{key}', and {RunOf(former)} under '{formerKey}' before the restore");
+                    yield return (
+                        Symptom.UnfencedEffect, $"{RunOf(sender)} called under '{key}', and {RunOf(former)} under '{formerKey}' before the restore");
                 }
             }
         }

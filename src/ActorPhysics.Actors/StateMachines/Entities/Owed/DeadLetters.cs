@@ -42,7 +42,8 @@ internal static class DeadLetters
         new(OwedListing.ToEffect(EntityKeys.EntityOf(key), dead.Item), dead.Item.Attempts, new LogTime(dead.GivenUpAt), dead.Reason);
 
     /// <inheritdoc cref="IOwingMachine.ChangeDead"/>
-    public static DeadLetterChange Change(EntityTables tables, in ApplyContext context, DeadLetterFilter filter, DeadLetterAction action, EffectId? after)
+    public static DeadLetterChange Change(
+        EntityTables tables, in ApplyContext context, DeadLetterFilter filter, DeadLetterAction action, EffectId? after)
     {
         EffectId? last = null;
         List<byte[]> keys = filter.Ids.IsEmpty ? KeysAfter(tables, after, out last) : [.. filter.Ids.Order().SelectMany(id => KeysOf(tables, id))];
@@ -78,7 +79,8 @@ internal static class DeadLetters
     }
 
     /// <summary>A message whose receiver has answered that it cannot know has no time of sending any more.</summary>
-    private static bool IsBeyondReceipts(DeadRow dead, LogTime now) => dead.IsInDoubt && dead.Item.SentAt + Receipts.KeyLifetimeMs < now.UnixMilliseconds;
+    private static bool IsBeyondReceipts(DeadRow dead, LogTime now) =>
+        dead.IsInDoubt && dead.Item.SentAt + Receipts.KeyLifetimeMs < now.UnixMilliseconds;
 
     private static void Drop(EntityTables tables, ReadOnlySpan<byte> entity, OwedItem item)
     {

@@ -3,7 +3,8 @@ using Google.Protobuf;
 namespace ActorPhysics.Actors.StateMachines.Entities.Owed;
 
 /// <summary>Gives ids to the timers, messages and calls of one outcome.</summary>
-/// <param name="cause">The timer's firing or the message that was handled. Null for a client's call, whose consequences are named by their entry.</param>
+/// <param name="cause">The timer's firing or the message that was handled. Null for a client's call, whose consequences are named by their
+/// entry.</param>
 internal sealed class OutcomeIds(ApplyContext context, ByteString? cause)
 {
     private Dictionary<string, int>? _places;

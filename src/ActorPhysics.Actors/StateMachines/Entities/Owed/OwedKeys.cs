@@ -14,7 +14,9 @@ internal static class OwedKeys
 
     private const int PrefixBytes = 1 + sizeof(ulong) + 1;
 
-    /// <summary>An entity has one lane for its timers, one for each entity or destination that it sends to, and one for each unordered item.</summary>
+    /// <summary>
+    /// An entity has one lane for its timers, one for each entity or destination that it sends to, and one for each unordered item.
+    /// </summary>
     public static byte[] Lane(ReadOnlySpan<byte> entity, OwedItem item) => item switch
     {
         { IsUnordered: true } => EntityKeys.Owned(EntityTable.Lanes, entity, [(byte)'u', .. Number(item.Number)]),
@@ -34,7 +36,8 @@ internal static class OwedKeys
 
     public static byte[] IndexEnd(string queue, LaneState state) => IndexPrefix(queue, state + 1);
 
-    public static byte[] Index(ReadOnlySpan<byte> lane, LaneRow row) => [.. IndexPrefix(row.Head.Queue, row.State), .. Number(row.Rank), .. lane[1..]];
+    public static byte[] Index(ReadOnlySpan<byte> lane, LaneRow row) =>
+        [.. IndexPrefix(row.Head.Queue, row.State), .. Number(row.Rank), .. lane[1..]];
 
     public static ulong RankOf(ReadOnlySpan<byte> index) => BinaryPrimitives.ReadUInt64BigEndian(index[PrefixBytes..]);
 
@@ -44,7 +47,8 @@ internal static class OwedKeys
 
     public static byte[] ItemOfDeadline(ReadOnlySpan<byte> deadline) => [(byte)EntityTable.Followers, .. deadline[(1 + sizeof(ulong))..]];
 
-    public static byte[] Name(ReadOnlySpan<byte> entity, string name) => EntityKeys.Owned(EntityTable.NamedCalls, entity, Encoding.UTF8.GetBytes(name));
+    public static byte[] Name(ReadOnlySpan<byte> entity, string name) =>
+        EntityKeys.Owned(EntityTable.NamedCalls, entity, Encoding.UTF8.GetBytes(name));
 
     public static byte[] Dead(ReadOnlySpan<byte> id, ReadOnlySpan<byte> entity) => [(byte)EntityTable.DeadLetters, .. id, .. entity];
 

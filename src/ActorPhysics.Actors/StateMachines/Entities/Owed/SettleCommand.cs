@@ -2,7 +2,9 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Actors.StateMachines.Entities.Owed;
 
-/// <summary>Applies what the leader says of its attempts. No quota or lock holds this back, and a repeated command changes nothing that matters.</summary>
+/// <summary>
+/// Applies what the leader says of its attempts. No quota or lock holds this back, and a repeated command changes nothing that matters.
+/// </summary>
 internal static class SettleCommand
 {
     public static void Apply(EntityTables tables, in ApplyContext context, Settlements settlements)

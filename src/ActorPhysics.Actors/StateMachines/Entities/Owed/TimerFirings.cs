@@ -8,8 +8,19 @@ internal static class TimerFirings
 {
     public static void FireDue(EntityTables tables, in ApplyContext context, int limit)
     {
-        foreach ((byte[] entity, TimerRow timer) in TimerRows.TakeDue(tables, context.Time, limit))
+        List<byte[]> due = [.. tables.DueTimers.TakeThrough(context.Time.UnixMilliseconds, limit)];
+        if (due is [.., var last])
         {
+            // An expiry has the first key among an entity's timers of one instant, and must be the last to fire.
+            byte[] instant = EntityKeys.Timed(EntityTable.DueTimers, EntityKeys.TimeOf(last), EntityKeys.EntityOf(last));
+            bool hasExpiry = due.Exists(key => key.AsSpan().SequenceEqual(instant));
+            due.AddRange(hasExpiry ? tables.DueTimers.TakeWhile(row => row.Key.StartsWith(instant)) : []);
+        }
+
+        foreach (byte[] key in due.OrderBy(key => (EntityKeys.TimeOf(key), IsExpiry: EntityKeys.NameOf(key).IsEmpty)))
+        {
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
+            TimerRow timer = TimerRows.MarkFired(tables, key, keepsCause: true);
             tables.Lanes.Add(context, entity, ItemOf(entity, timer));
         }
     }
@@ -50,7 +61,8 @@ internal static class TimerFirings
         }
     }
 
-    private static void GiveUp(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer, OwedItem firing, Settlement end)
+    private static void GiveUp(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer, OwedItem firing, Settlement end)
     {
         bool repeats = timer.PeriodMs > 0 || end.NextDue != 0;
         if (repeats)
