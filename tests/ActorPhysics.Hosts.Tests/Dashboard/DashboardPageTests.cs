@@ -61,6 +61,7 @@ public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
         await page.FillAsync("#filter", "mail");
         await page.ClickAsync("#groups a");
         await Expect(page.Locator("#effects td[data-label=Key]")).ToHaveTextAsync(Markup);
+        await Expect(page.Locator("#queues td[data-label=State]")).ToHaveTextAsync("running");
         await page.Locator("#history a").First.ClickAsync();
         await Expect(page.Locator("#entry dd").First).ToContainTextAsync("1 of epoch");
 
