@@ -16,6 +16,9 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
     /// <summary>These override destinations of the same name in the settings.</summary>
     public EffectDeliverers Effects { get; } = effects ?? new EffectDeliverers();
 
+    /// <summary>The clocks of the machine. Tests give each node its own.</summary>
+    internal TimeProvider Time { get; set; } = TimeProvider.System;
+
     /// <summary>Registers what needs the system's services, just before the node starts.</summary>
     internal Action<PhysicsSetup, ActorSystem>? Complete { get; init; }
 }

@@ -80,8 +80,10 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         var client = new TaskCompletionSource<ActorPhysicsClient>();
         IServiceProvider? services = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue ? ActorPhysicsHostingExtensions.ServicesOf(system) : null;
         EntityHost entities = _entities = new EntityHost(setup.Machines, services, () => client.Task.Result);
-        _actor = system.ActorOf(Props.Create(() => new NodeActor(settings, setup, entities, rules, findings, started, ended)).WithDispatcher(PhysicsDispatcher.Id), ActorName);
-        _client = new SystemClient(system, Settings, _actor);
+        var clock = new NodeClock(setup.Time);
+        Props actor = Props.Create(() => new NodeActor(settings, setup, clock, entities, rules, findings, started, ended));
+        _actor = system.ActorOf(actor.WithDispatcher(PhysicsDispatcher.Id), ActorName);
+        _client = new SystemClient(system, Settings, _actor, clock);
         client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
         _ = CloseClientAsync();

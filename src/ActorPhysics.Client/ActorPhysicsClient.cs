@@ -135,7 +135,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
 
     /// <summary>
     /// Reads many groups at one moment, without locks (snapshot isolation). The moment is usually a tenth of a second ago, and earlier while a
-    /// transaction is in doubt.
+    /// transaction is in doubt. It comes from the groups, whatever this process's clock says.
     /// </summary>
     /// <param name="read">
     /// Performs the reads, at the level that it is given. It is retried with another moment if a group cannot serve this one, so it should have no
@@ -149,7 +149,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         Func<ReadLevel, Task<T>> read, LogTime notBefore = default, TimeSpan? timeout = null, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(read);
-        return new SnapshotRun(Options.Clock, timeout ?? Options.RequestTimeout).RunAsync(read, notBefore, cancellation);
+        return new SnapshotRun(Options.Clock, timeout ?? Options.RequestTimeout).RunAsync(read, notBefore, _core.GroupTime, cancellation);
     }
 
     /// <summary>Transfers a group's leadership to another node, and waits for the result.</summary>

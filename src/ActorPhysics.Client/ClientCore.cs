@@ -66,6 +66,8 @@ internal sealed partial class ClientCore : IAsyncDisposable
     /// <summary>Needs no gate.</summary>
     public ConcurrentDictionary<(string Space, NodeId Node), CausalRoute> CausalRoutes { get; } = [];
 
+    public Transactions.GroupTime GroupTime => field ??= new Transactions.GroupTime(Options.Clock);
+
     /// <summary>Requests that wait for a moment, not for a node.</summary>
     public RequestList Postponed { get; } = new();
 

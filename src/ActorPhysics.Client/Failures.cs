@@ -98,6 +98,9 @@ public sealed class SnapshotLostException(LogTime moment, MomentRefusal refusal)
 
     internal MomentRefusal Refusal { get; } = refusal;
 
+    /// <summary>How far the replica that refused had applied its log.</summary>
+    internal Coordinate Frontier { get; init; }
+
     private static string Reason(LogTime moment, in MomentRefusal refusal) =>
         refusal.InDoubtSince is { } doubt ? $"a transaction is undecided since {doubt}."
         : moment < refusal.Since ? $"the oldest readable moment is {refusal.Since}."

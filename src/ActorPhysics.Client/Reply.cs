@@ -31,7 +31,7 @@ public readonly record struct Reply<T>(
 
     internal ulong ProofAgeMs { get; init; }
 
-    /// <summary>For a call to an entity: whether another copy of it was never answered, and may still run.</summary>
+    /// <summary>For a command or a call to an entity: whether another copy of it was never answered, and may still run.</summary>
     internal bool HasOpenAttempts { get; init; }
 
     /// <summary>Verifies the reply's commit or read certificate. Returns null if it is absent or invalid.</summary>

@@ -2,6 +2,8 @@ using System.Text;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
@@ -86,7 +88,7 @@ internal sealed class ResponseRules(ClientCore core)
         {
             Token = request.CausalSession?.Token,
             ProofAgeMs = response.ProofAgeMs,
-            HasOpenAttempts = request is { Kind: RequestKind.Entity, OpenAttempts: > 0 },
+            HasOpenAttempts = request is { Kind: RequestKind.Entity or RequestKind.Command, OpenAttempts: > 0 },
         };
 
     /// <summary>Sees to it that the request goes on, or says how it ends.</summary>
@@ -109,7 +111,7 @@ internal sealed class ResponseRules(ClientCore core)
                 // The leader tried and says that it did not work; whether to ask again is the caller's decision.
                 return new RequestRefusedException(response.Outcome, $"{from.Address}: {Reason(response)}");
             case ResponseOutcome.TooStale when request.Route is { } route && request.ReadLevel.IsSnapshot && MomentRefusal.TryDecode(response.Result, out MomentRefusal refusal):
-                return AskWhenMomentIsPast(route, request, refusal);
+                return AskWhenMomentIsPast(route, request, refusal, response.Frontier);
             case ResponseOutcome.Unavailable or ResponseOutcome.TooStale when request.Route is { } route:
                 return AskElsewhereLater(from, route, request, response);
             case ResponseOutcome.NoLease when request.Route is not null:
@@ -218,14 +220,20 @@ internal sealed class ResponseRules(ClientCore core)
     }
 
     /// <summary>A group's time moves with its log, so one that nobody writes to is asked to note the time.</summary>
-    private SnapshotLostException? AskWhenMomentIsPast(GroupRoute route, PendingRequest request, MomentRefusal refusal)
+    private SnapshotLostException? AskWhenMomentIsPast(GroupRoute route, PendingRequest request, MomentRefusal refusal, Coordinate frontier)
     {
-        // For longer only if this client's clock is ahead, or the replica far behind: another moment is better then.
+        // For longer only if another group's clock is ahead, or the replica far behind: another moment is better then.
         const int MostRounds = 8;
         LogTime moment = request.ReadLevel.Moment;
-        if (refusal.Now > moment || request.Postponements >= MostRounds)
+
+        // Whoever asks only for the group's time waits for the note, since the time of an idle log says nothing.
+        const int MostRoundsForNote = 200;
+        bool hasWaitedEnough = moment == SnapshotRun.Unreachable
+            ? (request.Postponements > 0 && !route.NotesTime) || request.Postponements >= MostRoundsForNote
+            : request.Postponements >= MostRounds;
+        if (refusal.Now > moment || hasWaitedEnough)
         {
-            return new SnapshotLostException(moment, refusal);
+            return new SnapshotLostException(moment, refusal) { Frontier = frontier };
         }
 
         if (!route.NotesTime)

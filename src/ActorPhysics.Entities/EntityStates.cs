@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
@@ -153,9 +154,13 @@ public sealed class EntityStates<TState>
         async Task<EntityPage<TState>> ReadAtNewMomentAsync()
         {
             // The space and the index must be older than the moment.
-            await scan.ReadShardsAsync(new Scan(first) { Limit = 1, PassesLocks = true }, ReadLevel.Strong, cancellation).ConfigureAwait(false);
-            var now = new LogTime((ulong)_entities.Caller.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-            return await _entities.Caller.Client.ReadSnapshotAsync(ReadAtAsync, now, _entities.Timeout, cancellation).ConfigureAwait(false);
+            var deadline = new TimeLimit(_entities.Caller.Clock, _entities.Timeout);
+            var probe = new Scan(first) { Limit = 1, PassesLocks = true };
+            await scan.ReadShardsAsync(probe, ReadLevel.Strong, cancellation).ConfigureAwait(false);
+            var times = new ShardTimes(_entities.Caller, EntityRequests.Encode(new EntityRequest { Scan = probe }), deadline);
+            LogTime latest = await times.ReadLatestAsync(cancellation).ConfigureAwait(false);
+            var run = new SnapshotRun(_entities.Caller.Clock, deadline.Remaining);
+            return await run.RunAsync(ReadAtAsync, notBefore: latest, now: latest, cancellation).ConfigureAwait(false);
         }
 
         async Task<EntityPage<TState>> ReadAtAsync(ReadLevel level)

@@ -150,6 +150,12 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
     /// <summary>Every replica packs the range itself, and different versions may pack different bytes.</summary>
     private Rejection? CheckHandOut()
     {
+        // The taker's log would catch up with this one's.
+        if (engine.IsLogTimeAhead && ports.Clock.IsAgreed)
+        {
+            return new Rejection("keys do not move until the log's time, which is ahead of the clocks, has been set back", IsTemporary: true);
+        }
+
         // Until the raise, a member that reports no version may run an older one.
         if (MembersWithState.Select(VersionOn).All(version => version == engine.State.Definition.Version || (version == 0 && !engine.State.AwaitsRaise)))
         {

@@ -24,6 +24,13 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
             return;
         }
 
+        // An entry would run all work that is due by the log's wrong time.
+        if (engine.IsLogTimeAhead)
+        {
+            timer.FireWithin(TimeSpan.FromMilliseconds((long)LongestWaitMs));
+            return;
+        }
+
         ulong waitMs = due.MillisecondsSince(LogTime.Max(clock.WallTime, engine.State.Time));
         timer.FireWithin(TimeSpan.FromMilliseconds((long)Math.Clamp(waitMs, ShortestWaitMs, LongestWaitMs)));
         if (waitMs == 0 && engine.State.Outbox.TakesTimers && (_proposed.Epoch != engine.Epoch || _proposed.Index <= engine.State.Applied.Index))

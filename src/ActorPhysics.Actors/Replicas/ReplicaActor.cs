@@ -66,6 +66,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     private readonly WakeTimer _lockTimer;
     private readonly Compactor? _compactor;
     private readonly MachineTimer? _machineTimer;
+    private readonly TimeRewinder _rewinder;
     private readonly HaltHandler _halts;
     private readonly LeaderDigests? _digests;
     private readonly CheckedSnapshots? _checkedSnapshots;
@@ -117,6 +118,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         _digests = _engine.Results is null ? null : new LeaderDigests(_engine, replica.Options, new WakeTimer(this, settings.Loop), new WakeTimer(this, settings.Loop));
         _quarantines = new QuarantineRequests(Replica, _engine, host);
         _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
+        _rewinder = new TimeRewinder(_engine, new WakeTimer(this, settings.Loop));
         _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica, new WakeTimer(this, settings.Loop)) : null;
     }
 
@@ -391,6 +393,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
 
     protected override void EndOfBatch()
     {
+        _rewinder.Review();
         _machineTimer?.Review();
         if (_mayNeedCompaction)
         {

@@ -17,6 +17,7 @@ using ActorPhysics.Protocol.Line.Log;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Protocol.Line.State;
 using ActorPhysics.Protocol.Reads;
+using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Requests;
 
@@ -133,17 +134,28 @@ public sealed class ReplicaEngine
         Dispatch();
     }
 
-    public void Step(LineInput input) => _replica.Step(input, _effects);
+    public void Step(LineInput input)
+    {
+        _replica.WallClock = _ports.Clock.OwnWallTime;
+        _replica.Step(input, _effects);
+    }
+
+    /// <summary>Whether the log's time is further ahead of the time of day than another node's right clock could have put it.</summary>
+    internal bool IsLogTimeAhead => TransactionLimits.IsAhead(State.Time, _ports.Clock.WallTime);
 
     /// <summary>Logs a command of the leader's own, alone in its entry. Nobody is told the outcome, and other roles do nothing.</summary>
     internal void Propose(CommandKind kind, ReadOnlySpan<byte> payload)
     {
         // An entry would spoil a backup's cut.
-        if (Role == LineRole.Leader && !(IsPaused && kind == CommandKind.NoteTime))
+        if (Role == LineRole.Leader && !(IsPaused && kind is CommandKind.NoteTime or CommandKind.RewindTime))
         {
             var batch = new CommandBatchWriter();
             batch.Add(new CommandView { Kind = kind, Payload = payload, EffectSalt = EffectSalt.ForNextCommand() });
-            StepWithDigests(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, Results is null ? batch.Take() : batch.Take(Results.Offer()), [EffectInterpreter.Unanswered]));
+            ReadOnlyMemory<byte> commands = Results is null ? batch.Take() : batch.Take(Results.Offer());
+            StepWithDigests(new WriteRequested(_ports.Clock.Now, _ports.Clock.WallTime, commands, [EffectInterpreter.Unanswered])
+            {
+                SetsTimeBack = kind == CommandKind.RewindTime,
+            });
         }
     }
 
@@ -226,6 +238,11 @@ public sealed class ReplicaEngine
         if (!Gateway.IsFromWaitingReplica(arrived.Message, Stepper.Configurations.Newest))
         {
             _interpreter.NoteNode(arrived.Message.Envelope.From, from);
+        }
+
+        if (arrived.Message.Envelope.Stamp.WallClock is { UnixMilliseconds: > 0 } reading)
+        {
+            _ports.Clock.Hear(from, reading);
         }
 
         Admission.Hear(arrived.Message.Envelope.From, arrived.Message.Envelope.Stamp.Host);

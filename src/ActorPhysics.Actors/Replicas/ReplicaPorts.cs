@@ -91,8 +91,22 @@ public interface IReplicaClock
     /// <summary>Monotonic time as it is at this very moment, for the check that a lease still holds after the state was read.</summary>
     MonotonicTime Now { get; }
 
-    /// <summary>The wall clock.</summary>
+    /// <summary>The time of day. A node takes it from its peers while they contradict its own wall clock.</summary>
     LogTime WallTime { get; }
+
+    /// <summary>The machine's wall clock, whether or not it is right.</summary>
+    internal LogTime OwnWallTime => WallTime;
+
+    /// <summary>Whether a majority of the clocks that were heard supports <see cref="WallTime"/>.</summary>
+    internal bool IsAgreed => false;
+
+    /// <summary>Takes the wall clock in a peer's message.</summary>
+    internal void Hear(NodeId peer, LogTime reading)
+    {
+    }
+
+    /// <summary>Whether fresh measurements of a majority support <see cref="WallTime"/>. Asking starts them, so a caller asks again.</summary>
+    internal bool TryConfirm() => false;
 }
 
 /// <summary>Where answers go. Every request that was taken in is answered exactly once through one of these calls.</summary>

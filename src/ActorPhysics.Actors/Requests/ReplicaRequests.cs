@@ -87,9 +87,9 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             return Bad(refusal ?? "the kind of command is unknown to this version");
         }
 
-        if (command.Kind is CommandKind.Quarantine or CommandKind.RaiseVersion)
+        if (command.Kind is CommandKind.Quarantine or CommandKind.RaiseVersion or CommandKind.RewindTime)
         {
-            return Bad("only the leader writes quarantine orders and machine versions to the log");
+            return Bad("only the leader writes quarantine orders, machine versions and rewinds of its time to the log");
         }
 
         if (!isNode && IsForNodes(command))

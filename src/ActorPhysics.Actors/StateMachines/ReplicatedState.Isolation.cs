@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Transactions;
@@ -25,7 +26,7 @@ public sealed partial class ReplicatedState
             // The copies are not replicated state. The transaction's read tries again and reports the failure.
         }
 
-        new TransactionAnswer(PartState.Unknown, Time) { Time = _parts.Writes.Since }.WriteTo(result);
+        new TransactionAnswer(PartState.Unknown, Time) { Time = LogTime.Max(_parts.Writes.Since, _parts.Rewind.FirstMoment) }.WriteTo(result);
         return CommandStatus.Applied;
     }
 

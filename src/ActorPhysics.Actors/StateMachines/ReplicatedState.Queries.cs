@@ -62,11 +62,12 @@ public sealed partial class ReplicatedState
                 return QueryOutcome.Refused;
             }
 
+            LogTime since = LogTime.Max(_past.Since, _parts.Rewind.FirstMoment);
             LogTime? doubt = moment < Time ? _transactions?.InDoubtSince(query, moment) : null;
-            IReplicatedStateMachine? then = moment < Time && doubt is null ? _past.At(moment) : null;
+            IReplicatedStateMachine? then = moment < Time && moment >= since && doubt is null ? _past.At(moment) : null;
             if (then is null)
             {
-                answer.Write(new MomentRefusal(_past.Since, Time, doubt).Encode());
+                answer.Write(new MomentRefusal(since, Time, doubt).Encode());
                 return QueryOutcome.TooStale;
             }
 

@@ -82,7 +82,7 @@ public sealed partial class ReplicatedState
         _keys = keys;
         _parts = parts;
         _past = new RecentPast(definition, machine);
-        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts.Version, parts.Writes, TakeEffects) : null;
+        _transactions = parts.Transactions.Table is { } table ? new TransactionDesk(definition, machine, table, _past, parts, TakeEffects) : null;
     }
 
     /// <summary>What a witness has instead of a state: how far its log has been passed.</summary>
@@ -108,7 +108,7 @@ public sealed partial class ReplicatedState
     /// <summary>The last entry that is part of this state; index 0 at birth.</summary>
     public Coordinate Applied { get; private set; }
 
-    /// <summary>The latest time of an applied entry.</summary>
+    /// <summary>The latest time of an applied entry, since the log's time was last set back.</summary>
     public LogTime Time => _sessions.Time;
     public StateDigest Digest { get; private set; }
     public int SessionCount => _sessions.Count;
@@ -201,10 +201,19 @@ public sealed partial class ReplicatedState
             _parts.Outbox.OfferSalt(command.EffectSalt);
 
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
-            var context = new ApplyContext(at, reader.Ordinal, _sessions.Time) { Effects = _parts.Outbox.Emitted, MachineVersion = MachineVersion };
+            var context = new ApplyContext(at, reader.Ordinal, _sessions.Time)
+            {
+                Effects = _parts.Outbox.Emitted,
+                MachineVersion = MachineVersion,
+                HighWater = _parts.Rewind.HighWater,
+            };
             if (quarantined.Contains(reader.Ordinal))
             {
                 RefuseQuarantined(context, command, results);
+            }
+            else if (command.Kind == CommandKind.RewindTime)
+            {
+                results.Add(RewindTime(time), new CommandPlace(at, reader.Ordinal), repeated: false, results.Results.Count);
             }
             else
             {
@@ -443,7 +452,8 @@ public sealed partial class ReplicatedState
         }
     }
 
-    private TransactionDesk OpenTransactions() => _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts.Version, _parts.Writes, TakeEffects);
+    private TransactionDesk OpenTransactions() =>
+        _transactions ??= new TransactionDesk(Definition, _machine, _parts.Transactions.Open(), _past, _parts, TakeEffects);
 
     private CommandStatus RunMachine(in ApplyContext context, ReadOnlySpan<byte> command, AppliedBatch results)
     {
@@ -454,7 +464,7 @@ public sealed partial class ReplicatedState
         {
             try
             {
-                outcome = _machine.Apply(context, command, results.Results);
+                outcome = _machine.Apply(context.For(_machine), command, results.Results);
             }
             catch (UnencodableResultException lost)
             {

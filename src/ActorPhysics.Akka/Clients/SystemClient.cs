@@ -31,7 +31,7 @@ internal sealed class SystemClient
     // Guarded by the core's gate.
     private readonly Dictionary<NodeAddress, ClientDetour> _detours = [];
 
-    public SystemClient(ExtendedActorSystem system, PhysicsSettings settings, IActorRef ownNode)
+    public SystemClient(ExtendedActorSystem system, PhysicsSettings settings, IActorRef ownNode, TimeProvider clock)
     {
         (_system, _settings, _ownNode) = (system, settings, ownNode);
         Frame = new FrameLimit(system);
@@ -46,6 +46,7 @@ internal sealed class SystemClient
                 .. settings.Options.Groups.Where(group => group is { IsByzantine: true, ClientKey: not null })
                     .Select(group => new GroupCredentials(GroupKeys.Load(group.PublicKeys!), SigningKey.Load(group.ClientKey!))),
             ],
+            Clock = clock,
             AttemptTimeout = TimeSpan.FromSeconds(2),
             MaxPendingRequests = MaxPendingRequests,
             MaxPendingBytes = MaxPendingBytes,

@@ -40,6 +40,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
     private readonly NodeThreads _threads;
     private readonly NodeRoster _roster;
     private readonly PhysicsSetup _setup;
+    private readonly NodeClock _clock;
     private readonly EntityHost _entities;
     private readonly FoundingRules _rules;
     private readonly HostFindings _findings;
@@ -59,8 +60,17 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
 
     /// <param name="started">Completed when the groups of the settings are recovered, with whether this is the first start; or with the reason why they cannot be.</param>
     /// <param name="ended">Completed when the actor ends.</param>
-    public NodeActor(PhysicsSettings settings, PhysicsSetup setup, EntityHost entities, FoundingRules rules, HostFindings findings, TaskCompletionSource<bool> started, TaskCompletionSource ended)
+    public NodeActor(
+        PhysicsSettings settings,
+        PhysicsSetup setup,
+        NodeClock clock,
+        EntityHost entities,
+        FoundingRules rules,
+        HostFindings findings,
+        TaskCompletionSource<bool> started,
+        TaskCompletionSource ended)
     {
+        _clock = clock;
         _entities = entities;
         (_settings, _setup, _rules, _findings, _started, _ended) = (settings, setup, rules, findings, started, ended);
         _loop = new ActorLoop(Self, Context.System.Scheduler, _log);
@@ -279,6 +289,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         var network = new RemoteNetwork(_roster, _outbox, () => _core!);
         var ports = new NodePorts(_threads.Loops ?? (IEventLoop)_loop, ConfigActor.Start(Context, _threads), _worker, network, replicas, registry, TimeProvider.System, new AkkaLogger(_log))
         {
+            Clock = _clock,
             JournalPlugin = string.IsNullOrEmpty(_settings.Journal) ? Context.System.Settings.Config.GetString("akka.persistence.journal.plugin") : _settings.Journal,
             DataFolder = _settings.Wal?.Folder ?? Path.GetDirectoryName(file),
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,

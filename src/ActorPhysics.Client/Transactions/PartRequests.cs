@@ -46,6 +46,9 @@ internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime ru
         Reply<ReadOnlyMemory<byte>> reply = await carrier.OrderAsync(anchor, kind, payload, timeout, cancellation).ConfigureAwait(false);
         return TransactionAnswer.TryDecode(reply.Result.Span, out TransactionAnswer? answer)
             ? new PartReply(answer, reply.Coordinate, reply.EncodedProof)
+            {
+                IsOnlySending = carrier is ClientTransactionCarrier && !reply.HasOpenAttempts,
+            }
             : throw new ReplyUnreadableException("expected a transaction response.", reply.Coordinate);
     }
 
@@ -168,4 +171,8 @@ internal sealed class PartRequests(ITransactionCarrier carrier, ClientRuntime ru
 /// <param name="Answer">The answer.</param>
 /// <param name="At">The entry whose result it is.</param>
 /// <param name="EncodedProof">Proves that the entry is committed; empty when none came along.</param>
-internal sealed record PartReply(TransactionAnswer Answer, Coordinate At, ReadOnlyMemory<byte> EncodedProof);
+internal sealed record PartReply(TransactionAnswer Answer, Coordinate At, ReadOnlyMemory<byte> EncodedProof)
+{
+    /// <summary>Whether it is known that no other copy of the command has reached a log, or still may.</summary>
+    public bool IsOnlySending { get; init; }
+}

@@ -17,6 +17,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
     private readonly TimeLimit _deadline = new(carrier.Clock, timeout);
     private readonly ushort _ticksAfterStart = (ushort)(carrier.Clock.GetUtcNow().UtcTicks % TimeSpan.TicksPerMillisecond);
     private LogTime _start = start;
+    private LogTime _firstStart;
     private RequestException? _refusal;
     private bool _needsFreshMaps;
 
@@ -83,7 +84,7 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
         {
             if (answers[i] is { } reply)
             {
-                run.Hear(parts.Orders[i].Id.Part, reply with { Answer = Learn(parts.Handle.Id, reply.Answer, carrier.Clock.GetElapsedTime(began)) });
+                run.Hear(parts.Orders[i].Id.Part, reply with { Answer = Learn(parts.Handle.Id, reply, carrier.Clock.GetElapsedTime(began)) });
             }
         }
     }
@@ -153,8 +154,9 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
     }
 
     /// <summary>Learns from a refusal what to do better next time.</summary>
-    private TransactionAnswer Learn(TransactionId id, TransactionAnswer answer, TimeSpan elapsed)
+    private TransactionAnswer Learn(TransactionId id, PartReply reply, TimeSpan elapsed)
     {
+        TransactionAnswer answer = reply.Answer;
         if (answer.Obstacle == TransactionObstacle.Scattered)
         {
             _needsFreshMaps = true;
@@ -162,13 +164,18 @@ internal sealed class TransactionRun(ITransactionCarrier carrier, PartRequests r
         else if (answer.Obstacle == TransactionObstacle.ClockAhead || answer.State == PartState.Forgotten)
         {
             // This client's clock is wrong by more than a cluster's may be apart: the group's is taken.
-            _start = answer.LogTime;
+            // A group whose time was set back also tells the first start that it accepts.
+            _firstStart = LogTime.Max(_firstStart, answer.Time);
+            _start = LogTime.Max(answer.LogTime, _firstStart);
             requests.LearnTime(answer.LogTime);
         }
 
         // One that was too old for the group already when it was sent for the first time was never let in, so there is nothing that could be forgotten.
         bool wasAlwaysTooOld = answer.State == PartState.Forgotten
             && answer.LogTime.MillisecondsSince(id.Start) > TransactionLimits.HorizonMs + TransactionLimits.MaxAheadMs + elapsed.TotalMilliseconds;
+
+        // After a rewind a group may count even a new transaction as forgotten.
+        wasAlwaysTooOld |= answer.State == PartState.Forgotten && answer.Time != default && reply.IsOnlySending;
         return wasAlwaysTooOld ? answer with { State = PartState.Aborted, Reason = AbortReason.Wounded } : answer;
     }
 

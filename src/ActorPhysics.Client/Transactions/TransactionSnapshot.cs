@@ -104,7 +104,7 @@ internal sealed class TransactionSnapshot(ITransactionCarrier carrier, PartReque
             ReadOnlyMemory<byte> answer;
             try
             {
-                answer = await ReadAtAsync(ReadMoments.AtOrAfter(refusal.Now), anchor, query, deadline, cancellation).ConfigureAwait(false);
+                answer = await ReadAtAsync(NextMomentAfter(refusal), anchor, query, deadline, cancellation).ConfigureAwait(false);
             }
             catch (SnapshotLostException again)
             {
@@ -115,8 +115,11 @@ internal sealed class TransactionSnapshot(ITransactionCarrier carrier, PartReque
             confirmed += AnswerDigest.Matches(digest, answer.Span) ? 1 : throw lost;
         }
 
-        Moment = ReadMoments.AtOrAfter(refusal.Now);
+        Moment = NextMomentAfter(refusal);
     }
+
+    /// <summary>Just after a rewind, a group's first readable moment lies ahead of its time.</summary>
+    private static LogTime NextMomentAfter(MomentRefusal refusal) => ReadMoments.AtOrAfter(LogTime.Max(refusal.Now, refusal.Since));
 
     /// <summary>Waits for the group's time, and for undecided transactions.</summary>
     /// <exception cref="SnapshotLostException">The group no longer has that moment.</exception>

@@ -44,7 +44,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     {
         _node = node;
         Types = EntityTypes.Of(node.Machines);
-        Services = new HandlerServices(services, node.Ports.Time) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
+        Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
         RunHandlers = runHandlers;
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));

@@ -30,6 +30,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     private readonly StateMachineRegistry _machines;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
+    private readonly NodeClock _clock;
     private readonly EffectDeliverers _effects;
     private readonly IDiskListener? _disk;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -58,9 +59,11 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _machines = machines;
         _logger = loggers.CreateLogger("ActorPhysics.Node");
         _time = time ?? TimeProvider.System;
+        _clock = new NodeClock(_time);
         _effects = effects ?? new EffectDeliverers();
         _disk = disk;
-        _entities = new EntityHost(machines, services, () => new ActorPhysicsClient(new ClientCore(NodeLinkConnection.OptionsFor(_options, _time, () => Address is null ? null : _core))));
+        _entities = new EntityHost(machines, services, () => new ActorPhysicsClient(
+            new ClientCore(NodeLinkConnection.OptionsFor(_options, _clock, () => Address is null ? null : _core))));
     }
 
     /// <summary>The cluster's entities, reached over this node's links.</summary>
@@ -204,6 +207,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         IEventLoop loop = _options.Node.Loops > 1 ? new NodeLoop(_loop, _options.OwnNode.Name, _options.Node.Loops) : _loop;
         var ports = new NodePorts(loop, loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
         {
+            Clock = _clock,
             DataFolder = _options.Node.DataDir,
             StoreFolder = storeFolder,
             Entities = _entities.Attach,

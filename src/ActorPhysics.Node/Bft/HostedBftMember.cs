@@ -81,7 +81,8 @@ internal sealed class HostedBftMember : AttachedReplica, IBftHost
     /// <summary>No effect is ever delivered, and the time of a divergence is not kept.</summary>
     public override (LogTime? Effect, LogTime? Divergence) Oldest => (null, Driver?.Replica.Checkpoints.DivergedAt > 0 ? WallTime : null);
 
-    public LogTime WallTime => Node.Clock.WallTime;
+    /// <summary>A member trusts no other node, so it goes by its own clock.</summary>
+    public LogTime WallTime => Node.Clock.OwnWallTime;
 
     public bool HasRun => BirthRecorder.HasRun(Node, Stream);
 

@@ -45,6 +45,7 @@ internal enum ProblemKind
     ClusterSplit,
     NotServing,
     FoundedTwice,
+    WrongClock,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -196,7 +197,7 @@ public sealed class Health
         .Where(problem => !problem.IsFoundingConflict).Select(problem =>
             new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description)
             {
-                Kind = ProblemKind.NotServing,
+                Kind = problem.IsOfClock ? ProblemKind.WrongClock : ProblemKind.NotServing,
                 Node = status.Node,
             });
 

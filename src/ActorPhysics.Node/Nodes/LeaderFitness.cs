@@ -22,7 +22,8 @@ internal sealed class LeaderFitness(NodeCore node)
     {
         _firstReport ??= node.Loop.Now;
         bool hasJustStarted = node.Loop.Now - _firstReport.Value < CatchUpPatience;
-        return node.IsStopping || (hasJustStarted && Hosted(node).Any(group => group.Fitness == ReplicaFitness.CatchingUp));
+        return node.IsStopping || node.ClockWatch.IsOutvoted
+            || (hasJustStarted && Hosted(node).Any(group => group.Fitness == ReplicaFitness.CatchingUp));
     }
 
     private static IEnumerable<HostedGroup> Hosted(NodeCore node) => node.Replicas.All.Where(group => group.RetiredBecause is null);

@@ -7,7 +7,7 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>Transfers the leadership of all groups that a stopping node leads, or comes to lead.</summary>
+/// <summary>Transfers the leadership of all groups that a node leads, or comes to lead, while it stops or its clock is wrong.</summary>
 internal sealed class LeadershipHandover : Requester
 {
     // Nodes that stop together would otherwise pass a group back and forth.

@@ -1,13 +1,143 @@
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Protocol.Clocks;
 
 namespace ActorPhysics.Hosting.Nodes;
 
-/// <summary>The machine's clocks.</summary>
-internal sealed class NodeClock(TimeProvider time) : IReplicaClock
+/// <summary>
+/// The node's clocks. Its time of day is that of the machine, unless other clocks contradict it. Thread-safe. See docs/design/time.md.
+/// </summary>
+internal sealed class NodeClock : TimeProvider, IReplicaClock
 {
-    public MonotonicTime Now => MonotonicClock.Read();
+    public static readonly TimeSpan JumpPatience = TimeSpan.FromMinutes(1);
 
-    public LogTime WallTime => new((ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds()));
+    private readonly Lock _gate = new();
+    private readonly TimeProvider _machine;
+    private readonly Func<MonotonicTime> _monotonic;
+    private readonly ClockJudge _judge;
+    private readonly long _began;
+
+    // Nothing is confirmed before the node knows its cluster.
+    private int _nodes = int.MaxValue;
+    private bool _isConfirmationWanted;
+
+    /// <param name="machine">A program that supplies its own provider may skip time on purpose, so a single node believes it at once.</param>
+    public NodeClock(TimeProvider machine)
+        : this(machine, MonotonicClock.Read, machine == System ? JumpPatience : TimeSpan.Zero)
+    {
+    }
+
+    public NodeClock(TimeProvider machine, Func<MonotonicTime> monotonic, TimeSpan jumpPatience)
+    {
+        _machine = machine;
+        _monotonic = monotonic;
+        _judge = new ClockJudge(jumpPatience);
+        _began = machine.GetTimestamp();
+    }
+
+    public MonotonicTime Now => _monotonic();
+
+    public LogTime WallTime
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _judge.Read(Steady, OwnWallTime);
+            }
+        }
+    }
+
+    public LogTime OwnWallTime => TimeOf(_machine.GetUtcNow());
+
+    /// <summary>What readings are kept against. A test's provider advances its timestamps with its time, so that a skip is no jump.</summary>
+    public MonotonicTime Steady => _machine == System ? MonotonicClock.Read() : default(MonotonicTime) + _machine.GetElapsedTime(_began);
+
+    public bool IsAgreed => Verdict.Standing is ClockStanding.Right or ClockStanding.Outvoted;
+
+    public ClockVerdict Verdict
+    {
+        get
+        {
+            lock (_gate)
+            {
+                MonotonicTime now = Steady;
+                _judge.Read(now, OwnWallTime);
+                return new ClockVerdict(_judge.Standing, _judge.LeadMs, _judge.IsConfirmed(now, _nodes), [.. _judge.Dissenters]);
+            }
+        }
+    }
+
+    /// <summary>Whether a connected node runs a release that cannot take keys from a group whose time was set back.</summary>
+    public bool HasOlderPeer { get; set; }
+
+    public override long TimestampFrequency => _machine.TimestampFrequency;
+
+    public override TimeZoneInfo LocalTimeZone => _machine.LocalTimeZone;
+
+    public override long GetTimestamp() => _machine.GetTimestamp();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        _machine.CreateTimer(callback, state, dueTime, period);
+
+    public override DateTimeOffset GetUtcNow()
+    {
+        lock (_gate)
+        {
+            // The own clock keeps its fractions of a millisecond.
+            DateTimeOffset own = _machine.GetUtcNow();
+            LogTime used = _judge.Read(Steady, TimeOf(own));
+            long usedMs = Math.Min((long)used.UnixMilliseconds, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+            return used == TimeOf(own) ? own : DateTimeOffset.FromUnixTimeMilliseconds(usedMs);
+        }
+    }
+
+    public void Hear(NodeId peer, LogTime reading)
+    {
+        lock (_gate)
+        {
+            _judge.Hear(peer, reading, Steady);
+        }
+    }
+
+    /// <param name="askedAt">By <see cref="Steady"/>.</param>
+    public void Measure(NodeId peer, LogTime reading, MonotonicTime askedAt)
+    {
+        lock (_gate)
+        {
+            _judge.Measure(peer, reading, askedAt, Steady);
+        }
+    }
+
+    public bool TryConfirm()
+    {
+        lock (_gate)
+        {
+            _isConfirmationWanted = true;
+            return !HasOlderPeer && Verdict.IsConfirmed;
+        }
+    }
+
+    /// <summary>Forgets the peers that are not connected, and returns those whose clocks should be measured now.</summary>
+    /// <param name="nodes">The size of the cluster.</param>
+    public NodeId[] Review(NodeId[] connected, int nodes)
+    {
+        lock (_gate)
+        {
+            _nodes = nodes;
+            _judge.KeepOnly(connected.Contains);
+            _judge.Read(Steady, OwnWallTime);
+            NodeId[] toMeasure = _isConfirmationWanted ? connected : Array.FindAll(connected, _judge.NeedsMeasurementOf);
+            _isConfirmationWanted = false;
+            return toMeasure;
+        }
+    }
+
+    private static LogTime TimeOf(DateTimeOffset time) => new((ulong)Math.Max(0, time.ToUnixTimeMilliseconds()));
 }
+
+/// <param name="LeadMs">See <see cref="ClockJudge.LeadMs"/>.</param>
+/// <param name="IsConfirmed">See <see cref="ClockJudge.IsConfirmed"/>.</param>
+internal readonly record struct ClockVerdict(ClockStanding Standing, long LeadMs, bool IsConfirmed, NodeId[] Dissenters);

@@ -134,7 +134,10 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public IRandomSource Random => Ports.Random;
 
-    public IReplicaClock Clock => Ports.Clock;
+    /// <summary>The time of day for everything that runs on this node. It is also a <see cref="TimeProvider"/>.</summary>
+    public NodeClock Clock => Ports.Clock;
+
+    public ClockWatch ClockWatch => field ??= new ClockWatch(this);
 
     public CapacityMonitor Capacity { get; }
 
@@ -245,6 +248,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         DeclaredSpaces.Start();
         ExpectedShards.Start();
         FoundingWatch.Start();
+        ClockWatch.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))

@@ -107,6 +107,12 @@ internal static partial class NodeLog
     [LoggerMessage(1017, LogLevel.Warning, "Group {Group} was force-recovered on another node; the local replica is retired and its data kept: {Recovery}")]
     public static partial void RecoveredElsewhere(ILogger logger, string group, string recovery);
 
+    [LoggerMessage(1095, LogLevel.Warning, "Wrong clock: {Trouble}")]
+    public static partial void ClockContradicted(ILogger logger, string trouble);
+
+    [LoggerMessage(1096, LogLevel.Information, "The node goes by its own clock again")]
+    public static partial void ClockAccepted(ILogger logger);
+
     [LoggerMessage(1090, LogLevel.Error, "Duplicate node id: a process at {Address} claims to be {Node}, which runs at {Known}. It is refused")]
     public static partial void DuplicateNode(ILogger logger, string node, string address, string known);
 

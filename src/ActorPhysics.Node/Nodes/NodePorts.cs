@@ -37,7 +37,7 @@ internal sealed record NodePorts(
 {
     public IRandomSource Random { get; init; } = new SystemRandomSource();
 
-    public IReplicaClock Clock { get; init; } = new NodeClock(Time);
+    public NodeClock Clock { get; init; } = new(Time);
 
     /// <summary>Runs reads that must not wait behind <see cref="Worker"/>, in any order.</summary>
     public IBackgroundWorker Pool { get; init; } = new PooledWorker();

@@ -87,6 +87,7 @@ internal sealed class StatusReporter(NodeCore node)
         return spaces.Where(space => space.Stage == SpaceStage.Founding)
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
             .Concat(node.FoundingWatch.Problems)
+            .Concat(node.ClockWatch.Problems)
             .Concat(node.DeclaredSpaces.Problems)
             .Concat(node.ExpectedShards.Problems)
             .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);

@@ -8,7 +8,8 @@ internal sealed record BftOptions
     /// <summary>A client's batch is at most this large, unless it is a single operation.</summary>
     public const int ClientBatchBytes = 48 * 1024;
 
-    public const ulong MaxClockSkewMs = 15_000;
+    /// <summary>A member trusts no other clock. This leaves room for two clocks at opposite ends of the bound, and for a block's delay.</summary>
+    public const ulong MaxClockSkewMs = 3 * ClockSkew.MaxMs;
     public const ulong RequestLifetimeMs = 5 * 60_000;
 
     /// <summary>Timeouts count ticks, so a member that was paused does not blame the leader.</summary>

@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Records;
 
 namespace ActorPhysics.Protocol.Identity;
@@ -12,6 +13,9 @@ internal readonly record struct SenderStamp(uint Nonce, RecordNumber Recovered, 
     public bool IsPresent => Nonce != 0;
 
     public HostReport Host { get; init; }
+
+    /// <summary>What the wall clock of the sender's machine showed; <c>default</c> up to release 0.3.0. The protocol only carries it.</summary>
+    public LogTime WallClock { get; init; }
 }
 
 /// <summary>What the sender's node can take. The protocol only carries it; the leader uses it to admit commands.</summary>

@@ -118,6 +118,9 @@ public sealed partial class LineReplica : IRoleSwitch
     /// <summary>Sent with every message.</summary>
     internal HostReport Host { get => _state.Host; set => _state.Host = value; }
 
+    /// <inheritdoc cref="Host"/>
+    internal LogTime WallClock { get => _state.WallClock; set => _state.WallClock = value; }
+
     internal bool IsCapturing => _retainer.IsCapturing;
 
     /// <summary>The size of the newest snapshot; 0 before the first.</summary>

@@ -9,7 +9,7 @@ namespace ActorPhysics.Protocol.Sessions;
 /// Exactly-once for client commands, as part of the replicated state (Ongaro, "Consensus: Bridging Theory and Practice", §6.3; seed §5.5).
 /// Every decision is a function of the log: time is the time in entries, eviction follows the order of use, no local clock or hash order
 /// enters. A session keeps the first result of each sequence that its client has not declared completed, in a bounded window.
-/// <para>Sessions are ordered by their last use; as log time never goes back, the order of use is also the order of expiry.</para>
+/// <para>Sessions are ordered by their last use; that is also the order of their expiry.</para>
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SessionTable
@@ -65,6 +65,16 @@ public sealed class SessionTable
         }
 
         return Time;
+    }
+
+    /// <summary>Sets the log's time back. A session that was used later counts as used now, which keeps their order.</summary>
+    internal void Rewind(LogTime now)
+    {
+        Time = now;
+        for (LinkedListNode<Session>? node = _byUse.Last; node is not null && node.Value.LastActive > now; node = node.Previous)
+        {
+            Own(node).LastActive = now;
+        }
     }
 
     /// <summary>

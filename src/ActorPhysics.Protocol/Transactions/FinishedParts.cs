@@ -76,6 +76,9 @@ internal sealed class FinishedParts
         Forgotten = new ForgottenParts(through, _bySecond.Count > 0 ? lag : 0);
     }
 
+    /// <summary>The caller keeps what was forgotten beyond <paramref name="now"/>. Later transactions will have those horizons again.</summary>
+    public void Rewind(LogTime now) => Forgotten = Forgotten.Through > now ? Forgotten with { Through = now } : Forgotten;
+
     /// <summary>Whether the part may have ended and be forgotten. Otherwise nothing that was ever noted of it is gone.</summary>
     public bool HasForgotten(TransactionPartId part) => new LogTime((SecondOf(part) + 1) * BucketMs) <= Forgotten.Through;
 

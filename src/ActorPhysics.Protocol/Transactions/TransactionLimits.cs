@@ -20,8 +20,11 @@ public static class TransactionLimits
     /// </summary>
     public const ulong LullMs = 5_000;
 
-    /// <summary>How far a transaction's start, or its commit time, may be ahead of the group's log, in milliseconds: the clocks of a cluster differ by less.</summary>
-    public const ulong MaxAheadMs = 10_000;
+    /// <summary>
+    /// How far a transaction's start, or its commit time, may be ahead of the group's log, in milliseconds. Each node's time is within the
+    /// bound on skew of the majority's, so those of two nodes differ by at most twice that bound.
+    /// </summary>
+    public const ulong MaxAheadMs = 2 * ClockSkew.MaxMs;
 
     /// <summary>How long prepares are turned away from a range whose handoff had to wait for one, in milliseconds of log time.</summary>
     public const ulong HandoffGraceMs = 5_000;

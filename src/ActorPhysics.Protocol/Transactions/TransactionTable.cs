@@ -36,6 +36,19 @@ public sealed class TransactionTable
     /// <summary>Decisions to commit that were taken here and of which some part may not have heard, the oldest transaction first.</summary>
     public IReadOnlyCollection<OpenDecision> OpenDecisions => _open.Values;
 
+    /// <summary>See <see cref="ForgottenParts.Through"/>.</summary>
+    internal LogTime ForgottenThrough => _finished.Forgotten.Through;
+
+    /// <summary>The log's time is set back. The records of parts stay, whatever their times.</summary>
+    internal void Rewind(LogTime now)
+    {
+        _finished.Rewind(now);
+        if (Bar is { } bar && bar.Until != LogTime.Never)
+        {
+            Bar = bar with { Until = new LogTime(now.UnixMilliseconds + TransactionLimits.HandoffGraceMs) };
+        }
+    }
+
     /// <summary>Forgets what lies beyond the horizon. Called with the time of each entry, before its commands.</summary>
     /// <param name="before">The time of the entry before.</param>
     public void AdvanceTo(LogTime before, LogTime now)

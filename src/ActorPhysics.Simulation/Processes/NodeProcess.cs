@@ -48,7 +48,7 @@ internal sealed class NodeProcess : IReplicaFactory, IResourceMeter, IEffectCarr
         var ports = new NodePorts(Loop, Loop, new SimulatedWorker(this, isSerial: true), Network, this, node.Disk.OpenRegistry(), Time, new ProcessLog(node))
         {
             Random = this,
-            Clock = node.Clock,
+            Clock = new NodeClock(Time, () => node.Clock.Now, NodeClock.JumpPatience),
             NewIdentity = () => NextBits() | 1,
             Pool = pool,
             DigestWorker = pool,

@@ -1,3 +1,4 @@
+using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Identity;
 using ActorPhysics.Protocol.Line.Records;
 using ActorPhysics.Wire.Protobuf;
@@ -26,6 +27,7 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
         sink.UInt64(11, message.Host.SharesKeys ? 1u : 0u);
         sink.UInt64(12, message.Host.TakesEffectSalt ? 1u : 0u);
         sink.UInt64(13, message.Host.TakesControls ? 1u : 0u);
+        sink.UInt64(14, message.WallClock.UnixMilliseconds);
     }
 
     public static Protos.SenderStamp? ToMessage(in SenderStamp stamp) =>
@@ -34,7 +36,7 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
     public static SenderStamp Read(ref ProtoReader reader)
     {
         uint nonce = 0, stage = 0, machine = 0, founding = 0;
-        ulong recovered = 0, durable = 0, lineage = 0;
+        ulong recovered = 0, durable = 0, lineage = 0, wallClock = 0;
         HostReport host = default;
         ProtoReader fields = reader.Message();
         while (fields.Next(out int field))
@@ -80,6 +82,9 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
                 case 13:
                     host = host with { TakesControls = fields.Bool() };
                     break;
+                case 14:
+                    wallClock = fields.UInt64();
+                    break;
                 default:
                     fields.Skip();
                     break;
@@ -89,6 +94,6 @@ internal readonly struct SenderStampCodec : IProtoEncoder<SenderStamp>
         reader.Absorb(fields);
         return new SenderStamp(
             nonce, new RecordNumber(recovered), new RecordNumber(durable), new Lineage(lineage, (LineageStage)stage), new SettingsHash(machine, founding))
-        { Host = host };
+        { Host = host, WallClock = new LogTime(wallClock) };
     }
 }

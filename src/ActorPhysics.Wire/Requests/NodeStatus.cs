@@ -164,6 +164,8 @@ public sealed record GroupStatus(
 internal sealed record NodeProblem(string Description, bool BlocksReadiness)
 {
     public bool IsFoundingConflict { get; init; }
+
+    public bool IsOfClock { get; init; }
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -273,11 +275,16 @@ internal static class StatusMapping
         GroupsSilent = (int)Math.Min(message.GroupsSilent, int.MaxValue),
     };
 
-    private static Protos.NodeProblem ToMessage(NodeProblem problem) =>
-        new() { Description = problem.Description, BlocksReadiness = problem.BlocksReadiness, FoundingConflict = problem.IsFoundingConflict };
+    private static Protos.NodeProblem ToMessage(NodeProblem problem) => new()
+    {
+        Description = problem.Description,
+        BlocksReadiness = problem.BlocksReadiness,
+        FoundingConflict = problem.IsFoundingConflict,
+        Clock = problem.IsOfClock,
+    };
 
     private static NodeProblem FromMessage(Protos.NodeProblem message) =>
-        new(message.Description, message.BlocksReadiness) { IsFoundingConflict = message.FoundingConflict };
+        new(message.Description, message.BlocksReadiness) { IsFoundingConflict = message.FoundingConflict, IsOfClock = message.Clock };
 
     private static Protos.GroupStatus ToMessage(GroupStatus status)
     {

@@ -38,6 +38,7 @@ public enum RequestKind
     WeakWriteQuery = 21,
     ReplaceLostReplica = 24,
     Relay = 25,
+    ReadClock = 26,
     Backup = 31,
     AwaitChange = 32,
     History = 40,

@@ -54,6 +54,7 @@ public sealed class RequestTableTests
         [RequestKind.WeakWriteQuery] = AnyWriter,
         [RequestKind.ReplaceLostReplica] = Nodes,
         [RequestKind.Relay] = Nodes,
+        [RequestKind.ReadClock] = Nodes,
         [RequestKind.Backup] = ClusterAdmin,
         [RequestKind.History] = GroupReader,
         [RequestKind.Causal] = AnyReader,

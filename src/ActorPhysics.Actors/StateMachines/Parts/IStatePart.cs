@@ -12,6 +12,7 @@ internal enum StatePartTag : uint
     Outbox = 2,
     MachineVersion = 3,
     RecentWrites = 4,
+    Rewind = 5,
 }
 
 /// <summary>

@@ -28,7 +28,15 @@ internal sealed class StateParts
         var outbox = new OutboxPart();
         var version = new VersionPart(transactions);
         var writes = new RecentWrites();
-        return new StateParts(transactions, outbox, version, writes) { Transactions = transactions, Outbox = outbox, Version = version, Writes = writes };
+        var rewind = new RewindPart(transactions);
+        return new StateParts(transactions, outbox, version, writes, rewind)
+        {
+            Transactions = transactions,
+            Outbox = outbox,
+            Version = version,
+            Writes = writes,
+            Rewind = rewind,
+        };
     }
 
     /// <summary>Transactions that the group takes part in.</summary>
@@ -40,6 +48,8 @@ internal sealed class StateParts
     public VersionPart Version { get; private init; } = new(new TransactionsPart());
 
     public RecentWrites Writes { get; private init; } = new();
+
+    public RewindPart Rewind { get; private init; } = new(new TransactionsPart());
 
     public CapturedParts Capture() => new([.. _parts.Where(part => !part.IsEmpty).Select(part => new CapturedPart(part.Tag, part.Capture()))]);
 

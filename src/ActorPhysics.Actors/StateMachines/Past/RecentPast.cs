@@ -74,7 +74,8 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
         }
     }
 
-    private void Forget()
+    /// <summary>Keeps nothing until somebody asks again.</summary>
+    public void Forget()
     {
         _isKept = false;
         _stretches.Clear();

@@ -266,7 +266,7 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         MachineOutcome outcome;
         try
         {
-            outcome = target.Apply(context, command, _room);
+            outcome = target.Apply(context.For(target), command, _room);
         }
         catch (UnencodableResultException lost)
         {

@@ -40,6 +40,13 @@ internal sealed class RecentWrites : IStatePart
     /// <summary>Any key may have changed.</summary>
     public void Restart(LogTime now) => (_current, _previous, Since) = ([], [], now);
 
+    /// <summary>Ends the tracking.</summary>
+    public void Stop(LogTime now)
+    {
+        _until = default;
+        Restart(now);
+    }
+
     public void Record(ReadOnlySpan<byte> key, LogTime time)
     {
         if (IsEmpty)
@@ -49,8 +56,7 @@ internal sealed class RecentWrites : IStatePart
 
         if (time > _until)
         {
-            _until = default;
-            Restart(time);
+            Stop(time);
             return;
         }
 

@@ -21,7 +21,12 @@ namespace ActorPhysics.Actors.StateMachines.Transactions;
 /// every replica alike. See docs/design/transactions.md.
 /// </summary>
 internal sealed class TransactionDesk(
-    StateMachineDefinition definition, IReplicatedStateMachine machine, TransactionTable table, RecentPast past, VersionPart versions, RecentWrites writes, EffectsTaker takeEffects)
+    StateMachineDefinition definition,
+    IReplicatedStateMachine machine,
+    TransactionTable table,
+    RecentPast past,
+    StateParts parts,
+    EffectsTaker takeEffects)
 {
     private readonly PartJudge _judge = new(definition, machine, takeEffects);
 
@@ -32,6 +37,9 @@ internal sealed class TransactionDesk(
     private ResultDigester? _digester;
 
     public TransactionTable Table { get; } = table;
+
+    /// <summary>The last commit time that was refused as too far ahead. Not replicated.</summary>
+    public LogTime? RefusedCommitTime { get; private set; }
 
     /// <summary>Whether a plain command's key is held by a transaction; the result then says by which. A command without a key may change any.</summary>
     public bool IsHeld(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
@@ -50,9 +58,11 @@ internal sealed class TransactionDesk(
         LogTime? first = null;
         foreach (PreparedPart part in Table.Prepared)
         {
-            if (part.Time <= moment && (first is null || part.Time < first) && HasWritten(part, query, key, hasKey))
+            // A part that was prepared before a rewind may show in another group long before its own time.
+            LogTime since = part.Time > moment && parts.Rewind.HasOutlasted(part.Id) ? moment : part.Time;
+            if (since <= moment && (first is null || since < first) && HasWritten(part, query, key, hasKey))
             {
-                first = part.Time;
+                first = since;
             }
         }
 
@@ -154,11 +164,11 @@ internal sealed class TransactionDesk(
         }
 
         complaint ??= _judge.Check(order);
-        complaint ??= writes.FindConflict(order.Snapshot, keys.Written, now);
+        complaint ??= FindConflict(order, keys, now);
         ImmutableArray<ReadOnlyMemory<byte>> results = [];
         complaint ??= _judge.Apply(call.Context, order, keys, out results);
         _digester?.AddVote(complaint?.Reason, results.AsSpan());
-        writes.RecordAll(complaint is null ? keys.Written : [], now);
+        parts.Writes.RecordAll(complaint is null ? keys.Written : [], now);
         FinishedPart end = complaint is null
             ? FinishedPart.Committed(order.Id, order.Key, now, KeySharing.WithoutSums(results, keys.Shared))
             : FinishedPart.Aborted(order.Id, order.Key, now, complaint.Reason, complaint.Detail);
@@ -181,7 +191,7 @@ internal sealed class TransactionDesk(
         }
 
         complaint ??= _judge.Check(order);
-        complaint ??= writes.FindConflict(order.Snapshot, keys.Written, now);
+        complaint ??= FindConflict(order, keys, now);
         ImmutableArray<ReadOnlyMemory<byte>> results = [];
         complaint ??= _judge.Try(call.Context, order, keys, out results);
         _digester?.AddVote(complaint?.Reason, results.AsSpan());
@@ -204,13 +214,22 @@ internal sealed class TransactionDesk(
         LogTime now = call.Now;
         if (Table.StateOf(order.Id, now, out PreparedPart? part, out _) == PartState.Prepared)
         {
-            if (order.IsCommitted && (order.Time < part!.Time || TransactionLimits.IsAhead(order.Time, now)))
+            bool isAhead = order.IsCommitted && TransactionLimits.IsAhead(order.Time, now);
+            if (order.IsCommitted && (order.Time < part!.Time || (isAhead && parts.Rewind.IsEmpty)))
             {
+                RefusedCommitTime = isAhead ? order.Time : RefusedCommitTime;
                 return new TransactionAnswer(PartState.Prepared, now) { Obstacle = TransactionObstacle.ClockAhead, Detail = $"no transaction that was prepared at {part.Time} commits at {order.Time}" };
             }
 
             FinishedPart end = order.IsCommitted ? Commit(part!, call.Context, order.Time) : FinishedPart.Aborted(order.Id, order.Key, now, order.Reason, order.Detail);
             Table.Finish(end);
+            if (isAhead)
+            {
+                // The commit time came from a wrong clock, and must not move this log's time.
+                parts.Rewind.NoteCommitOutOfTime(now);
+                (machine as ITimedMachine)?.OnTimeRewound(now);
+                return Told(end, now);
+            }
 
             // Whatever comes after the transaction in this log has a later time, wherever its other parts are (hybrid logical clocks).
             return Told(end, order.IsCommitted ? sessions.AdvanceTo(order.Time) : now);
@@ -237,7 +256,9 @@ internal sealed class TransactionDesk(
         }
 
         // Too late to be prepared, and it never was: that is as good as a tombstone.
-        return known?.State == PartState.Forgotten && !Table.HasForgotten(order.Id) ? new TransactionAnswer(PartState.Aborted, call.Now) { Reason = AbortReason.TimedOut } : known;
+        bool isTooLate = known?.State == PartState.Forgotten && !Table.HasForgotten(order.Id)
+            && !parts.Rewind.MayHaveForgotten(order.Id.Transaction, call.Now);
+        return isTooLate ? new TransactionAnswer(PartState.Aborted, call.Now) { Reason = AbortReason.TimedOut } : known;
     }
 
     /// <summary>How a part ended is known wherever its key has been, too; the open decision is only where the key is now.</summary>
@@ -261,11 +282,16 @@ internal sealed class TransactionDesk(
     private FinishedPart Commit(PreparedPart part, in ApplyContext finish, LogTime time)
     {
         LogTime now = finish.Time;
-        past.Move(now, time);
-        writes.RecordAll(part.Written, time);
-        var voted = new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time) { MachineVersion = versions.VersionOf(part.Id) };
+        LogTime here = TransactionLimits.IsAhead(time, now) ? now : time;
+        past.Move(now, here);
+        parts.Writes.RecordAll(part.Written, here);
+        var voted = new ApplyContext(part.Place.Coordinate, part.Place.Ordinal, part.Time)
+        {
+            MachineVersion = parts.Version.VersionOf(part.Id),
+            HighWater = parts.Rewind.HighWaterOf(part.Id),
+        };
         ApplyContext[] contexts = KeySharing.ContextsOf(part, voted, finish);
-        past.Amend(time, then => _judge.Apply(then, voted, part.Commands, out _, contexts));
+        past.Amend(here, then => _judge.Apply(then, voted, part.Commands, out _, contexts));
         ApplyContext context = voted with { Effects = finish.Effects };
         PartComplaint? complaint = _judge.Apply(machine, context, part.Commands, out ImmutableArray<ReadOnlyMemory<byte>> results, contexts);
 
@@ -313,17 +339,23 @@ internal sealed class TransactionDesk(
         if (known is null)
         {
             call.IsElsewhere = call.Keys is { } keys && !keys.AdmitsKey(key.Bytes, call.Result);
-            known = state == PartState.Forgotten && !call.IsElsewhere ? new TransactionAnswer(PartState.Forgotten, call.Now) : null;
+            bool isForgotten = state == PartState.Forgotten || parts.Rewind.MayHaveForgotten(id.Transaction, call.Now);
+            known = isForgotten && !call.IsElsewhere ? new TransactionAnswer(PartState.Forgotten, call.Now) { Time = parts.Rewind.FirstStart } : null;
         }
 
         return known is not null || call.IsElsewhere;
     }
 
+    private PartComplaint? FindConflict(PartOrder order, PartKeys keys, LogTime now) =>
+        order.Snapshot != default && order.Snapshot < parts.Rewind.FirstMoment && !keys.Written.IsEmpty
+            ? new PartComplaint(AbortReason.Conflict, "The group's time was set back after the snapshot.")
+            : parts.Writes.FindConflict(order.Snapshot, keys.Written, now);
+
     private TransactionAnswer? ObstacleTo(in Call call, PartOrder order, PartKeys keys)
     {
-        if (TransactionLimits.IsAhead(order.Id.Transaction.Start, call.Now))
+        if (TransactionLimits.IsAhead(order.Id.Transaction.Start, call.Now) || order.Id.Transaction.Start < parts.Rewind.FirstStart)
         {
-            return new TransactionAnswer(PartState.Unknown, call.Now) { Obstacle = TransactionObstacle.ClockAhead };
+            return new TransactionAnswer(PartState.Unknown, call.Now) { Obstacle = TransactionObstacle.ClockAhead, Time = parts.Rewind.FirstStart };
         }
 
         if (call.Keys is { } owned && !(OwnsAll(owned, keys.Written) && OwnsAll(owned, keys.Read)))

@@ -107,6 +107,9 @@ public sealed class WriteRequested(MonotonicTime now, LogTime time, ReadOnlyMemo
     public LogTime Time { get; } = time;
     public ReadOnlyMemory<byte> Commands { get; } = commands;
 
+    /// <summary>Whether <see cref="Time"/> holds even if earlier entries have a later one.</summary>
+    internal bool SetsTimeBack { get; init; }
+
     /// <summary>One per command, by ordinal.</summary>
     public IReadOnlyList<RequestToken> Requests { get; } = requests;
 }

@@ -245,7 +245,7 @@ internal sealed partial class LeaderRole : Role
             return;
         }
 
-        _latestTime = LogTime.Max(_latestTime, write.Time);
+        _latestTime = write.SetsTimeBack ? write.Time : LogTime.Max(_latestTime, write.Time);
         var entry = new CommandEntry(new LogPosition(State.Epoch, State.Log.End.Next), write.Commands, write.Requests.Count, _latestTime);
         State.Append([entry]);
         Roles.Applier.AwaitWrite(entry.Position.Index, write.Requests);

@@ -86,9 +86,12 @@ internal sealed class ReplicaState
 
     public SettingsHash SettingsHash => Configuration.Epoch == ConfigEpoch.Founding ? _settingsHash : _settingsHash with { Founding = 0 };
 
-    public SenderStamp Stamp => Metadata is null ? default : new((uint)RunSeed | 1, _recovered, Journal.Durable, Lineage, SettingsHash) { Host = Host };
+    public SenderStamp Stamp =>
+        Metadata is null ? default : new((uint)RunSeed | 1, _recovered, Journal.Durable, Lineage, SettingsHash) { Host = Host, WallClock = WallClock };
 
     public HostReport Host { get; set; }
+
+    public LogTime WallClock { get; set; }
 
     /// <summary>The promise: no leader of a lower epoch is followed. Invariant: never falls, and every word that depends on it waits for its record.</summary>
     public LeaderEpoch Epoch { get; private set; }

@@ -26,7 +26,7 @@ internal sealed class EntityPorts(EntityWorkload workload, NodeProcess process, 
 
     public NodePorts AddTo(NodePorts ports, NodeOptions options)
     {
-        ClientOptions client = NodeLinkConnection.OptionsFor(options, process.Time, () => process.Core) with
+        ClientOptions client = NodeLinkConnection.OptionsFor(options, ports.Clock, () => process.Core) with
         {
             AttemptTimeout = Cluster.Plan.Clients.AttemptTimeout,
             InlineContinuations = true,

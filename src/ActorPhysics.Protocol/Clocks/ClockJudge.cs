@@ -1,0 +1,175 @@
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Protocol.Clocks;
+
+/// <summary>
+/// Decides a node's time of day from its own wall clock and those of its peers. Each clock is kept as its offset from the node's
+/// monotonic clock, so that a reading stays usable while no message arrives. See docs/design/time.md.
+/// </summary>
+/// <param name="jumpPatience">How long a node without peers distrusts a jump of its clock.</param>
+internal sealed class ClockJudge(TimeSpan jumpPatience)
+{
+    /// <summary>A measurement is too early by at most its round trip.</summary>
+    public static readonly TimeSpan LongestRoundTrip = TimeSpan.FromSeconds(1);
+
+    private const long BoundMs = (long)ClockSkew.MaxMs;
+
+    // Smaller changes of an offset are not worth a new verdict.
+    private const long NoiseMs = 50;
+
+    private static readonly TimeSpan MeasurementLife = TimeSpan.FromSeconds(3);
+
+    private readonly SortedDictionary<NodeId, Reading> _peers = [];
+    private long? _usedMs;
+    private long _ownMs;
+    private bool _usesOwn;
+    private bool _isVerdictCurrent;
+
+    // Whether a majority of several clocks once agreed on the offset in use.
+    private bool _wasAgreed;
+    private MonotonicTime? _jumpedAt;
+
+    /// <summary>As of the last call of <see cref="Read"/>.</summary>
+    public ClockStanding Standing { get; private set; }
+
+    /// <summary>By how much the own clock is ahead of the others, or of the time before its jump. Negative if it is behind.</summary>
+    public long LeadMs { get; private set; }
+
+    /// <summary>The peers whose clocks are further from the node's time than the bound allows.</summary>
+    public IEnumerable<NodeId> Dissenters => _peers.Where(peer => !IsNearUsed(peer.Value.OffsetMs)).Select(peer => peer.Key);
+
+    public LogTime Read(MonotonicTime now, LogTime own)
+    {
+        long ownMs = OffsetOf(own, now);
+        if (!_isVerdictCurrent || Standing == ClockStanding.Jumped || Math.Abs(ownMs - _ownMs) > NoiseMs)
+        {
+            _ownMs = ownMs;
+            _isVerdictCurrent = true;
+            Judge(now);
+        }
+
+        return _usesOwn ? own : new LogTime((ulong)Math.Max(0, MillisecondsOf(now) + _usedMs.GetValueOrDefault()));
+    }
+
+    /// <summary>
+    /// Takes the reading in a peer's message. The message may have been delayed for any time, so it shows only how far that clock is at
+    /// least. A much earlier reading than the known one makes the peer a candidate for <see cref="Measure"/>.
+    /// </summary>
+    public void Hear(NodeId peer, LogTime reading, MonotonicTime now)
+    {
+        long offsetMs = OffsetOf(reading, now);
+        if (!_peers.TryGetValue(peer, out Reading known) || offsetMs > known.OffsetMs + NoiseMs)
+        {
+            _peers[peer] = new Reading(offsetMs, MeasuredAt: IsNear(offsetMs, known.OffsetMs) ? known.MeasuredAt : null, IsDoubted: false);
+            _isVerdictCurrent = false;
+        }
+        else if (offsetMs < known.OffsetMs - (BoundMs / 2) && !known.IsDoubted)
+        {
+            _peers[peer] = known with { IsDoubted = true };
+        }
+    }
+
+    /// <summary>Takes a peer's answer to a question that was sent at <paramref name="askedAt"/>.</summary>
+    public void Measure(NodeId peer, LogTime reading, MonotonicTime askedAt, MonotonicTime now)
+    {
+        if (now - askedAt > LongestRoundTrip)
+        {
+            Hear(peer, reading, now);
+            return;
+        }
+
+        _peers[peer] = new Reading(OffsetOf(reading, now), now, IsDoubted: false);
+        _isVerdictCurrent = false;
+    }
+
+    /// <summary>Forgets the other peers, since their readings can no longer be checked.</summary>
+    public void KeepOnly(Func<NodeId, bool> isReachable)
+    {
+        foreach (NodeId peer in _peers.Keys.Where(peer => !isReachable(peer)).ToArray())
+        {
+            _peers.Remove(peer);
+            _isVerdictCurrent = false;
+        }
+    }
+
+    /// <summary>Whether a fresh reading of the peer's clock could change the verdict.</summary>
+    public bool NeedsMeasurementOf(NodeId peer) =>
+        Standing != ClockStanding.Right || (_peers.TryGetValue(peer, out Reading known) && (known.IsDoubted || !IsNearUsed(known.OffsetMs)));
+
+    /// <summary>Whether fresh measurements show that more than half of the cluster's clocks are near the node's time.</summary>
+    /// <param name="nodes">The size of the cluster, including this node and those that are down.</param>
+    public bool IsConfirmed(MonotonicTime now, int nodes)
+    {
+        int peers = _peers.Values.Count(each => each.MeasuredAt is { } at && now - at <= MeasurementLife && IsNearUsed(each.OffsetMs));
+        return Standing is ClockStanding.Right or ClockStanding.Outvoted && 2 * (peers + (_usesOwn ? 1 : 0)) > nodes;
+    }
+
+    private static long MillisecondsOf(MonotonicTime time) => time.Microseconds / 1000;
+
+    // A reading comes from outside, and differences of offsets must not overflow.
+    private static long OffsetOf(LogTime wall, MonotonicTime now) => (long)Math.Min(wall.UnixMilliseconds, long.MaxValue / 4) - MillisecondsOf(now);
+
+    private static bool IsNear(long oneMs, long otherMs) => Math.Abs(oneMs - otherMs) <= BoundMs;
+
+    private bool IsNearUsed(long offsetMs) => _usedMs is { } used && IsNear(offsetMs, used);
+
+    private void Judge(MonotonicTime now)
+    {
+        if (_peers.Count == 0)
+        {
+            JudgeAlone(now);
+            return;
+        }
+
+        _jumpedAt = null;
+        long[] offsets = [.. _peers.Values.Select(each => each.OffsetMs).Append(_ownMs).Order()];
+
+        // The latest time that a majority has reached. Of two clocks this is the earlier.
+        long median = offsets[(offsets.Length - 1) / 2];
+        if (2 * offsets.Count(offset => IsNear(offset, median)) > offsets.Length)
+        {
+            _wasAgreed = true;
+            Follow(median);
+            Standing = _usesOwn ? ClockStanding.Right : ClockStanding.Outvoted;
+            return;
+        }
+
+        // Clocks that agreed before have parted, so the one that has not jumped is the better guess.
+        long[] steady = _wasAgreed ? Array.FindAll(offsets, IsNearUsed) : [];
+        _wasAgreed = steady.Length > 0;
+        Follow(_wasAgreed ? steady[0] : median);
+        Standing = ClockStanding.Disputed;
+    }
+
+    private void JudgeAlone(MonotonicTime now)
+    {
+        if (_usedMs is { } before && !IsNear(_ownMs, before))
+        {
+            _jumpedAt ??= now;
+            if (now - _jumpedAt.Value < jumpPatience)
+            {
+                Follow(before);
+                Standing = ClockStanding.Jumped;
+                return;
+            }
+
+            _wasAgreed = false;
+        }
+
+        _jumpedAt = null;
+        Follow(_ownMs);
+        Standing = ClockStanding.Right;
+    }
+
+    /// <summary>The own clock serves while it is near enough, so that nothing changes in normal operation.</summary>
+    private void Follow(long offsetMs)
+    {
+        LeadMs = _ownMs - offsetMs;
+        _usesOwn = IsNear(_ownMs, offsetMs);
+        _usedMs = _usesOwn ? _ownMs : offsetMs;
+    }
+
+    /// <param name="MeasuredAt">Null if the offset is known only from messages.</param>
+    private readonly record struct Reading(long OffsetMs, MonotonicTime? MeasuredAt, bool IsDoubted);
+}
