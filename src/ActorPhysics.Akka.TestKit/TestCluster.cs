@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Testing;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport;
@@ -255,8 +256,10 @@ public class TestCluster : IAsyncDisposable
               coordinated-shutdown.run-by-actor-system-terminate = off
             }
             """;
-        ActorSystem system = ActorSystem.Create(_options.Name, BootstrapSetup.Create().WithConfig(own.WithFallback(defaults)).WithActorPhysics(
-            machines => _options.Machines?.Invoke(node, machines), effects => _options.Effects?.Invoke(node, effects)));
+        ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(own.WithFallback(defaults)).WithActorPhysics(
+            machines => _options.Machines?.Invoke(node, machines), effects => _options.Effects?.Invoke(node, effects));
+        setup.Get<PhysicsSetup>().Value.Time = _options.Clocks(node);
+        ActorSystem system = ActorSystem.Create(_options.Name, setup);
         _created.Add(system);
         return system;
     }

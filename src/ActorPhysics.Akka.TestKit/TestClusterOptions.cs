@@ -27,4 +27,7 @@ public sealed record TestClusterOptions
 
     /// <summary>How long the kit waits for a start or an election before it throws a <see cref="TimeoutException"/>. May be infinite.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>The clocks of each node's machine, to test what happens when one is wrong.</summary>
+    public Func<int, TimeProvider> Clocks { get; init; } = _ => TimeProvider.System;
 }

@@ -47,6 +47,8 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
 
     public Action<int, EffectDeliverers>? Effects { get; init; }
 
+    public Func<int, TimeProvider> Clocks { get; init; } = _ => TimeProvider.System;
+
     /// <summary>HOCON from the root that overrides a node's settings when it next starts.</summary>
     public Func<int, string> Overrides { get; set; } = _ => "";
 
@@ -56,7 +58,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     private IEnumerable<int> All => Enumerable.Range(1, nodes);
 
     /// <summary>On Akka.NET it only supplies the folder, the client ports and the transcript.</summary>
-    private StandaloneCluster Standalone => field ??= new StandaloneCluster(nodes, machines: MachinesOf) { EffectsOf = EffectsOf };
+    private StandaloneCluster Standalone => field ??= new StandaloneCluster(nodes, machines: MachinesOf) { EffectsOf = EffectsOf, Clocks = Clocks };
 
     public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string text = "") =>
         Eventually.HoldsAsync(condition, text: text);
@@ -84,6 +86,7 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
                 Nodes = nodes,
                 Machines = Machines,
                 Effects = Effects,
+                Clocks = Clocks,
                 NodeConfig = node => $"""
                     {SettingsWith($"node.client-address = \"{AddressOf(node)}\", node.loops = {TestLoops.Count}")}
                     {TranscriptLogger.SettingsOf(Folder, node)}

@@ -8,7 +8,8 @@ namespace ActorPhysics.Actors.StateMachines;
 public sealed partial class ReplicatedState
 {
     /// <summary>The commit time for which a prepared part waits, because it is too far ahead; null if there is none. Not replicated.</summary>
-    internal LogTime? RefusedCommitTime => _parts.Rewind.IsEmpty && _transactions is { Table.HasLocks: true } ? _transactions.RefusedCommitTime : null;
+    internal LogTime? RefusedCommitTime =>
+        _parts.Rewind.IsEmpty && _transactions is { Table.HasLocks: true } ? _transactions.RefusedCommitTime : null;
 
     /// <param name="now">The time that the entry carries.</param>
     private CommandStatus RewindTime(LogTime now)

@@ -20,6 +20,7 @@ public sealed class ReplicaRequestsTests
     [InlineData(CommandKind.HandOut, false, ResponseOutcome.NotAuthorized)]
     [InlineData(CommandKind.HandOut, true, null)]
     [InlineData(CommandKind.NoteTime, false, null)]
+    [InlineData(CommandKind.RewindTime, true, ResponseOutcome.BadRequest)]
     [InlineData(CommandKind.User, false, ResponseOutcome.BadRequest)]
     [InlineData((CommandKind)99, true, ResponseOutcome.BadRequest)]
     public void What_nodes_order_is_refused_to_clients(CommandKind kind, bool isNode, ResponseOutcome? refusal) =>

@@ -48,6 +48,9 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Takes the place of <see cref="Effects"/> where the nodes differ.</summary>
     public Func<int, EffectDeliverers>? EffectsOf { get; init; }
 
+    /// <summary>The clocks of each node's machine; null for the system's.</summary>
+    public Func<int, TimeProvider>? Clocks { get; init; }
+
     public string Folder => _folder.FullName;
 
     public static GroupId FirstGroup => new(1);
@@ -82,7 +85,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public Node Make(NodeOptions options)
     {
         int number = checked((int)options.Node.Id.Value);
-        return new Node(options, _machines(number), new NodeLogger(this, number), time: null, EffectsOf?.Invoke(number) ?? Effects);
+        return new Node(options, _machines(number), new NodeLogger(this, number), Clocks?.Invoke(number), EffectsOf?.Invoke(number) ?? Effects);
     }
 
     /// <summary>Ends when every node is connected to every other. A quorum can serve a second before the last node is dialled again.</summary>

@@ -86,8 +86,9 @@ internal sealed class ReplicaState
 
     public SettingsHash SettingsHash => Configuration.Epoch == ConfigEpoch.Founding ? _settingsHash : _settingsHash with { Founding = 0 };
 
-    public SenderStamp Stamp =>
-        Metadata is null ? default : new((uint)RunSeed | 1, _recovered, Journal.Durable, Lineage, SettingsHash) { Host = Host, WallClock = WallClock };
+    public SenderStamp Stamp => Metadata is null
+        ? default
+        : new((uint)RunSeed | 1, _recovered, Journal.Durable, Lineage, SettingsHash) { Host = Host, WallClock = WallClock };
 
     public HostReport Host { get; set; }
 

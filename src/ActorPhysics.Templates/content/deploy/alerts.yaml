@@ -62,6 +62,11 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The consumer {{ $labels.consumer }} in {{ $labels.space }} is {{ $value }} events behind." }
+      - alert: ActorPhysicsWrongClock
+        expr: abs(actorphysics_clock_offset_seconds) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "The clock of {{ $labels.instance }} is {{ $value }} s off the other nodes'. Correct it." }
       - alert: ActorPhysicsCertificateExpiring
         expr: actorphysics_certificate_expiry_seconds < 7 * 86400
         for: 10m
