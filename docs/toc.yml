@@ -40,6 +40,7 @@
     - href: operations/monitoring.md
     - href: operations/dashboard.md
     - href: operations/diagnosis.md
+    - href: operations/clocks.md
     - href: operations/backup.md
     - href: operations/verify.md
     - href: operations/upgrades.md
@@ -110,5 +111,6 @@
     - href: design/state-checks.md
     - href: design/stored-form.md
     - href: design/streams.md
+    - href: design/time.md
     - href: design/transactions.md
     - href: design/wire-and-client.md
