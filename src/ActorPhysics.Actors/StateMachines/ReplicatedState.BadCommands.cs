@@ -2,6 +2,7 @@ using System.Text;
 using ActorPhysics.Actors.StateMachines.Transactions;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
@@ -128,6 +129,14 @@ public sealed partial class ReplicatedState
         {
             FailedCommand = new CommandPlace(context.Coordinate, context.Ordinal);
             throw Broken("EntryDecodable", $"state machine '{Definition.Name}' cannot decode the logged command {context.Coordinate}#{context.Ordinal}: {reason}");
+        }
+    }
+
+    private void RequireNext(Coordinate at)
+    {
+        if (at.Group != Applied.Group || at.Index != Applied.Index.Next)
+        {
+            throw Broken("ContiguousApply", $"entry {at} does not follow {Applied}");
         }
     }
 

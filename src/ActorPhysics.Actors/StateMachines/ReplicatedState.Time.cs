@@ -1,15 +1,19 @@
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Protocol.Transactions;
 
 namespace ActorPhysics.Actors.StateMachines;
 
-/// <content>Setting the log's time back. See docs/design/time.md.</content>
+/// <content>The time that commands see, and setting it back. See docs/design/time.md.</content>
 public sealed partial class ReplicatedState
 {
     /// <summary>The commit time for which a prepared part waits, because it is too far ahead; null if there is none. Not replicated.</summary>
     internal LogTime? RefusedCommitTime =>
         _parts.Rewind.IsEmpty && _transactions is { Table.HasLocks: true } ? _transactions.RefusedCommitTime : null;
+
+    private ApplyContext ContextOf(Coordinate at, EntryOrdinal ordinal) =>
+        new(at, ordinal, Time) { Effects = _parts.Outbox.Emitted, MachineVersion = MachineVersion, HighWater = _parts.Rewind.HighWater };
 
     /// <param name="now">The time that the entry carries.</param>
     private CommandStatus RewindTime(LogTime now)

@@ -201,12 +201,7 @@ public sealed partial class ReplicatedState
             _parts.Outbox.OfferSalt(command.EffectSalt);
 
             // A transaction's commit, or what a handoff brings, may have moved the time on within the entry.
-            var context = new ApplyContext(at, reader.Ordinal, _sessions.Time)
-            {
-                Effects = _parts.Outbox.Emitted,
-                MachineVersion = MachineVersion,
-                HighWater = _parts.Rewind.HighWater,
-            };
+            ApplyContext context = ContextOf(at, reader.Ordinal);
             if (quarantined.Contains(reader.Ordinal))
             {
                 RefuseQuarantined(context, command, results);
@@ -497,13 +492,5 @@ public sealed partial class ReplicatedState
         }
 
         return !hasResult ? CommandStatus.ResultTooLarge : outcome == MachineOutcome.Done ? CommandStatus.Applied : CommandStatus.Refused;
-    }
-
-    private void RequireNext(Coordinate at)
-    {
-        if (at.Group != Applied.Group || at.Index != Applied.Index.Next)
-        {
-            throw Broken("ContiguousApply", $"entry {at} does not follow {Applied}");
-        }
     }
 }

@@ -21,6 +21,7 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
 
     private readonly HashSet<NodeId> _olderPeers = [];
     private ClockStanding _lastStanding;
+    private LogTime _lastTime;
     private string? _trouble;
     private LeadershipHandover? _handover;
     private MonotonicTime _handoverEnd;
@@ -28,7 +29,10 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
     /// <summary>Whether a measured majority contradicts this node's clock.</summary>
     public bool IsOutvoted { get; private set; }
 
-    public IEnumerable<NodeProblem> Problems => _trouble is null ? [] : [new NodeProblem(_trouble, BlocksReadiness: false) { IsOfClock = true }];
+    public IEnumerable<NodeProblem> Problems => new[] { _trouble, DescribeLogsAhead() }.OfType<string>()
+        .Select(trouble => new NodeProblem(trouble, BlocksReadiness: false) { IsOfClock = true });
+
+    private IEnumerable<ReplicaActor> LeadersAhead => node.Leaders.Where(replica => replica.Engine.IsLogTimeAhead);
 
     /// <summary>Answers <see cref="RequestKind.ReadClock"/>.</summary>
     public static void Answer(NodeCore node, AdminRequests.PendingReply reply, in ClientRequest request)
@@ -72,6 +76,17 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
             GiveUpLeaders();
         }
 
+        // The leader of a quiescent group would not notice that a correction has left its log ahead.
+        LogTime now = node.Clock.WallTime;
+        if (now < _lastTime)
+        {
+            foreach (ReplicaActor replica in LeadersAhead)
+            {
+                replica.Wake();
+            }
+        }
+
+        _lastTime = now;
         Start();
     }
 
@@ -104,6 +119,10 @@ internal sealed class ClockWatch(NodeCore node) : ITimerTarget
             _ => null,
         };
     }
+
+    private string? DescribeLogsAhead() => LeadersAhead.Count() is > 0 and var groups
+        ? $"{node.Id} leads {groups} group(s) whose log time is ahead of its clock, and has not been set back yet"
+        : null;
 
     private void Report(string? trouble)
     {

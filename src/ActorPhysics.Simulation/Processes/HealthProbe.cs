@@ -18,15 +18,22 @@ internal sealed class HealthProbe(SimulatedNode node)
     // A node measures its disk at least once a second.
     private static readonly TimeSpan NoticeTime = TimeSpan.FromMilliseconds(1_100);
 
+    // The bound on skew, less the error of a measurement.
+    private static readonly TimeSpan ToleratedSkew = TimeSpan.FromSeconds(4);
+
     private WorldTime _fullSince = WorldTime.Never;
     private WorldTime _next;
 
     /// <summary>What the shipped health check holds against one of the nodes; null if nothing.</summary>
     public static string? ProblemOf(IEnumerable<SimulatedNode> nodes) => nodes
         .Select(node => node.Process is not { } process ? $"{node.Node} is down"
-            : Health.OfNode(process.Core.Status.Read()) is { Level: not HealthLevel.Healthy } health ? $"{node.Node} is {health}"
+            : Health.OfNode(process.Core.Status.Read()) is var health && !IsFine(health, node) ? $"{node.Node} is {health}"
             : null)
         .FirstOrDefault(problem => problem is not null);
+
+    /// <summary>The healing corrects no clock, so a node may rightly go on reporting one.</summary>
+    private static bool IsFine(Health health, SimulatedNode node) => health.Problems.All(problem => problem.Kind == ProblemKind.WrongClock
+        && node.Cluster.Nodes.Any(other => (other.Clock.WallOffset - node.Clock.WallOffset).Duration() > ToleratedSkew));
 
     /// <param name="pausedUntil">A paused node measures nothing.</param>
     public void TurnEnded(WorldTime pausedUntil)

@@ -175,6 +175,9 @@ internal sealed class SpaceJudge
                 case CommandKind.TakeIn when HandoffCodec.TryDecode(command.Payload, out TakeIn? order, out ReadOnlyMemory<byte> piece):
                     TakeIn(group, order, piece.Length, since);
                     break;
+                case CommandKind.RewindTime:
+                    group.Transactions.Rewind(entry.Time);
+                    break;
                 case CommandKind.Release when HandoffCodec.TryDecode(command.Payload, out Release? order) && group.Outgoing == order.Id:
                     group.Outgoing = default;
                     break;

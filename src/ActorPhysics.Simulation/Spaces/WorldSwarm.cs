@@ -22,7 +22,9 @@ internal static class WorldSwarm
     private const ulong DeploymentPurpose = 83;
     private const ulong EntitiesPurpose = 84;
 
-    public static SpacePlan Draw(ulong seed)
+    public static SpacePlan Draw(ulong seed) => WrongClocks.MayAdd(DrawWithRightClocks(seed));
+
+    private static SpacePlan DrawWithRightClocks(ulong seed)
     {
         SeededRandom random = SeededRandom.For(seed, Purpose);
         ImmutableArray<Replacement> replacements = Replacements.Draw(random);

@@ -48,6 +48,9 @@ internal sealed class SimulatedClock(EventQueue events, TimeSpan start, int part
         }
     }
 
+    /// <summary>What a right wall clock shows.</summary>
+    public static DateTimeOffset TrueTimeAt(WorldTime time) => DateTimeOffset.FromUnixTimeMilliseconds((long)WallStartMs) + time.SinceBeginning;
+
     /// <summary>The monotonic clock at the start of a turn; the former turn's stall is over.</summary>
     public MonotonicTime BeginTurn()
     {

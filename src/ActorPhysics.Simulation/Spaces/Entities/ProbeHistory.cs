@@ -14,6 +14,9 @@ internal sealed record PlannedTimer(int Setter, DateTimeOffset Due, TimeSpan? Pe
 /// <param name="Parent">The run whose state it saw; 0 if the entity did not exist.</param>
 internal sealed record HandlerRun(int Number, string Entity, object Cause, int Parent, DateTimeOffset Now, int Color)
 {
+    /// <summary>The latest that a right clock could have shown when it ran.</summary>
+    public DateTimeOffset LatestTrueTime { get; init; } = DateTimeOffset.MaxValue;
+
     /// <summary>It changed the state, and did not throw.</summary>
     public bool Writes { get; set; }
 
@@ -103,11 +106,14 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
 
     public int Last { get; private set; }
 
+    /// <inheritdoc cref="HandlerRun.LatestTrueTime"/>
+    public Func<DateTimeOffset> LatestTrueTime { get; set; } = () => DateTimeOffset.MaxValue;
+
     public int Next() => ++Last;
 
     public HandlerRun BeginRun(string entity, object cause, int parent, DateTimeOffset now)
     {
-        var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors));
+        var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors)) { LatestTrueTime = LatestTrueTime() };
         trace?.Note($"{run}");
         return Runs[run.Number] = run;
     }

@@ -181,6 +181,10 @@ internal sealed class ProbeJudge
                 {
                     yield return (Symptom.WrongResult, $"{run} is {(timer.Due - run.Now).TotalMilliseconds} ms early");
                 }
+                else if (run.LatestTrueTime < timer.Due)
+                {
+                    yield return (Symptom.WrongResult, $"{run} is {(timer.Due - run.LatestTrueTime).TotalMilliseconds} ms early by true time");
+                }
 
                 timers[fired.Name] = timer?.Period is { } period ? timer with { Due = timer.Due + period } : null;
             }

@@ -29,7 +29,7 @@ internal sealed class ProbeWorkload : EntityWorkload
     public ProbeWorkload(SpaceRun run, SeededRandom random)
         : base(run, random)
     {
-        _history = new ProbeHistory(random.Fork(), run.Trace);
+        _history = new ProbeHistory(random.Fork(), run.Trace) { LatestTrueTime = () => LatestTrueTimeAt(run.Events.Now) };
         _seen = new ProbeObservations(new ProbeWatch(_history.Ids));
         Effects = new EffectDeliverers().AddService<ProbeRequest, int>(ProbeRequest.Destination, (request, key, _) => Task.FromResult(Serve(request, key)));
     }
@@ -318,6 +318,7 @@ internal sealed class ProbeWorkload : EntityWorkload
         using var cluster = new RestoredCluster(Run, backup, Random.Fork());
         Run.Trace?.Note($"== {backup} is restored onto {cluster.Nodes} nodes");
         Tally.Add("Restored");
+        _history.LatestTrueTime = () => LatestTrueTimeAt(cluster.Now);
         string? stall = cluster.Serve(async process =>
         {
             EntityClient client = Connect(process);
@@ -333,6 +334,10 @@ internal sealed class ProbeWorkload : EntityWorkload
         Evidence[] stalled = stall is null ? [] : [new Evidence(Symptom.Unanswered, InvariantNames.Liveness, where + stall, cluster.Now.SinceBeginning)];
         return new Judgement([.. cluster.Evidence, .. judgement.Evidence, .. stalled], judgement.Undecided);
     }
+
+    /// <summary>Clocks are read in whole milliseconds, and a node that follows its peers rounds twice.</summary>
+    private DateTimeOffset LatestTrueTimeAt(WorldTime now) =>
+        SimulatedClock.TrueTimeAt(now) + WrongClocks.MostLeadIn(Run.Plan.World) + TimeSpan.FromMilliseconds(3);
 
     private Judgement JudgeAt(WorldTime now, string where)
     {

@@ -25,6 +25,7 @@ internal sealed class ModelTransactions(ModelGroup group)
     private readonly SortedSet<(SessionId, CommandSequence)> _executed = [];
     private readonly ModelWrites _writes = new(group);
     private (KeyRange Range, LogTime Until)? _bar;
+    private ModelRewinds _rewinds;
 
     /// <summary>Whether the part was refused because something that its transaction had read was not so any more, or never was.</summary>
     public bool IsOutdated(TransactionPartId part) => ReferenceEquals(_parts.GetValueOrDefault(part), Part.Outdated);
@@ -37,6 +38,24 @@ internal sealed class ModelTransactions(ModelGroup group)
 
     /// <summary>An entry begins; the group's time is its time.</summary>
     public void EntryBegins() => _bar = _bar is { } bar && bar.Until > group.Time ? bar : null;
+
+    /// <summary>The group's time goes back to that of the entry, if it is far ahead of it.</summary>
+    public void Rewind(LogTime now)
+    {
+        _rewinds = _rewinds with { HasHappened = true };
+        if (group.Time.MillisecondsSince(now) <= TransactionLimits.MaxAheadMs)
+        {
+            return;
+        }
+
+        _rewinds = _rewinds.After(group.Time, now);
+        _writes.Stop();
+        group.Time = now;
+        if (_bar is { } bar && bar.Until != LogTime.Never)
+        {
+            _bar = (bar.Range, new LogTime(now.UnixMilliseconds + TransactionLimits.HandoffGraceMs));
+        }
+    }
 
     /// <summary>Call after every command.</summary>
     public void NoteHandoffs() => _writes.NoteHandoffs();
@@ -92,7 +111,7 @@ internal sealed class ModelTransactions(ModelGroup group)
             _values.Remove(key);
         }
 
-        return new Parcel(values, [.. _parts.Where(part => part.Value.State != PartState.Prepared)], [.. _executed]);
+        return new Parcel(values, [.. _parts.Where(part => part.Value.State != PartState.Prepared)], [.. _executed]) { Rewinds = _rewinds };
     }
 
     public void TakeIn(Parcel parcel)
@@ -108,6 +127,7 @@ internal sealed class ModelTransactions(ModelGroup group)
         }
 
         _executed.UnionWith(parcel.Executed);
+        _rewinds = _rewinds.Join(parcel.Rewinds);
     }
 
     private IEnumerable<Part> Prepared => _parts.Values.Where(part => part.State == PartState.Prepared);
@@ -142,12 +162,14 @@ internal sealed class ModelTransactions(ModelGroup group)
         ImmutableArray<ReadOnlyMemory<byte>> adds = [.. order.Commands.Where((_, index) => shares && IsShared(order, index))];
         bool isHeld = written.Any(key => !MayWrite(key, adds)) || read.Any(key => Prepared.Any(part => part.Written.Contains(key)));
         bool isBarred = prepares && _bar is { } bar && written.Concat(read).Any(key => Contains(bar.Range, key));
-        if (isAhead || isHeld || isBarred || !written.Concat(read).All(group.Owns))
+        bool isBeforeRewind = order.Id.Transaction.Start < _rewinds.FirstStart;
+        if (isAhead || isBeforeRewind || isHeld || isBarred || !written.Concat(read).All(group.Owns))
         {
             return;
         }
 
-        bool isSo = order.Checks.All(Holds) && _writes.AreUnchangedSince(order.Snapshot, written);
+        bool isSnapshotKept = order.Snapshot == default || written.IsEmpty || order.Snapshot >= _rewinds.FirstSnapshot;
+        bool isSo = order.Checks.All(Holds) && isSnapshotKept && _writes.AreUnchangedSince(order.Snapshot, written);
         SortedDictionary<SpaceKey, Value>? after = isSo ? Try(order.Commands, place) : null;
         if (after is null)
         {
@@ -199,6 +221,12 @@ internal sealed class ModelTransactions(ModelGroup group)
             _parts[order.Id] = part with { State = PartState.Committed };
             TakeEffect(part, place, order.Time);
             group.Time = LogTime.Max(group.Time, order.Time);
+        }
+        else if (order.Time >= part.Time && _rewinds.HasHappened)
+        {
+            _parts[order.Id] = part with { State = PartState.Committed };
+            TakeEffect(part, place, group.Time);
+            _rewinds = _rewinds.AfterCommitOutOfTime(group.Time);
         }
     }
 
@@ -279,6 +307,7 @@ internal sealed class ModelTransactions(ModelGroup group)
         internal ImmutableArray<KeyValuePair<SpaceKey, Value>> Values { get; }
         internal ImmutableArray<KeyValuePair<TransactionPartId, Part>> Ended { get; }
         internal ImmutableArray<(SessionId, CommandSequence)> Executed { get; }
+        internal ModelRewinds Rewinds { get; init; }
     }
 
     internal sealed record Value(string Text, ValueVersion Version);

@@ -16,6 +16,13 @@ internal sealed class ModelWrites(ModelGroup group)
 
     public void Track() => _since = _since == LogTime.Never ? group.Time : _since;
 
+    /// <summary>A rewind ends the tracking.</summary>
+    public void Stop()
+    {
+        _since = LogTime.Never;
+        _written.Clear();
+    }
+
     /// <summary>Every step of a handoff ends the snapshots before it.</summary>
     public void NoteHandoffs()
     {

@@ -92,9 +92,9 @@ internal sealed class SpaceTransactions : IWorldPart
     /// <summary>Every client has committed something since.</summary>
     public bool IsServedSince(WorldTime since) => Array.TrueForAll(_clients, client => client.LastCommit >= since);
 
-    /// <summary>One commit is enough, since a client may lose every conflict. A snapshot read waits for the slowest wall clock, with or without the fault.</summary>
-    public bool IsServedInOutage(WorldTime since) => _run.Plan.World.Faults.Any(fault => fault is WallJump)
-        || (Array.TrueForAll(_clients, client => client.LastServed >= since) && Array.Exists(_clients, client => client.LastCommit >= since));
+    /// <summary>One commit is enough, since a client may lose every conflict.</summary>
+    public bool IsServedInOutage(WorldTime since) =>
+        Array.TrueForAll(_clients, client => client.LastServed >= since) && Array.Exists(_clients, client => client.LastCommit >= since);
 
     /// <summary>What is still under way or locked, for people; null when nothing is.</summary>
     private string? Open(IEnumerable<GroupId> groups)

@@ -51,9 +51,13 @@ internal sealed class TransactingClient(SpaceRun run, TransactionPlan plan, int 
     /// <summary>When anything that it asked for last succeeded, be it a read.</summary>
     public WorldTime LastServed { get; private set; }
 
-    /// <summary>A snapshot waits for the slowest wall clock. If that takes most of the deadline, its failure says nothing about the outage that is judged.</summary>
+    /// <summary>
+    /// A snapshot waits for the slowest wall clock, and for some seconds after a rewind. If that takes most of the deadline, its failure says
+    /// nothing about the outage that is judged.
+    /// </summary>
     private bool AvoidsSnapshots => run.Plan.Outage is not null && run.Cluster.Network.IsHealed
-        && run.InService.Max(node => node.Clock.WallOffset) - run.InService.Min(node => node.Clock.WallOffset) > plan.Deadline / 2;
+        && (WrongClocks.OutvoteTheTruth(run.Plan.World)
+            || run.InService.Max(node => node.Clock.WallOffset) - run.InService.Min(node => node.Clock.WallOffset) > plan.Deadline / 2);
 
     /// <summary>What it waits for, for people.</summary>
     public string Describe() => string.Join("; ", _doubtful.Append(_current!).Where(record => record is not null));
