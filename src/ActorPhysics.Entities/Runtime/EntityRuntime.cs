@@ -47,7 +47,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     {
         _node = node;
         Types = EntityTypes.Of(node.Machines);
-        Services = new HandlerServices(services, node.Ports.Time) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
+        Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
         RunHandlers = runHandlers;
         Deliverer = new EntityDeliverer(caller);
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));

@@ -45,6 +45,7 @@ internal enum ProblemKind
     ClusterSplit,
     NotServing,
     FoundedTwice,
+    WrongClock,
 
     /// <summary>Owed work is late, given up or paused. Nodes and replicas are not at fault.</summary>
     Backlog,
@@ -204,7 +205,7 @@ public sealed class Health
         .Where(problem => !problem.IsFoundingConflict).Select(problem =>
             new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description)
             {
-                Kind = ProblemKind.NotServing,
+                Kind = problem.IsOfClock ? ProblemKind.WrongClock : ProblemKind.NotServing,
                 Node = status.Node,
             });
 
