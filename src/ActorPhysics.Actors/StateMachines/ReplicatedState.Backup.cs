@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Streams;
 using ActorPhysics.Core.Coordinates;
 
@@ -29,6 +30,11 @@ public sealed partial class ReplicatedState
         if (Machine is StreamMachine streams && MachineVersion >= LostClocks.Version)
         {
             streams.NoteLoss();
+        }
+
+        if (HasScheduler)
+        {
+            ((EntityMachine)Machine).NoteRestore();
         }
 
         if (Transactions is { Prepared.Count: > 0 })

@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -18,6 +19,8 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 /// <summary>One attempt at the head of a lane. The lane is claimed from its start until its settlement is applied.</summary>
 internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy, ShardView view)
 {
+    private readonly bool _isOwnLane = view.IsOwn(row);
+
     public ByteString Lane => lane;
 
     public OwedItem Item => row.Head;
@@ -31,8 +34,11 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     public LogTime BeganAt { get; } = view.Time;
 
-    /// <inheritdoc cref="ShardView.IsOwn"/>
-    public bool IsOwn { get; } = !row.Head.IsInherited && view.IsOwn(row);
+    /// <inheritdoc cref="HeadStart"/>
+    public ulong HeadStartMs { get; } = HeadStart.Of(view.Tables, row.Head, view.Time);
+
+    /// <summary>Whether no other leader, and no cluster before a restore, can have attempted the item.</summary>
+    public bool IsOwn => _isOwnLane && !Item.IsInherited && HeadStartMs == 0;
 
     /// <summary>Whether it is certain that no earlier attempt has taken effect.</summary>
     public bool IsFirst => IsOwn && Item.Attempts == 0;
@@ -74,5 +80,6 @@ internal sealed record AttemptResult(Settlement Settlement, DeliveryOutcome Outc
 
     public static AttemptResult Dead(string reason) => new(new Settlement { Kind = SettlementKind.Dead, Reason = reason }, DeliveryOutcome.Refused);
 
-    public static AttemptResult Postponed() => new(new Settlement { Kind = SettlementKind.Retry }, DeliveryOutcome.Refused) { IsPostponed = true };
+    public static AttemptResult Postponed(SettlementKind kind = SettlementKind.Retry) =>
+        new(new Settlement { Kind = kind }, DeliveryOutcome.Refused) { IsPostponed = true };
 }

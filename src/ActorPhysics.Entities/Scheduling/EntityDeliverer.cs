@@ -1,6 +1,5 @@
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Client;
-using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
@@ -22,7 +21,7 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         {
             Key = item.Call.Key,
             Message = item.Call.Message,
-            Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt },
+            Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
         };
 
         AttemptResult result;
@@ -58,7 +57,7 @@ internal sealed class EntityDeliverer(EntityCaller caller)
             case ReplyKind.NoRoom:
                 return AttemptResult.Postponed();
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
-                return new AttemptResult(new Settlement { Kind = SettlementKind.Early }, DeliveryOutcome.Refused);
+                return AttemptResult.Postponed(SettlementKind.Early);
             case ReplyKind.TooEarly:
                 return AttemptResult.Postponed() with { RetryAfter = TimeSpan.FromMilliseconds(item.Call.NotBefore - reply.Time) };
             case ReplyKind.TooOld when attempt.IsFirst:

@@ -1,5 +1,4 @@
 using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.State;
 using ActorPhysics.Protocol.Outbox;
@@ -13,8 +12,9 @@ namespace ActorPhysics.Entities.Scheduling;
 /// </summary>
 internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
 {
-    // With the largest answer on top, a command still fits the smallest default of limits.max-command-bytes.
-    private const int FullCommandBytes = 512 * 1024;
+    // What surrounds a command's payload, and each settlement in it.
+    private const int CommandOverheadBytes = 256;
+    private const int RowOverheadBytes = 8;
 
     private static readonly TimeSpan LongestPostponement = TimeSpan.FromSeconds(10);
 
@@ -77,7 +77,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
     }
 
     /// <summary>The next command for the shard; null while one is under way, or nothing has ended. <see cref="OnSettled"/> must follow.</summary>
-    public Settlements? TakeSettlements()
+    public Settlements? TakeSettlements(int maxCommandBytes)
     {
         if (_settling > 0 || _ended.Count == 0)
         {
@@ -85,10 +85,21 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         }
 
         var command = new Settlements();
-        for (int bytes = 0; _settling < _ended.Count && bytes < FullCommandBytes; _settling++)
+        for (int room = maxCommandBytes - CommandOverheadBytes; _settling < _ended.Count; _settling++)
         {
-            command.Rows.Add(_ended[_settling].Settlement);
-            bytes += _ended[_settling].Settlement.CalculateSize();
+            Settlement next = _ended[_settling].Settlement;
+            room -= next.CalculateSize() + RowOverheadBytes;
+            if (room < 0 && _settling > 0)
+            {
+                break;
+            }
+
+            if (room < 0 && next.Answer is not null)
+            {
+                next.Answer = new ServiceAnswer { Failure = "The call has ended, but its answer exceeds limits.max-command-bytes." };
+            }
+
+            command.Rows.Add(next);
         }
 
         return command;

@@ -9,6 +9,7 @@ using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Scheduling;
 
@@ -17,15 +18,15 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
 {
     private const int MaxHistories = 10_000;
 
-    // Of the calls that have failed and whose entity waits for an answer, by number. One that lacks attempts counts as another leader's.
-    private readonly Dictionary<ulong, (AttemptHistory History, bool IsWhole)> _histories = [];
+    // Of the calls that have failed and whose entity waits for an answer, by id. One that lacks attempts counts as another leader's.
+    private readonly Dictionary<ByteString, (AttemptHistory History, bool IsWhole)> _histories = [];
 
     /// <param name="ended">Called once, on the loop, never from within this call.</param>
     public void Begin(Attempt attempt, Action<AttemptResult> ended)
     {
         OwedItem item = attempt.Item;
         var call = new OutgoingCall(item.Call, types.Find(item.Call.Key.Span));
-        (AttemptHistory history, bool isWhole) = _histories.Remove(item.Number, out (AttemptHistory, bool) known)
+        (AttemptHistory history, bool isWhole) = _histories.Remove(item.Id, out (AttemptHistory, bool) known)
             ? known
             : (new AttemptHistory(), item.Attempts == 0);
 
@@ -42,7 +43,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             AttemptResult end = ResultOf(attempt, call, result);
             if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)
             {
-                Remember(item.Number, (history, isWhole));
+                Remember(item.Id, (history, isWhole));
             }
 
             ended(end);
@@ -65,7 +66,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };
     }
 
-    private void Remember(ulong number, (AttemptHistory, bool) history)
+    private void Remember(ByteString id, (AttemptHistory, bool) history)
     {
         // Calls that were cancelled, or have moved with their entity, leave their histories behind.
         if (_histories.Count == MaxHistories)
@@ -73,7 +74,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             _histories.Clear();
         }
 
-        _histories[number] = history;
+        _histories[id] = history;
     }
 
     /// <summary>The state at the last applied entry holds the call, so that entry stands for the one that emitted it.</summary>

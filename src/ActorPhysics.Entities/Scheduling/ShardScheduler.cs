@@ -12,6 +12,7 @@ using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Entities.Scheduling;
 
@@ -20,6 +21,8 @@ namespace ActorPhysics.Entities.Scheduling;
 /// </summary>
 internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 {
+    private const int MaxSettlementBytes = 512 * 1024;
+
     private static readonly TimeSpan PauseAfterLostCommand = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PauseAfterFault = TimeSpan.FromSeconds(1);
 
@@ -157,10 +160,15 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             return MonotonicTime.Min(wake, term.SettlesFrom);
         }
 
-        if (term.Scheduler.TakeSettlements() is { } settlements)
+        if (term.Scheduler.TakeSettlements(Math.Min(MaxSettlementBytes, _node.Options.Limits.MaxCommandBytes)) is { } settlements)
         {
             _runtime.TellShard(_replica.Group, CommandKind.SettleOwed, EntityRequests.Encode(settlements), answer =>
             {
+                if (answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest)
+                {
+                    _node.Failures.Report($"The scheduler of {_replica.Group}", $"{answer.Outcome}", answer.Detail, fault: null);
+                }
+
                 term.IsSettled = answer.IsDone;
                 term.SettlesFrom = answer.IsDone ? default : _node.Loop.Now + PauseAfterLostCommand;
                 Post();

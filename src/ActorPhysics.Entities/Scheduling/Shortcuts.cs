@@ -28,9 +28,7 @@ internal static class Shortcuts
             return AttemptResult.Done();
         }
 
-        // The expiry would erase the state that the dead timer needs once it is requeued.
-        bool waitsForDeadTimer = firing.Timer == HandlerContext.Expiry && !item.IsUnordered && TimerRows.HasDead(view.Tables, attempt.Owner);
-        return waitsForDeadTimer ? AttemptResult.Postponed() : null;
+        return firing.Timer == HandlerContext.Expiry && !item.IsUnordered ? HoldBackExpiry(view.Tables, attempt) : null;
     }
 
     public static AttemptResult EndOf(Attempt attempt, Ending ending)
@@ -46,5 +44,17 @@ internal static class Shortcuts
         }
 
         return new AttemptResult(new Settlement { NextDue = due }, DeliveryOutcome.Delivered);
+    }
+
+    /// <summary>An expiry would erase the state that a dead timer needs once it is requeued, and any timer that was due by its own time.</summary>
+    private static AttemptResult? HoldBackExpiry(EntityTables tables, Attempt expiry)
+    {
+        List<TimerRow> others = TimerRows.ReadAll(tables, expiry.Owner).FindAll(timer => timer.Name != HandlerContext.Expiry);
+        if (others.Exists(timer => !timer.IsDead && timer.Due <= expiry.Item.Call.NotBefore))
+        {
+            return AttemptResult.Postponed(SettlementKind.Early);
+        }
+
+        return others.Exists(timer => timer.IsDead) ? AttemptResult.Postponed(SettlementKind.Blocked) : null;
     }
 }

@@ -108,7 +108,7 @@ internal static class EntityRequests
     }
 
     private static bool NeedsScheduler(Outcome outcome) =>
-        outcome.NextDue != 0
+        outcome is { NextDue: not 0 } or { Origin.HeadStartMs: not 0 }
         || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.SetAt != 0 || timer.Schedule is not null))
         || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send => send is not { HasCancel: false, Name: "", Deadline: 0, IsUnordered: false }));
 
@@ -136,10 +136,10 @@ internal static class EntityRequests
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
-    /// <summary>Only the machine writes a timer's cause and what it knows of dead letters.</summary>
+    /// <summary>Only the machine writes a timer's cause, and what it knows of dead letters and restores.</summary>
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
-        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false };
+        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0 };
 
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes

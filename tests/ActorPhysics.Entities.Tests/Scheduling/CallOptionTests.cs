@@ -1,11 +1,6 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
-using ActorPhysics.Core.Space;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -107,6 +102,24 @@ public sealed class CallOptionTests
         Assert.Empty(_shard.Plan());
         Assert.Contains("deadline", Assert.Single(_shard.Machine.ReadDead()).Reason, StringComparison.Ordinal);
         Assert.False(_shard.Machine.Tables.Scan(EntityTable.Deadlines).MoveNext());
+    }
+
+    [Fact]
+    public void Answers_are_logged_in_commands_that_fit_and_one_that_cannot_fit_is_in_doubt()
+    {
+        _shard.Commit("order/a", Sending(Enumerable.Repeat(new Send(Call("cards")) { IsUnordered = true }, 3)));
+        foreach ((Attempt attempt, int kiB) in _shard.Plan().Zip([40, 40, 100]))
+        {
+            var answer = new ServiceAnswer { Body = ByteString.CopyFrom(new byte[kiB * 1024]) };
+            _shard.End(attempt, new AttemptResult(new Settlement { Answer = answer }, DeliveryOutcome.Delivered));
+        }
+
+        foreach (bool isWhole in (bool[])[true, true, false])
+        {
+            Attempt answer = Assert.Single(_shard.Plan());
+            Assert.Equal((isWhole, !isWhole), (answer.Item.Call.Message.Answer.HasBody, answer.Item.Call.Message.Answer.HasFailure));
+            _shard.Handle(answer);
+        }
     }
 
     private static Send Named(string name) => new(Call("cards")) { Name = name };

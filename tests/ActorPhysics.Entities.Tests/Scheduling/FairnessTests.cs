@@ -1,7 +1,4 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;

@@ -5,7 +5,6 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -49,6 +48,46 @@ public sealed class StoredWorkTests
         }
     }
 
+    [Theory]
+    [InlineData(1000, false)]
+    [InlineData(100_000, true)]
+    public void A_timer_that_a_message_from_a_backup_sets_repeats_its_keys_and_knows_if_it_may_have_fired(ulong delayMs, bool isCertainlyNew)
+    {
+        var original = new TestShard();
+        original.Commit("plan/a", Sending(Message("plan/b")));
+        TestShard restored = original.Restore(incarnation: 8);
+        restored.Wait(60_000);
+
+        Attempt first = ChargeLater(original), again = ChargeLater(restored);
+
+        Assert.Equal((first.Item.Id, true, isCertainlyNew), (again.Item.Id, first.IsFirst, again.IsFirst));
+
+        Attempt ChargeLater(TestShard shard)
+        {
+            shard.Handle(Assert.Single(shard.Plan()), Setting(Timer("charge", shard.Now + delayMs)));
+            shard.Wait(delayMs);
+            shard.Handle(Assert.Single(shard.Plan()), Sending(Call("cards")));
+            return Assert.Single(shard.Plan());
+        }
+    }
+
+    [Fact]
+    public void A_call_from_a_backup_is_cancelled_in_doubt_although_it_waits_behind_another()
+    {
+        var original = new TestShard();
+        original.Commit("order/a", Sending(Call("cards"), new Send(Call("cards")) { Name = "old" }));
+        TestShard restored = original.Restore(incarnation: 8);
+        restored.Paused = PausedQueues.All;
+        restored.Commit("order/a", Sending(new Send(Call("cards")) { Name = "new" }, new Send { Cancel = "old" }, new Send { Cancel = "new" }));
+
+        foreach (bool isInDoubt in (bool[])[true, false])
+        {
+            Attempt answer = Assert.Single(restored.Plan());
+            Assert.Equal(isInDoubt, answer.Item.Call.Message.Answer.HasFailure);
+            restored.Handle(answer);
+        }
+    }
+
     [Fact]
     public void A_clients_call_after_a_restore_repeats_no_key()
     {
@@ -84,10 +123,12 @@ public sealed class StoredWorkTests
         }
 
         part.Position = 0;
+        long revision = taker.Machine.OwedRevision;
         taker.Machine.Absorb(part);
 
         Assert.Empty(giver.Machine.ReadQueues(new LogTime(Start)));
         Assert.Equal((3, 1), (taker.Queue("cards").Pending, taker.Queue(Queues.Messages).Dead));
+        Assert.NotEqual(revision, taker.Machine.OwedRevision);
         Assert.Equal("first", Assert.Single(taker.Plan()).Item.Call.Message.Name);
         taker.Commit("order/a", Sending(new Send { Cancel = "pay" }));
         taker.Wait(9);

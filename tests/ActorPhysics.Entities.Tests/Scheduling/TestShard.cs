@@ -19,6 +19,7 @@ namespace ActorPhysics.Entities.Tests.Scheduling;
 internal sealed class TestShard : INodeCapacity
 {
     public const ulong Start = 1_800_000_000_000;
+    public const int MaxCommandBytes = 64 * 1024;
 
     private readonly AppliedBatch _results = new();
     private Scheduler? _scheduler;
@@ -93,7 +94,8 @@ internal sealed class TestShard : INodeCapacity
         bytes.Position = 0;
         var state = ReplicatedState.Restore(EntityMachine.Definition, bytes, out _);
         state.Incarnation = new GroupIncarnation(incarnation);
-        return new TestShard(state, Now) { IsFirstLeader = false };
+        state.BeginRestored(new ConfigEpoch(9), State.Incarnation);
+        return new TestShard(state, Now);
     }
 
     public EntityRequest RequestOf(string entity, Outcome outcome)
@@ -143,10 +145,12 @@ internal sealed class TestShard : INodeCapacity
         {
             var now = MonotonicTime.FromMilliseconds((long)_elapsedMs);
             Scheduler.Plan(new ShardView(Machine.Tables, Paused, now, new LogTime(Now), _ => IsFirstLeader) { HasClients = HasClients }, begun);
-            if (Scheduler.TakeSettlements() is not { } settlements)
+            if (Scheduler.TakeSettlements(MaxCommandBytes) is not { } settlements)
             {
                 return begun;
             }
+
+            Assert.InRange(settlements.CalculateSize(), 1, MaxCommandBytes);
 
             // Each command arrives twice, as after a lost reply.
             Apply(CommandKind.SettleOwed, settlements.ToByteArray());
@@ -158,7 +162,8 @@ internal sealed class TestShard : INodeCapacity
     public void End(Attempt attempt, AttemptResult result) => Scheduler.End(attempt, result, new LogTime(Now));
 
     public Origin OriginOf(Attempt attempt) =>
-        attempt.Item.Call.Origin ?? new Origin { Receipt = EffectIds.ReceiptOf(attempt.Item), SentAt = attempt.Item.SentAt };
+        attempt.Item.Call.Origin
+        ?? new Origin { Receipt = EffectIds.ReceiptOf(attempt.Item), SentAt = attempt.Item.SentAt, HeadStartMs = attempt.HeadStartMs };
 
     /// <summary>The entity handles a timer or a message.</summary>
     public Verdict Handle(Attempt attempt, Outcome? outcome = null)

@@ -1,7 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.StateMachines.Entities;
-using ActorPhysics.Actors.StateMachines.Entities.Owed;
-using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
@@ -32,17 +28,30 @@ public sealed class TimerOrderTests
         Assert.Equal("", Assert.Single(_shard.Plan()).Item.Call.Origin.Timer);
     }
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(255)]
-    public void An_expiry_follows_a_timer_of_the_same_instant(int timersBefore)
+    [Fact]
+    public void An_expiry_follows_a_timer_of_the_same_instant()
     {
-        _shard.Commit("other/a", Setting([.. Enumerable.Range(0, timersBefore).Select(i => Timer($"{i}", Start))]));
         _shard.Commit("hold/a", Setting(Timer("", Start + 10), Timer("release", Start + 10)));
         _shard.Wait(100);
-        _shard.Wait(1);
+        Attempt release = Assert.Single(_shard.Plan());
+        Assert.Equal(("release", Verdict.Done), (release.Item.Call.Origin.Timer, _shard.Handle(release)));
 
-        Assert.Equal("release", Assert.Single(_shard.Plan(), attempt => OwnerOf(attempt) == "hold/a").Item.Call.Origin.Timer);
+        _shard.Wait(1);
+        Assert.Equal("", Assert.Single(_shard.Plan()).Item.Call.Origin.Timer);
+    }
+
+    [Fact]
+    public void A_commit_that_names_one_firing_twice_halts_nothing()
+    {
+        _shard.Commit("hold/a", Setting(Timer("release", Start)));
+        _shard.Wait(1);
+        Origin firing = _shard.OriginOf(Assert.Single(_shard.Plan()));
+        EntityRequest request = _shard.RequestOf("hold/a", new Outcome { Origin = firing });
+        request.Commit.Outcomes.Add(new Outcome { Origin = firing, Sends = { Call("cards") } });
+
+        _shard.Apply(CommandKind.User, request.ToByteArray());
+
+        Assert.Equal(0, _shard.Queue("cards").Pending);
     }
 
     [Fact]
@@ -76,7 +85,6 @@ public sealed class TimerOrderTests
             Assert.Equal(Verdict.Done, _shard.Handle(Assert.Single(_shard.Plan())));
         }
 
-        _shard.Wait(60_000);
         Assert.Equal("", Assert.Single(_shard.Plan()).Item.Call.Origin.Timer);
     }
 

@@ -51,10 +51,11 @@ internal static class ClockRepair
             return;
         }
 
-        // Its due times may come again, and those firings are new ones.
         if (context.MachineVersion >= EntityRequests.SchedulerVersion)
         {
-            timer.Cause = EffectIds.Derive(EffectIds.CauseOf(entity, timer), $"repaired at {now}");
+            // The due times of a repeating timer may come again, and those firings are new ones.
+            ByteString cause = EffectIds.CauseOf(entity, timer);
+            timer.Cause = timer is { PeriodMs: 0, Schedule: null } ? cause : EffectIds.Derive(cause, $"repaired at {now}");
             timer.SetAt = now;
         }
 

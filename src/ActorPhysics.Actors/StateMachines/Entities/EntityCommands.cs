@@ -110,7 +110,7 @@ internal static class EntityCommands
         Outcome outcome = commit.Outcomes[place];
         ReadOnlySpan<byte> entity = key.Span;
         OutcomeIds? ids = context.MachineVersion >= EntityRequests.SchedulerVersion && outcome.Timers.Count + outcome.Sends.Count > 0
-            ? new OutcomeIds(context, CauseOf(tables, entity, outcome.Origin))
+            ? IdsOf(tables, context, entity, outcome.Origin)
             : null;
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
@@ -139,6 +139,7 @@ internal static class EntityCommands
             if (ids is not null && timer.Message is not null)
             {
                 timer.Cause = ids.Next($"timer\0{timer.Name}");
+                timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, context.Time);
             }
 
             TimerRows.Replace(tables, entity, timer, context.Time);
@@ -157,11 +158,12 @@ internal static class EntityCommands
         }
     }
 
-    private static ByteString? CauseOf(EntityTables tables, ReadOnlySpan<byte> entity, Origin? origin) => origin switch
+    private static OutcomeIds IdsOf(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, Origin? origin) => origin switch
     {
-        { TimerToken: not 0 } => EffectIds.OfFiring(entity, TimerRows.FindAwaited(tables, entity, origin)!),
-        { Caller: 0 } => EffectIds.OfReceipt(origin.Receipt),
-        _ => null,
+        { TimerToken: not 0 } when TimerRows.FindAwaited(tables, entity, origin) is { } timer =>
+            new(context, EffectIds.OfFiring(entity, timer), HeadStart.Of(tables, timer, context.Time)),
+        { Caller: 0 } => new(context, EffectIds.OfReceipt(origin.Receipt), origin.HeadStartMs),
+        _ => new(context, cause: null),
     };
 
     /// <summary>Before version 3, messages and calls go through the group's outbox.</summary>

@@ -20,6 +20,7 @@ internal sealed class EntityMachine(StateStore store)
 
     // Caches a little of the store, so it is dropped whenever keys arrive in bulk.
     private EntityTables? _tables;
+    private long _formerRevisions;
 
     public static StateMachineDefinition Definition { get; } =
         StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.SchedulerVersion, store => new EntityMachine(store));
@@ -29,9 +30,9 @@ internal sealed class EntityMachine(StateStore store)
     public long? SizeBytes => store.SizeBytes;
 
     /// <inheritdoc cref="Lanes.Revision"/>
-    public long OwedRevision => _tables?.Lanes.Revision ?? -1;
+    public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
 
-    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty
+    public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(Tables)
         ? new LogTime(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest))
         : default;
 
@@ -90,6 +91,11 @@ internal sealed class EntityMachine(StateStore store)
 
         if (context.MachineVersion >= EntityRequests.SchedulerVersion)
         {
+            if (HeadStart.AwaitsTime(Tables))
+            {
+                Tables.ChangeCatalog().RestoredAt = context.Time.UnixMilliseconds;
+            }
+
             TimerFirings.FireDue(Tables, context, TimersPerEntry);
             Sends.EndOverdueCalls(Tables, context, TimersPerEntry);
             Tables.Save();
@@ -99,6 +105,13 @@ internal sealed class EntityMachine(StateStore store)
     public void OnTimeRewound(LogTime now)
     {
         Tables.Rewind(now);
+        Tables.Save();
+    }
+
+    /// <summary>The state comes from a backup or a forced recovery, so a former cluster may have done what it owes.</summary>
+    public void NoteRestore()
+    {
+        HeadStart.NoteRestore(Tables);
         Tables.Save();
     }
 
@@ -157,7 +170,7 @@ internal sealed class EntityMachine(StateStore store)
     public void Restore(Stream snapshot)
     {
         store.Restore(snapshot);
-        _tables = null;
+        DropTables();
     }
 
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
@@ -173,7 +186,7 @@ internal sealed class EntityMachine(StateStore store)
         using var reader = new BinaryReader(part, Encoding.UTF8, leaveOpen: true);
         Tables.RaiseClocks(reader.ReadBytes(EntityTables.ClocksBytes));
         Catalog catalog = Catalog.Parser.ParseFrom(reader.ReadBytes(reader.ReadInt32()));
-        Tables.InheritRewinds(catalog);
+        Tables.InheritMarks(catalog);
         foreach (TypeRow arriving in catalog.Rows)
         {
             TypeRow own = Tables.ChangeType(IndexRows.PrefixOf(arriving).Span);
@@ -184,7 +197,7 @@ internal sealed class EntityMachine(StateStore store)
         store.Absorb(part);
         Tables.Recount();
         Tables.Save();
-        _tables = null;
+        DropTables();
     }
 
     public SpaceKey? MiddleKey(KeyRange range)
@@ -200,6 +213,12 @@ internal sealed class EntityMachine(StateStore store)
         }
 
         return null;
+    }
+
+    private void DropTables()
+    {
+        _formerRevisions = OwedRevision + 1;
+        _tables = null;
     }
 
     private static MachineOutcome Done(Verdict verdict, IBufferWriter<byte> output)

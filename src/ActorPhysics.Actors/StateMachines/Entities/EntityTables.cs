@@ -85,10 +85,12 @@ internal sealed class EntityTables
     }
 
     /// <summary>Keys arrive from a shard with this catalog.</summary>
-    public void InheritRewinds(Catalog arriving)
+    public void InheritMarks(Catalog arriving)
     {
         ChangeCatalog().FormerHorizon = Math.Max(Catalog.FormerHorizon, arriving.FormerHorizon);
         Catalog.RewoundAt = Math.Max(Catalog.RewoundAt, arriving.RewoundAt);
+        Catalog.RestoredClock = Math.Max(Catalog.RestoredClock, arriving.RestoredClock);
+        Catalog.RestoredAt = Math.Max(Catalog.RestoredAt, arriving.RestoredAt);
         Catalog.RepairFrom = arriving.RepairFrom.IsEmpty ? Catalog.RepairFrom : ClockRepair.Start;
     }
 

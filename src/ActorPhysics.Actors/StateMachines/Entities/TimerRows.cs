@@ -19,7 +19,7 @@ internal static class TimerRows
     /// <param name="isFired">The caller queues the firing at once.</param>
     public static void Replace(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer, LogTime now, bool isFired = false)
     {
-        Cancel(tables, entity, timer.Name);
+        Remove(tables, entity, timer.Name);
         if (timer.Message is null)
         {
             return;
@@ -56,6 +56,8 @@ internal static class TimerRows
 
         timer.Due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
 
+        timer.HeadStartMs = 0;
+
         // The rows of earlier versions have neither a cause nor this time.
         timer.SetAt = timer.Cause.IsEmpty ? 0 : now.UnixMilliseconds;
         Replace(tables, entity, timer, now);
@@ -65,7 +67,7 @@ internal static class TimerRows
     {
         foreach (TimerRow timer in ReadAll(tables, entity))
         {
-            Cancel(tables, entity, timer.Name);
+            Remove(tables, entity, timer.Name);
         }
     }
 
@@ -101,21 +103,17 @@ internal static class TimerRows
             tables.Store.Delete(DueKeyOf(entity, timer));
             TypeRow type = tables.ChangeType(entity);
             type.Timers--;
-            type.FiredTimers -= timer.IsFired ? 1 : 0;
+            if (timer.IsFired)
+            {
+                type.FiredTimers--;
+                TimerFirings.Hasten(tables, entity, timer);
+            }
         }
 
         return timer;
     }
 
-    private static void Cancel(EntityTables tables, ReadOnlySpan<byte> entity, string name)
-    {
-        if (Remove(tables, entity, name) is { IsFired: true } fired)
-        {
-            TimerFirings.Hasten(tables, entity, fired);
-        }
-    }
-
-    private static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity)
+    public static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity)
     {
         byte[] prefix = KeyOf(entity, "");
         List<TimerRow> timers = [];

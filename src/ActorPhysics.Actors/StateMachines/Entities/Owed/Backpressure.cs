@@ -1,4 +1,3 @@
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Actors.StateMachines.Entities.Owed;

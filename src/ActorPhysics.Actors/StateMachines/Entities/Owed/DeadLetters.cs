@@ -74,7 +74,12 @@ internal static class DeadLetters
             }
         }
 
-        tables.Save();
+        // Release 0.3.0 applies this command too, and writes nothing.
+        if (change.Changed > 0)
+        {
+            tables.Save();
+        }
+
         return change;
     }
 
@@ -98,6 +103,7 @@ internal static class DeadLetters
             Id = former.Id,
             Queue = former.Queue,
             Call = former.Call,
+            HeadStartMs = HeadStart.Of(tables, former, context.Time),
             Since = Queues.IsOfEntities(former.Queue) ? context.Time.UnixMilliseconds : former.Since,
 
             // A message in doubt keeps its receipt, in case that it took effect. Any other was closed, and needs a new one.

@@ -41,8 +41,11 @@ internal static class EffectIds
         return ByteString.CopyFrom([.. cause.Span[..OrdinalAt], .. hash.AsSpan(0, Bytes - OrdinalAt)]);
     }
 
-    /// <summary>The id of the timer's present firing.</summary>
-    public static ByteString OfFiring(ReadOnlySpan<byte> entity, TimerRow timer) => Derive(CauseOf(entity, timer), $"due {timer.Due}");
+    /// <summary>
+    /// The id of the timer's present firing. A timer that fires once needs no due time, which would differ if its cause were handled again.
+    /// </summary>
+    public static ByteString OfFiring(ReadOnlySpan<byte> entity, TimerRow timer) =>
+        Derive(CauseOf(entity, timer), timer is { PeriodMs: 0, Schedule: null } ? "due" : $"due {timer.Due}");
 
     /// <summary>A timer that an earlier version set has only its token, which holds the time of its setting.</summary>
     public static ByteString CauseOf(ReadOnlySpan<byte> entity, TimerRow timer) => timer.Cause.IsEmpty

@@ -5,9 +5,12 @@ namespace ActorPhysics.Actors.StateMachines.Entities.Owed;
 /// <summary>Gives ids to the timers, messages and calls of one outcome.</summary>
 /// <param name="cause">The timer's firing or the message that was handled. Null for a client's call, whose consequences are named by their
 /// entry.</param>
-internal sealed class OutcomeIds(ApplyContext context, ByteString? cause)
+internal sealed class OutcomeIds(ApplyContext context, ByteString? cause, ulong headStartMs = 0)
 {
     private Dictionary<string, int>? _places;
+
+    /// <summary>The <see cref="HeadStart"/> of the cause.</summary>
+    public ulong HeadStartMs => headStartMs;
 
     /// <summary>Places are counted for each label, so a build that adds a call of another type leaves the keys of the others as they were.</summary>
     /// <param name="label">The target and the type.</param>

@@ -30,6 +30,7 @@ internal static class Sends
             Name = send.Name,
             Deadline = send.Deadline,
             IsUnordered = send.IsUnordered,
+            HeadStartMs = ids.HeadStartMs,
         };
         tables.Lanes.Add(context, sender.Span, item, send.HasEntity || send.IsUnordered ? row : null);
     }
@@ -75,6 +76,7 @@ internal static class Sends
                 Queue = Queues.Messages,
                 Call = new EntityCall { Key = item.Call.Key, Message = message },
                 Since = context.Time.UnixMilliseconds,
+                HeadStartMs = HeadStart.Of(tables, item, context.Time),
             });
         }
     }
@@ -87,14 +89,15 @@ internal static class Sends
         }
     }
 
-    /// <summary>Nobody has attempted a call behind the head of its lane. Of the head, only the leader knows that.</summary>
+    /// <summary>This cluster has not attempted a call behind the head of its lane. Of the head, only the leader knows that.</summary>
     private static void End(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> itemKey, Ending ending)
     {
         byte[] key = OwedKeys.LaneOfItem(itemKey);
         if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
         {
             tables.Lanes.RemoveFollower(key, follower);
-            Conclude(tables, context, EntityKeys.EntityOf(key), follower, SettlementOf(follower, ending, mayHaveHappened: false));
+            bool mayHaveHappened = follower.IsInherited || HeadStart.Of(tables, follower, context.Time) > 0;
+            Conclude(tables, context, EntityKeys.EntityOf(key), follower, SettlementOf(follower, ending, mayHaveHappened));
             return;
         }
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Actors.StateMachines.Entities.Owed;
@@ -29,6 +30,12 @@ internal static class SettleCommand
         if (end.Kind == SettlementKind.Retry)
         {
             tables.Lanes.Retry(key, lane, end.RetryAt);
+            return;
+        }
+
+        if (end.Kind == SettlementKind.Blocked)
+        {
+            tables.Lanes.Retry(key, lane, TimerRows.HasDead(tables, EntityKeys.EntityOf(key)) ? EntityRequests.MaxTime : 0);
             return;
         }
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Actors.StateMachines.Entities.Owed;
@@ -8,16 +9,7 @@ internal static class TimerFirings
 {
     public static void FireDue(EntityTables tables, in ApplyContext context, int limit)
     {
-        List<byte[]> due = [.. tables.DueTimers.TakeThrough(context.Time.UnixMilliseconds, limit)];
-        if (due is [.., var last])
-        {
-            // An expiry has the first key among an entity's timers of one instant, and must be the last to fire.
-            byte[] instant = EntityKeys.Timed(EntityTable.DueTimers, EntityKeys.TimeOf(last), EntityKeys.EntityOf(last));
-            bool hasExpiry = due.Exists(key => key.AsSpan().SequenceEqual(instant));
-            due.AddRange(hasExpiry ? tables.DueTimers.TakeWhile(row => row.Key.StartsWith(instant)) : []);
-        }
-
-        foreach (byte[] key in due.OrderBy(key => (EntityKeys.TimeOf(key), IsExpiry: EntityKeys.NameOf(key).IsEmpty)))
+        foreach (byte[] key in tables.DueTimers.TakeThrough(context.Time.UnixMilliseconds, limit))
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
             TimerRow timer = TimerRows.MarkFired(tables, key, keepsCause: true);
@@ -28,11 +20,12 @@ internal static class TimerFirings
     public static OwedItem ItemOf(ReadOnlySpan<byte> entity, TimerRow timer) =>
         new() { Id = EffectIds.OfFiring(entity, timer), Queue = Queues.Timers, Call = TimerRows.CallOf(entity, timer), Since = timer.Due };
 
-    /// <summary>A firing that was cancelled must not keep the entity's later timers waiting for its next attempt.</summary>
-    public static void Hasten(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow cancelled)
+    /// <summary>Frees the lane of a timer that has fired and is gone: its own firing may wait for a retry there, or an expiry for it.</summary>
+    public static void Hasten(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow removed)
     {
         byte[] key = OwedKeys.TimerLane(entity);
-        if (tables.Lanes.Find(key) is { State: LaneState.Waiting } lane && lane.Head.Call.Origin?.TimerToken == cancelled.Token)
+        if (tables.Lanes.Find(key) is { State: LaneState.Waiting } lane
+            && (lane.Head.Call.Origin?.TimerToken == removed.Token || (removed.IsDead && lane.Rank == EntityRequests.MaxTime)))
         {
             tables.Lanes.Retry(key, lane, time: 0);
         }
