@@ -205,9 +205,13 @@ public sealed class EntityMachineTests
         Outcome[] admitted = [State("[]"), State("[2]"), new() { Deleted = true }, new() { Timers = { new TimerRow { Name = "cancelled" } } }, Handled(Call(1))];
         Outcome[] refused =
         [
-            State("[1,2]"), Handled(Delivery()), new() { Timers = { new TimerRow { Message = new Message() } } }, new() { Sends = { new Send { Entity = Bytes(Low), Message = new Message() } } },
+            State("[1,2]"),
+            Handled(new Origin { Caller = 1, Sequence = 1, Receipt = Bytes("k1") }),
+            new() { Timers = { new TimerRow { Message = new Message() } } },
+            new() { Sends = { new Send { Entity = Bytes(Low), Message = new Message() } } },
         ];
 
+        Assert.False(_machine.MayGrow(Commit(High, Handled(Delivery())).ToByteArray()));
         Assert.All(admitted, outcome => Assert.False(_machine.MayGrow(Commit(High, outcome).ToByteArray())));
         Assert.All(refused, outcome => Assert.True(_machine.MayGrow(Commit(High, outcome).ToByteArray())));
     }
