@@ -14,6 +14,9 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 {
     /// <summary>Whether clients have called this node's entities just now.</summary>
     public bool HasClients { get; init; }
+
+    /// <summary>How many deliveries of a queue may run without a slot.</summary>
+    public int MaxSlow { get; init; } = 1024;
 }
 
 /// <summary>One attempt at the head of a lane. The lane is claimed from its start until its settlement is applied.</summary>
@@ -47,6 +50,9 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
     public bool IsLast => Item.Attempts + 1 >= policy.MostAttempts;
 
     public AttemptStage Stage { get; set; }
+
+    /// <summary>Among the deliveries that hold a slot.</summary>
+    public LinkedListNode<Attempt>? Place { get; set; }
 
     /// <summary>The scheduler has passed over a row of its lane meanwhile, and must come back to that.</summary>
     public bool WasPassed { get; set; }

@@ -11,11 +11,6 @@ namespace ActorPhysics.Entities.Scheduling;
 /// <param name="endAtOnce">Takes an attempt that ends without reaching anybody.</param>
 internal sealed class QueueScheduler(string name, DestinationPolicies policies, Action<Attempt, AttemptResult> endAtOnce)
 {
-    /// <summary>A handler that takes longer probably waits for something, and no longer counts towards the concurrency.</summary>
-    public static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(250);
-
-    private const int MaxSlow = 1024;
-    private const int MaxSlowPerEntity = 8;
     private const int MaxUnsettled = 256;
 
     // While clients call, timers and messages take only this part of their concurrency.
@@ -26,16 +21,14 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
 
     private readonly Throttle _throttle = new(name, policies);
     private readonly Dictionary<ByteString, Attempt> _claims = [];
-    private readonly Dictionary<ByteString, int> _slowByEntity = [];
-
-    // Deliveries to entities, oldest first. Those that have ended leave when they reach the front.
-    private readonly Queue<Attempt> _running = new();
 
     // By LaneState.
     private IndexReader[] _readers = CreateReaders(name);
-    private int _slow;
     private int _unsettled;
     private bool _isRetryNext;
+
+    /// <summary>Null for another system, which has a time-out instead.</summary>
+    private SlowAttempts? Slow => Queues.IsOfEntities(name) ? field ??= new SlowAttempts(_throttle) : null;
 
     public void ReadFromStart() => _readers = CreateReaders(name);
 
@@ -48,24 +41,21 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
             EndWithoutSlot(ending, Shortcuts.EndOf(ending, ending.Item.Ending));
         }
 
-        FreeSlotsOfSlow(view.Now);
+        Slow?.FreeSlots(view);
         MonotonicTime wake = view.Paused.Contains(name) ? MonotonicTime.Never : Begin(view, begun);
-        return _slow < MaxSlow && _running.TryPeek(out Attempt? oldest) ? MonotonicTime.Min(wake, oldest.Began + SlowAfter) : wake;
+        return MonotonicTime.Min(wake, Slow?.NextCheck(view) ?? MonotonicTime.Never);
     }
 
-    public void End(Attempt attempt, DeliveryOutcome outcome)
+    public void End(Attempt attempt, DeliveryOutcome outcome, MonotonicTime now)
     {
         if (attempt.Stage == AttemptStage.Running)
         {
             _throttle.End(outcome);
         }
-        else if (attempt.Stage == AttemptStage.Slow)
+
+        if (attempt.Stage != AttemptStage.Ended)
         {
-            _slow--;
-            if (--_slowByEntity[attempt.Item.Call.Key] == 0)
-            {
-                _slowByEntity.Remove(attempt.Item.Call.Key);
-            }
+            Slow?.End(attempt, outcome, now);
         }
 
         attempt.Stage = AttemptStage.Ended;
@@ -116,20 +106,14 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
             Claim(attempt, state);
             _throttle.Begin(view.Now);
             begun.Add(attempt);
-            if (Queues.IsOfEntities(name))
-            {
-                _running.Enqueue(attempt);
-            }
+            Slow?.Begin(attempt);
         }
 
         return MonotonicTime.Never;
     }
 
-    /// <summary>The messages of many senders to one entity that hangs would take every slot.</summary>
     private AttemptResult? ShortcutOf(ShardView view, Attempt attempt) =>
-        _slow > 0 && _slowByEntity.GetValueOrDefault(attempt.Item.Call.Key) >= MaxSlowPerEntity
-            ? AttemptResult.Postponed()
-            : Shortcuts.Find(view, attempt);
+        Slow?.IsHanging(attempt.Item.Call.Key) == true ? AttemptResult.Postponed() : Shortcuts.Find(view, attempt);
 
     private (Attempt Attempt, LaneState State)? PeekInTurn(ShardView view)
     {
@@ -184,43 +168,5 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
     {
         attempt.Stage = AttemptStage.Ended;
         endAtOnce(attempt, result);
-    }
-
-    private void FreeSlotsOfSlow(MonotonicTime now)
-    {
-        while (_running.TryPeek(out Attempt? oldest))
-        {
-            if (oldest.Stage == AttemptStage.Running)
-            {
-                if (now < oldest.Began + SlowAfter)
-                {
-                    return;
-                }
-
-                if (_slow == MaxSlow)
-                {
-                    DropEnded();
-                    return;
-                }
-
-                oldest.Stage = AttemptStage.Slow;
-                _throttle.End(DeliveryOutcome.Delivered);
-                _slow++;
-                _slowByEntity[oldest.Item.Call.Key] = _slowByEntity.GetValueOrDefault(oldest.Item.Call.Key) + 1;
-            }
-
-            _running.Dequeue();
-        }
-    }
-
-    private void DropEnded()
-    {
-        for (int left = _running.Count; left > 0; left--)
-        {
-            if (_running.Dequeue() is { Stage: AttemptStage.Running } attempt)
-            {
-                _running.Enqueue(attempt);
-            }
-        }
     }
 }

@@ -49,7 +49,7 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
 
             if (!_queues.TryGetValue(row.Name, out QueueScheduler? queue))
             {
-                queue = new QueueScheduler(row.Name, policies, (attempt, result) => End(attempt, result, attempt.BeganAt));
+                queue = new QueueScheduler(row.Name, policies, (attempt, result) => End(attempt, result, attempt.Began, attempt.BeganAt));
                 _queues.Add(row.Name, queue);
             }
 
@@ -59,9 +59,9 @@ internal sealed class Scheduler(DestinationPolicies policies, ulong randomSeed)
         return wake;
     }
 
-    public void End(Attempt attempt, AttemptResult result, LogTime time)
+    public void End(Attempt attempt, AttemptResult result, MonotonicTime now, LogTime time)
     {
-        _queues[attempt.Item.Queue].End(attempt, result.Outcome);
+        _queues[attempt.Item.Queue].End(attempt, result.Outcome, now);
 
         Settlement settlement = result.Settlement;
         settlement.Lane = attempt.Lane;

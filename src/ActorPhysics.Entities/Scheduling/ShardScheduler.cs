@@ -22,6 +22,7 @@ namespace ActorPhysics.Entities.Scheduling;
 internal sealed class ShardScheduler : ILoopWork, ITimerTarget
 {
     private const int MaxSettlementBytes = 512 * 1024;
+    private const int MinSlow = 16;
 
     private static readonly TimeSpan PauseAfterLostCommand = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PauseAfterFault = TimeSpan.FromSeconds(1);
@@ -147,6 +148,9 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             HasClients = _runtime.HasClients,
+
+            // Deliveries share the node's own connection with its clients.
+            MaxSlow = Math.Max(MinSlow, _node.Options.Limits.MaxPendingRequestsPerConnection / 2 / Math.Max(1, _node.Replicas.All.Count)),
         };
         _begun.Clear();
         MonotonicTime wake = term.Scheduler.Plan(view, _begun);
@@ -203,7 +207,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         if (term == _term)
         {
             Report(attempt, result);
-            term.Scheduler.End(attempt, result, _node.Clock.WallTime);
+            term.Scheduler.End(attempt, result, _node.Loop.Now, _node.Clock.WallTime);
             Post();
         }
     }

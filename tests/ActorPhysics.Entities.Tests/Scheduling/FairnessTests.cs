@@ -101,10 +101,31 @@ public sealed class FairnessTests
         for (int round = 0; round < 3; round++)
         {
             begun.AddRange(_shard.Plan());
-            _shard.Wait((ulong)QueueScheduler.SlowAfter.TotalMilliseconds);
+            _shard.Wait((ulong)SlowAttempts.ShortestLimit.TotalMilliseconds);
         }
 
         Assert.Equal([.. Enumerable.Repeat("stuck/a", 8), "fine/a"], begun.Select(attempt => attempt.Item.Call.Key.ToStringUtf8()));
+    }
+
+    [Fact]
+    public void An_overload_that_makes_every_delivery_slow_begins_no_more_of_them()
+    {
+        _shard.Commit("hub/a", Sending(Enumerable.Range(0, 1000).Select(i => Message($"reader/{i}"))));
+        List<Attempt> running = _shard.Plan();
+        for (int step = 1; step <= 40; step++)
+        {
+            // Each delivery takes a second.
+            _shard.Wait(250);
+            foreach (Attempt attempt in running.FindAll(each => each.BeganAt.UnixMilliseconds + 1000 <= _shard.Now))
+            {
+                _shard.Handle(attempt);
+                running.Remove(attempt);
+            }
+
+            running.AddRange(_shard.Plan());
+        }
+
+        Assert.Equal(4, running.Count);
     }
 
     [Fact]

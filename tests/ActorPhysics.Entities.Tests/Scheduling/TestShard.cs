@@ -159,7 +159,8 @@ internal sealed class TestShard : INodeCapacity
         }
     }
 
-    public void End(Attempt attempt, AttemptResult result) => Scheduler.End(attempt, result, new LogTime(Now));
+    public void End(Attempt attempt, AttemptResult result) =>
+        Scheduler.End(attempt, result, MonotonicTime.FromMilliseconds((long)_elapsedMs), new LogTime(Now));
 
     public Origin OriginOf(Attempt attempt) =>
         attempt.Item.Call.Origin
