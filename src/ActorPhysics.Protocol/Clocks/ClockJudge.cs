@@ -101,7 +101,9 @@ internal sealed class ClockJudge(TimeSpan jumpPatience)
     /// <param name="nodes">The size of the cluster, including this node and those that are down.</param>
     public bool IsConfirmed(MonotonicTime now, int nodes)
     {
-        int peers = _peers.Values.Count(each => each.MeasuredAt is { } at && now - at <= MeasurementLife && IsNearUsed(each.OffsetMs));
+        // Two clocks that agree with the majority may be at opposite ends of the bound.
+        int peers = _peers.Values.Count(each =>
+            each.MeasuredAt is { } at && now - at <= MeasurementLife && Math.Abs(each.OffsetMs - _usedMs.GetValueOrDefault()) <= 2 * BoundMs);
         return Standing is ClockStanding.Right or ClockStanding.Outvoted && 2 * (peers + (_usesOwn ? 1 : 0)) > nodes;
     }
 

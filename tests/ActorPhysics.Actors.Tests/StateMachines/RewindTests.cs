@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
-using ActorPhysics.Actors.Tests.StateMachines.Handoffs;
 using ActorPhysics.Actors.Tests.StateMachines.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;

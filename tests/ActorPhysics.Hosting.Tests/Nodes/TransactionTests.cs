@@ -104,6 +104,22 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.InRange(second.Handle.Id.Start.UnixMilliseconds, 0UL, (ulong)DateTimeOffset.UtcNow.AddMinutes(1).ToUnixTimeMilliseconds());
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(-1)]
+    public async Task A_snapshots_moment_comes_from_the_groups_whatever_the_clients_clock_says(int hours)
+    {
+        ActorPhysicsClient client = await _cluster.ConnectAsync(new ClockAhead(TimeSpan.FromHours(hours)));
+        var bank = new KvSpaceClient(client, "bank");
+        TransactionOutcome written = await _client.Transactions.ExecuteAsync([_bank.Add($"moment{hours}", 1)]).Within();
+
+        (LogTime moment, int items) = await client.ReadSnapshotAsync(
+            async level => (level.Moment, (await bank.RangeAsync($"moment{hours}", level: level)).Items.Length), written.Time).Within();
+
+        Assert.NotEqual(0, items);
+        Assert.InRange(moment.MillisecondsSince(written.Time), 0UL, (ulong)TimeSpan.FromMinutes(30).TotalMilliseconds);
+    }
+
     private sealed class ClockAhead(TimeSpan lead) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + lead;

@@ -117,6 +117,15 @@ public sealed class ClockJudgeTests
     }
 
     [Fact]
+    public void A_clock_at_the_other_end_of_the_bound_confirms_the_time()
+    {
+        Measure(0, -4);
+        Read(4);
+
+        Assert.True(_judge.IsConfirmed(Now, nodes: 5));
+    }
+
+    [Fact]
     public void A_peer_that_is_gone_has_no_vote()
     {
         Hear(0, 0, 0, Day);
