@@ -82,7 +82,10 @@ internal static class OutboxCommand
 
         foreach (DeadEffect dead in isDead ? page.Dead : [])
         {
-            Console.WriteLine($"{dead.Effect.Id}  to {dead.Effect.Destination}, given up {Show(dead.GivenUpAt)} after {dead.Attempts} attempts: {dead.Reason}");
+            string from = dead.Effect.Owner is { } owner ? $" from {owner}" : "";
+            Console.WriteLine(
+                $"{dead.Effect.Id}  to {Queues.Of(dead.Effect)}{from}, given up {Show(dead.GivenUpAt)} "
+                + $"after {dead.Attempts} attempts: {dead.Reason}");
         }
 
         foreach (OwedEffect owed in isDead ? [] : page.Pending)

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -52,6 +53,13 @@ internal static class PauseCommands
             GroupId[] left = [.. pages.Where(page => !page.Value.HasNoEffects && !control.IsInForce(page.Value.Paused)).Select(page => page.Key)];
             if (left is [])
             {
+                bool isWholeCluster = parsed.GetValue(scope.Group) is null;
+                if (await FindGapAsync(client, pages, isWholeCluster, cancellation).ConfigureAwait(false) is { } gap)
+                {
+                    await Console.Error.WriteLineAsync(gap).ConfigureAwait(false);
+                    return ExitCodes.Failed;
+                }
+
                 Print(control, changed.Count, [.. pages.Values.Where(page => !page.HasNoEffects)], parsed.GetValue(scope.Json));
                 return ExitCodes.Done;
             }
@@ -69,6 +77,29 @@ internal static class PauseCommands
         return ExitCodes.Failed;
     }
 
+    /// <summary>
+    /// Why the groups that were reached may not be all; null if they are. A restored cluster answers before it has imported its shards.
+    /// </summary>
+    private static async Task<string?> FindGapAsync(
+        ActorPhysicsClient client, IReadOnlyDictionary<GroupId, OutboxPage> pages, bool isWholeCluster, CancellationToken cancellation)
+    {
+        if (pages.Values.All(page => page.HasNoEffects))
+        {
+            return "No running group can have effects. If the cluster is starting, run the command again once it is healthy.";
+        }
+
+        if (!isWholeCluster)
+        {
+            return null;
+        }
+
+        NodeStatus[] answers = HealthCommand.AnswersIn(await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false));
+        List<GroupId> expected = await HealthCommand.ExpectedGroupsAsync(client, answers, cancellation).ConfigureAwait(false);
+        return expected.Count(group => !pages.ContainsKey(group)) is > 0 and var missing
+            ? $"{missing} group(s) do not run yet, and were left as they are. Run the command again once the cluster is healthy."
+            : null;
+    }
+
     private static void Print(SetPaused control, int changed, OutboxPage[] pages, bool isJson)
     {
         if (isJson)
@@ -78,7 +109,8 @@ internal static class PauseCommands
         }
 
         string what = control.Queue is null ? "all queues" : $"'{control.Queue}'";
-        Console.WriteLine($"{(control.IsPaused ? "paused" : "resumed")} {what} in {changed} of {pages.Length} groups");
+        string others = changed < pages.Length ? "; the others were so already" : "";
+        Console.WriteLine($"{(control.IsPaused ? "paused" : "resumed")} {what} in {changed} of {pages.Length} groups{others}");
 
         // Groups learn the names of destinations only from their effects, so a misspelt one cannot be refused.
         bool isOwedAnything = pages.SelectMany(page => page.Queues).Any(queue => queue.Name == control.Queue && queue.Pending + queue.Dead > 0);

@@ -56,11 +56,16 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         ulong due;
         try
         {
+            // .NET ignores the case of an id that it has cached, which the next process has not.
+            string known = TimeZoneInfo.FindSystemTimeZoneById(timeZone).Id;
+            schedule.TimeZone = known.Equals(timeZone, StringComparison.OrdinalIgnoreCase) ? known : timeZone;
             due = Calendar.FindNext(schedule, NowMs);
         }
         catch (FormatException fault)
         {
-            throw new ArgumentException($"'{cron}' is no cron expression. {fault.Message}", nameof(cron), fault);
+            // Cronos quotes a zero character where the expression ends too early.
+            string reason = fault.Message.Replace("\0", "", StringComparison.Ordinal);
+            throw new ArgumentException($"'{cron}' is no cron expression of five or six fields. {reason}", nameof(cron));
         }
         catch (TimeZoneNotFoundException fault)
         {

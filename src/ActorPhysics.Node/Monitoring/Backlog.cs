@@ -35,10 +35,13 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
 
     /// <summary>What an operator should know, each with its remedy.</summary>
     /// <param name="destinations">Those that the node can deliver to.</param>
-    public ImmutableArray<string> Notices(string[] destinations)
+    /// <param name="maxBacklogOf">Null where that limit does not apply.</param>
+    public ImmutableArray<string> Notices(string[] destinations, Func<string, long>? maxBacklogOf = null)
     {
         QueueStatus[] late = [.. All.Where(queue => !queue.IsPaused && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
-        string?[] notices = [Pauses(), UnknownDestinations(destinations), .. late.Take(MaxQueuesNamed).Select(Lateness), DeadLetters()];
+        string[] full = [.. All.Where(queue => queue.Pending >= maxBacklogOf?.Invoke(queue.Name)).Select(queue => queue.Name)];
+        string?[] notices =
+            [Pauses(), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness), DeadLetters()];
         return [.. notices.OfType<string>()];
     }
 
@@ -46,6 +49,9 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
 
     private static string Few(IReadOnlyCollection<string> names) =>
         Quoted(names.Take(MaxQueuesNamed)) + (names.Count > MaxQueuesNamed ? $" and {names.Count - MaxQueuesNamed} more" : "");
+
+    private static string? Fullness(string[] full) => full is [] ? null
+        : $"The backlog of {Few(full)} has reached max-backlog. Whatever would add to it waits: mend or resume the destination.";
 
     private string? Pauses() => Paused switch
     {

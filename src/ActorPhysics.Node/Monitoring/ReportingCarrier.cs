@@ -28,6 +28,6 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
         { IsInDoubt: true } => "in doubt",
         { Outcome: DeliveryOutcome.Refused } => "refused",
         { Outcome: DeliveryOutcome.Fenced } => "fenced",
-        _ => "not delivered",
+        _ => "no success reported",
     };
 }

@@ -107,7 +107,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         return ReplicaReport.StatusOf(actor, Node.Id, Name, StoppedBecause ?? RetiredBecause ?? refusal ?? "") with
         {
             Activity = new((ulong)Commands, Traffic.Reads, Traffic.WriteLatency, backlog.Pending, backlog.Dead),
-            BacklogNotices = actor.Role == LineRole.Leader ? backlog.Notices(Node.Destinations) : [],
+            BacklogNotices = actor.Role == LineRole.Leader
+                ? backlog.Notices(Node.Destinations, actor.Engine.State.HasScheduler ? Node.Capacity.MaxBacklogOf : null)
+                : [],
             Divergence = Digests?.Difference?.ToString() ?? "",
             Warnings = Warnings.Read(actor),
             Evidence = asked.WithEvidence ? ReplicaReport.EvidenceOf(actor) with { Digests = Digests?.Recent ?? [] } : null,

@@ -1,3 +1,5 @@
+using ActorPhysics.Entities.Types;
+
 namespace ActorPhysics.Entities.Tests.Scheduling;
 
 public sealed class CalendarTests
@@ -15,6 +17,7 @@ public sealed class CalendarTests
 
     [Theory]
     [InlineData("every day", "UTC", "is no cron expression")]
+    [InlineData("* * *", "UTC", "is no cron expression")]
     [InlineData("0 0 30 2 *", "UTC", "never comes")]
     [InlineData("0 9 * * *", "Europe/Atlantis", "knows no time zone")]
     public async Task A_bad_schedule_fails_the_call(string cron, string zone, string expected)
@@ -22,7 +25,19 @@ public sealed class CalendarTests
         ArgumentException refusal = await Assert.ThrowsAsync<ArgumentException>(() => _alarm.AskAsync(new Every(cron, zone)));
 
         Assert.Contains(expected, refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain('\0', refusal.ToString());
         Assert.Empty(_alarm.Timers);
+    }
+
+    [Fact]
+    public void A_time_zone_is_stored_as_the_next_process_will_know_it()
+    {
+        var context = new HandlerContext(new EntityTypes { AddsOnDemand = true }.Require(typeof(Alarm)), "a", _alarm.Now, true, new AlarmState());
+
+        context.SetCronTimer("first", "0 9 * * *", "Europe/Berlin", new Ring());
+        context.SetCronTimer("second", "0 9 * * *", "europe/berlin", new Ring());
+
+        Assert.Equal(["Europe/Berlin", "Europe/Berlin"], context.Outcome.Timers.Select(timer => timer.Schedule.TimeZone));
     }
 
     [Fact]

@@ -49,9 +49,11 @@ public sealed class StoredWorkTests
     }
 
     [Theory]
-    [InlineData(1000, false)]
-    [InlineData(100_000, true)]
-    public void A_timer_that_a_message_from_a_backup_sets_repeats_its_keys_and_knows_if_it_may_have_fired(ulong delayMs, bool isCertainlyNew)
+    [InlineData(1000, 0, false)]
+    [InlineData(1000, 500_000, false)]
+    [InlineData(100_000, 0, true)]
+    public void A_timer_that_a_message_from_a_backup_sets_repeats_its_keys_and_knows_if_it_may_have_fired(
+        ulong delayMs, ulong periodMs, bool isCertainlyNew)
     {
         var original = new TestShard();
         original.Commit("plan/a", Sending(Message("plan/b")));
@@ -64,7 +66,7 @@ public sealed class StoredWorkTests
 
         Attempt ChargeLater(TestShard shard)
         {
-            shard.Handle(Assert.Single(shard.Plan()), Setting(Timer("charge", shard.Now + delayMs)));
+            shard.Handle(Assert.Single(shard.Plan()), Setting(Timer("charge", shard.Now + delayMs, periodMs)));
             shard.Wait(delayMs);
             shard.Handle(Assert.Single(shard.Plan()), Sending(Call("cards")));
             return Assert.Single(shard.Plan());

@@ -25,4 +25,16 @@ public sealed class BacklogTests
 
         Assert.Equal(notice, string.Concat(notices.Select(text => text[..(text.IndexOf(". ", StringComparison.Ordinal) + 1)])));
     }
+
+    [Theory]
+    [InlineData(7, 1)]
+    [InlineData(8, 0)]
+    public void Health_names_a_queue_that_is_full(long maxBacklog, int notices)
+    {
+        var backlog = new Backlog([new QueueStatus("cards", Pending: 7, Dead: 0, Now)], PausedQueues.None, Now);
+
+        IEnumerable<string> texts = backlog.Notices(["cards"], _ => maxBacklog);
+
+        Assert.Equal(notices, texts.Count(text => text.Contains("'cards' has reached max-backlog", StringComparison.Ordinal)));
+    }
 }

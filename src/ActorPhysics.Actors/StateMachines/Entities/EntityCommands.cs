@@ -139,6 +139,7 @@ internal static class EntityCommands
             if (ids is not null && timer.Message is not null)
             {
                 timer.Cause = ids.Next($"timer\0{timer.Name}");
+                timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
                 timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, context.Time);
             }
 

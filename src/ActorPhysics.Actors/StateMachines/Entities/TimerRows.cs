@@ -54,9 +54,9 @@ internal static class TimerRows
             return;
         }
 
-        timer.Due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
-
-        timer.HeadStartMs = 0;
+        ulong due = nextDue != 0 ? nextDue : timer.Due + (((now.MillisecondsSince(new LogTime(timer.Due)) / timer.PeriodMs) + 1) * timer.PeriodMs);
+        timer.HeadStartMs -= Math.Min(timer.HeadStartMs, new LogTime(due).MillisecondsSince(new LogTime(timer.Due)));
+        timer.Due = due;
 
         // The rows of earlier versions have neither a cause nor this time.
         timer.SetAt = timer.Cause.IsEmpty ? 0 : now.UnixMilliseconds;

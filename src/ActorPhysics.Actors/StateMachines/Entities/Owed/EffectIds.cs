@@ -42,10 +42,11 @@ internal static class EffectIds
     }
 
     /// <summary>
-    /// The id of the timer's present firing. A timer that fires once needs no due time, which would differ if its cause were handled again.
+    /// The id of the timer's present firing. A cause that is handled again sets its timer for a later time, so only a calendar timer's id has the
+    /// time itself. A periodic timer's has the time since its first firing.
     /// </summary>
     public static ByteString OfFiring(ReadOnlySpan<byte> entity, TimerRow timer) =>
-        Derive(CauseOf(entity, timer), timer is { PeriodMs: 0, Schedule: null } ? "due" : $"due {timer.Due}");
+        Derive(CauseOf(entity, timer), timer is { PeriodMs: 0, Schedule: null } ? "due" : $"due {(long)timer.Due - (long)timer.FirstDue}");
 
     /// <summary>A timer that an earlier version set has only its token, which holds the time of its setting.</summary>
     public static ByteString CauseOf(ReadOnlySpan<byte> entity, TimerRow timer) => timer.Cause.IsEmpty
