@@ -39,21 +39,20 @@ internal static class BacklogBenchmark
         EntityClient[] entities = ClientsOf(cluster);
         double before = await WarmUpAsync(entities);
         await FillAsync(entities, messages, new Publish());
+        long early = Interlocked.Read(ref _notes);
         var elapsed = Stopwatch.StartNew();
         for (int turn = 0; turn < 3; turn++)
         {
             await MeasureAsync(entities, $"{messages - Interlocked.Read(ref _notes)} messages owed", before);
         }
 
-        long handled = Interlocked.Read(ref _notes);
-        Console.WriteLine($"Beside the clients, {handled / elapsed.Elapsed.TotalSeconds:F0} messages a second were handled.");
-        for (elapsed.Restart(); Interlocked.Read(ref _notes) < messages;)
+        Console.WriteLine($"Beside the clients, {(Interlocked.Read(ref _notes) - early) / elapsed.Elapsed.TotalSeconds:F0} messages a second.");
+        for (long handled = Interlocked.Read(ref _notes); handled < messages; handled = Interlocked.Read(ref _notes))
         {
-            await Task.Delay(TimeSpan.FromSeconds(1));
+            await Task.Delay(Turn);
+            Console.WriteLine($"Alone, {(Interlocked.Read(ref _notes) - handled) / Turn.TotalSeconds:F0} messages a second.");
         }
 
-        Console.WriteLine(
-            $"The rest took {elapsed.Elapsed.TotalSeconds:F0} s, at {(messages - handled) / elapsed.Elapsed.TotalSeconds:F0} a second.");
         await MeasureAsync(entities, "nothing owed", before);
     }
 

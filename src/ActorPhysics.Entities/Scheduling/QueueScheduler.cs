@@ -13,8 +13,9 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
 {
     private const int MaxUnsettled = 256;
 
-    // While clients call, timers and messages take only this part of their concurrency.
-    private const int ShareBesideClients = 4;
+    // While clients call, timers and messages take only these parts of their concurrency.
+    private const int TimersBesideClients = 4;
+    private const int MessagesBesideClients = 8;
 
     // The time of day may jump.
     private const ulong LongestWaitMs = 1000;
@@ -81,7 +82,7 @@ internal sealed class QueueScheduler(string name, DestinationPolicies policies, 
         int slots = _throttle.Policy.MostInFlight;
         if (view.HasClients && Queues.IsOfEntities(name))
         {
-            slots = Math.Max(1, slots / ShareBesideClients);
+            slots = Math.Max(1, slots / (name == Queues.Timers ? TimersBesideClients : MessagesBesideClients));
         }
 
         while (_unsettled < MaxUnsettled && _throttle.InFlight < slots)
