@@ -5,6 +5,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Scheduling;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using static ActorPhysics.Entities.Tests.Scheduling.TestShard;
@@ -185,11 +186,10 @@ public sealed class StoredWorkTests
             Timer("instant", shard.Now + 500)));
 
         shard.Now = Start + 60_000;
-        shard.Machine.OnTimeRewound(new LogTime(shard.Now));
-        shard.Machine.OnEntryOfTime(new ApplyContext(default, default, new LogTime(shard.Now)) { MachineVersion = 3 });
+        shard.Apply(CommandKind.RewindTime, []);
         while (shard.Machine.NextDue == default)
         {
-            shard.Machine.OnEntryOfTime(new ApplyContext(default, default, new LogTime(shard.Now)) { MachineVersion = 3 });
+            shard.Wait(0);
         }
 
         Assert.Empty(shard.Plan());

@@ -44,9 +44,9 @@ public sealed class OwedWorkTests
     {
         await using HostCluster cluster =
             await new HostCluster(host, nodes: 1, "effects { max-attempts = 2, min-backoff = 10 ms, max-backoff = 50 ms }")
-        {
-            Machines = (_, machines) => machines.AddEntity<Customer>("customer"),
-        }.StartAsync();
+            {
+                Machines = (_, machines) => machines.AddEntity<Customer>("customer"),
+            }.StartAsync();
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(TimeSpan.FromMinutes(2));
         await entities.Get<Customer>($"{host}").AskAsync(new Order("fail and expire"));
         await HostCluster.UntilAsync(async () => (await cluster.SucceedsAsync("outbox", "--dead")).Split("a bug").Length == 3);
