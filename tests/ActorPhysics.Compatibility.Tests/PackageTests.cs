@@ -26,7 +26,11 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     {
         Application application = await feed.RestoreAsync([.. Ours, "ActorPhysics.Http", "ActorPhysics.Receivers"]);
 
-        string[] allowed = [.. Theirs, "Akka", "Akka.Persistence", "Google.Protobuf", "Npgsql", "OpenTelemetry.Exporter.Prometheus.AspNetCore", "RocksDB", "System.IO.Hashing"];
+        string[] allowed =
+        [
+            .. Theirs, "Akka", "Akka.Persistence", "Cronos", "Google.Protobuf", "Npgsql", "OpenTelemetry.Exporter.Prometheus.AspNetCore", "RocksDB",
+            "System.IO.Hashing",
+        ];
         Assert.Contains("Akka.Cluster.Sharding", application.DependenciesOfOurs);
         Assert.DoesNotContain(application.DependenciesOfOurs.Except(allowed), name => !PackedFeed.IsOurs(name) && !name.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal));
     }
@@ -83,6 +87,8 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
 
         string[] changes = [.. before.Where(package => after.GetValueOrDefault(package.Key) != package.Value).Select(package => $"{package} became {after.GetValueOrDefault(package.Key)}")];
         Assert.True(changes.Length == 0, string.Join('\n', changes));
-        Assert.Equal(["RocksDB", "System.IO.Hashing", "ZstdSharp.Port"], after.Keys.Except(before.Keys).Where(name => !PackedFeed.IsOurs(name)).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["Cronos", "RocksDB", "System.IO.Hashing", "ZstdSharp.Port"],
+            after.Keys.Except(before.Keys).Where(name => !PackedFeed.IsOurs(name)).Order(StringComparer.Ordinal));
     }
 }
