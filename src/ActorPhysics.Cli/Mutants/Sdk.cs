@@ -22,7 +22,8 @@ internal static class Sdk
     public static IEnumerable<string> PlatformAssemblies() => ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
         .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
         .Where(path => Path.GetFileName(path) != "System.Linq.Async.dll") // It repeats the framework's operators, which makes their calls ambiguous.
-        .Where(path => Path.GetFileName(path).Split('.')[0] is "System" or "Microsoft" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib");
+        .Where(path => Path.GetFileName(path).Split('.')[0]
+            is "System" or "Microsoft" or "Cronos" or "Google" or "SQLitePCLRaw" or "netstandard" or "mscorlib");
 
     /// <summary>The generators that a project's sources need: those of the framework, and one more if it writes logs.</summary>
     public static IEnumerable<string> GeneratorsOf(string projectFolder) => [.. LoggingGenerators(projectFolder), .. FrameworkGenerators()];
