@@ -81,7 +81,9 @@ public sealed partial class ReplicatedState
 
     /// <summary>Whether a blocked query may be answered now, since the transactions that were prepared by its entry have ended.</summary>
     internal bool HasOutwaitedLocks(ReadOnlySpan<byte> query, LogIndex blockedAt) =>
-        _machine is ITransactionalStateMachine machine && machine.PassesLaterLocks(query) && Transactions?.Prepared.Any(part => part.Place.Coordinate.Index <= blockedAt) != true;
+        PassesLaterLocks(query) && Transactions?.Prepared.Any(part => part.Place.Coordinate.Index <= blockedAt) != true;
+
+    internal bool PassesLaterLocks(ReadOnlySpan<byte> query) => _machine is ITransactionalStateMachine machine && machine.PassesLaterLocks(query);
 
     /// <summary>Whether another group owns a command's key. If so, <paramref name="refusal"/> says which.</summary>
     internal bool IsForAnotherShard(ReadOnlySpan<byte> command, Wire.Buffers.PooledBuffer refusal) => _keys?.Refuse(command, refusal) == Protocol.Sessions.CommandStatus.WrongShard;

@@ -16,22 +16,29 @@ internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
     private const int MaxReads = 1024;
     private const int MaxQueryBytes = 16 * 1024;
 
+    // A retry would begin to wait anew, for the transactions that were prepared meanwhile.
+    private static readonly TimeSpan MaxWaitOfScan = TimeSpan.FromSeconds(5);
+
     private readonly Queue<Blocked> _reads = new();
+    private MonotonicTime _earliestDeadline = MonotonicTime.Never;
 
     private sealed record Blocked(RequestIntake.PendingRead Read, Coordinate Frontier, ReadOnlyMemory<byte> Proof, MonotonicTime Deadline, MonotonicTime LeaseEnd, LeaderEpoch Epoch);
 
     public bool IsEmpty => _reads.Count == 0;
 
-    public bool HasExpired => _reads.TryPeek(out Blocked? oldest) && oldest.Deadline <= ports.Clock.Now;
+    public bool HasExpired => !IsEmpty && _earliestDeadline <= ports.Clock.Now;
 
-    public bool TryAdd(in RequestIntake.PendingRead read, Coordinate frontier, ReadOnlyMemory<byte> proof, MonotonicTime leaseEnd)
+    /// <param name="passesLaterLocks">Whether it waits only for the transactions that are prepared by now.</param>
+    public bool TryAdd(
+        in RequestIntake.PendingRead read, Coordinate frontier, ReadOnlyMemory<byte> proof, MonotonicTime leaseEnd, bool passesLaterLocks)
     {
         if (_reads.Count >= MaxReads || read.Query.Length > MaxQueryBytes)
         {
             return false;
         }
 
-        _reads.Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, ports.Clock.Now + LockQueue.MaxWait, leaseEnd, replica.Epoch));
+        MonotonicTime deadline = ports.Clock.Now + (passesLaterLocks ? MaxWaitOfScan : LockQueue.MaxWait);
+        Enqueue(new Blocked(read with { Query = read.Query.ToArray() }, frontier, proof, deadline, leaseEnd, replica.Epoch));
         return true;
     }
 
@@ -46,6 +53,7 @@ internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
 
         MonotonicTime now = ports.Clock.Now;
         using var answer = new PooledBuffer(maxBytes: Array.MaxLength);
+        _earliestDeadline = MonotonicTime.Never;
         for (int left = _reads.Count; left > 0; left--)
         {
             Blocked blocked = _reads.Dequeue();
@@ -57,7 +65,7 @@ internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
             }
             else if (outcome == QueryOutcome.KeyLocked && now < blocked.Deadline)
             {
-                _reads.Enqueue(blocked);
+                Enqueue(blocked);
             }
             else
             {
@@ -72,6 +80,12 @@ internal sealed class BlockedReads(ReplicaPorts ports, LineReplica replica)
         {
             ports.Replies.Refused(blocked.Read.Request, Refusal.Unavailable, default, "the replica no longer serves reads");
         }
+    }
+
+    private void Enqueue(Blocked read)
+    {
+        _earliestDeadline = IsEmpty ? read.Deadline : MonotonicTime.Min(_earliestDeadline, read.Deadline);
+        _reads.Enqueue(read);
     }
 
     // A leadership transfer ends a lease before its time.
