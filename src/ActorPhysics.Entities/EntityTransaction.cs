@@ -67,6 +67,11 @@ public sealed class EntityTransaction
 
             copy.Commit ??= type.NewCommit(row.Version);
             Outcome outcome = await _handlers.RunAsync(type, key, row.State, message).ConfigureAwait(false);
+            if (!row.HasScheduler)
+            {
+                outcome.DropSetTimes();
+            }
+
             CallReply reply = outcome.Reply;
             (row.State, outcome.Reply) = (outcome.StateAfter(row.State), null);
             if (outcome.HasEffect())

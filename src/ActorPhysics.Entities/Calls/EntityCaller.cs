@@ -4,6 +4,7 @@ using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -20,8 +21,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     private readonly Dictionary<ByteString, List<ulong>> _open = [];
     private ulong _lastSequence;
 
-    // By how much this process's clock has been seen to lag behind a shard's.
-    private long _lagMs;
+    // Known only after a shard has refused a call as too old.
+    private readonly GroupTime _shardTime = new(client.Options.Clock);
 
     public ActorPhysicsClient Client => client;
 
@@ -53,7 +54,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
                 call.MustRecord |= response.HasOpenAttempts;
                 if (reply.Kind == ReplyKind.TooOld)
                 {
-                    Interlocked.Exchange(ref _lagMs, Math.Max(0, (long)reply.Time - NowMs));
+                    _shardTime.Learn(new LogTime(reply.Time));
                     origin.SentAt = call.MustRecord || deadline.IsPast ? throw new RequestTimedOutException("The call is older than the entity's receipts.") : reply.Time;
                 }
                 else if (reply.IsRecorded || !call.MustRecord)
@@ -109,7 +110,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     private void Begin(ByteString key, Origin origin)
     {
-        (origin.Caller, origin.SentAt) = (_id, (ulong)Math.Max(1, NowMs + Interlocked.Read(ref _lagMs)));
+        origin.Caller = _id;
+        origin.SentAt = Math.Max((ulong)Math.Max(1, NowMs), _shardTime.Now?.UnixMilliseconds ?? 0);
         lock (_open)
         {
             List<ulong> open = CollectionsMarshal.GetValueRefOrAddDefault(_open, key, out _) ??= [];

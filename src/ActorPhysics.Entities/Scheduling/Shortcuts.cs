@@ -38,7 +38,7 @@ internal static class Shortcuts
             return new AttemptResult(Sends.SettlementOf(attempt.Item, ending, mayHaveHappened: !attempt.IsFirst), DeliveryOutcome.Refused);
         }
 
-        if (!Calendar.TryFindNext(attempt.Item.Call.Schedule, attempt.BeganAt.UnixMilliseconds, out ulong due))
+        if (!Calendar.TryFindNext(attempt.Item.Call.Schedule, attempt.Item.Call.NotBefore, out ulong due))
         {
             return AttemptResult.Dead(DeadLetters.Describe(attempt.Item, "This node does not know the timer's time zone."));
         }

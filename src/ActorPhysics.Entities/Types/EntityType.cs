@@ -165,13 +165,6 @@ internal sealed class EntityType
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
-
-        // Only an activation passes its time, and knows the version of its shard.
-        if (now is null)
-        {
-            outcome.DropSetTimes();
-        }
-
         if (outcome.Deleted)
         {
             context.RequireNoChangeAfterDelete();

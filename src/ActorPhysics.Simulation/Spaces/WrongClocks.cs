@@ -27,18 +27,22 @@ internal static class WrongClocks
         TimeSpan until = random.Between(from, world.FaultPhase * 0.99);
         int node = random.Below(plan.Nodes);
 
-        // Timers are early if most clocks are ahead. They may be early too if a node that has just started hears only one that is behind.
+        // Timers may be early if a node that has just started hears only one that is behind.
         bool hasTimers = plan.Entities is not null;
-        Fault[] jumps = random.Below(hasTimers ? 2 : 5) switch
+        TimeSpan errorOfAll = error < MostOfAll ? error : MostOfAll;
+        Fault[] jumps = random.Below(5) switch
         {
             0 => [new WallJump(from, node, error)],
             1 => ThereAndBack(node, error),
-            2 => ThereAndBack(node, -error),
-            _ => [.. Enumerable.Range(0, world.Clocks.Length).SelectMany(each => ThereAndBack(each, error < MostOfAll ? error : MostOfAll))],
+            2 => ThereAndBack(node, hasTimers ? error : -error),
+            3 => AllThereAndBack(errorOfAll),
+            _ => AllThereAndBack(hasTimers ? -errorOfAll : errorOfAll),
         };
         return plan with { World = world with { Faults = [.. world.Faults.Concat(jumps).OrderBy(fault => fault.At)] } };
 
         Fault[] ThereAndBack(int index, TimeSpan by) => [new WallJump(from, index, by), new WallJump(until, index, -by)];
+
+        Fault[] AllThereAndBack(TimeSpan by) => [.. Enumerable.Range(0, world.Clocks.Length).SelectMany(each => ThereAndBack(each, by))];
     }
 
     /// <summary>Whether most clocks are wrong at some time, so that logs are set back.</summary>
@@ -49,6 +53,9 @@ internal static class WrongClocks
     public static TimeSpan MostLeadIn(SimulationPlan world) => world.Faults.OfType<WallJump>()
         .Where(jump => !IsFar(jump) && jump.By > TimeSpan.Zero)
         .Aggregate(world.Clocks.Max(clock => clock.WallOffset), (lead, jump) => lead + jump.By);
+
+    /// <summary>Whether only a wrong majority can have given a node this error.</summary>
+    public static bool IsErrorOfAll(SimulationPlan world, TimeSpan error) => error.Duration() > Errors[0] / 2 && OutvoteTheTruth(world);
 
     private static bool IsFar(WallJump jump) => jump.By.Duration() >= Errors[0];
 }

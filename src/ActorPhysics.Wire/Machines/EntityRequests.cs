@@ -136,10 +136,11 @@ internal static class EntityRequests
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
-    /// <summary>Only the machine writes a timer's cause, and what it knows of dead letters and restores.</summary>
+    /// <summary>Only the machine writes a timer's cause, and what it knows of dead letters, restores and rewinds.</summary>
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
-        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0 };
+        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0 }
+        and { IsAfterRewind: false, FormerSetAt: 0 };
 
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes

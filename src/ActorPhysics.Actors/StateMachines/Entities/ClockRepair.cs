@@ -19,6 +19,11 @@ internal static class ClockRepair
     public static void Step(EntityTables tables, in ApplyContext context)
     {
         ByteString from = tables.Catalog.RepairFrom;
+        if (from.IsEmpty)
+        {
+            return;
+        }
+
         bool isInLanes = from[0] == (byte)EntityTable.Lanes;
         StoreCursor cursor = tables.Store.Scan(from.Span, [(byte)(from[0] + 1)]);
         List<(byte[] Key, byte[] Value)> rows = [];
@@ -42,6 +47,38 @@ internal static class ClockRepair
         }
     }
 
+    /// <summary>Sets a timer again, as if that had happened at another time.</summary>
+    /// <param name="delayFrom">The time to which its delay was added.</param>
+    public static void Restart(
+        EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer, ulong delayFrom, ulong setAt)
+    {
+        timer.SetAt = context.MachineVersion >= EntityRequests.SchedulerVersion ? setAt : 0;
+        if (timer.Schedule is null)
+        {
+            timer.Due = setAt + (timer.Due - Math.Min(timer.Due, delayFrom));
+            TimerRows.Replace(tables, entity, timer, context.Time);
+            return;
+        }
+
+        // Time zones differ between nodes, so only the leader reads a calendar.
+        timer.Due = setAt;
+        TimerRows.Replace(tables, entity, timer, context.Time, isFired: true);
+        OwedItem firing = TimerFirings.ItemOf(entity, timer);
+        firing.Ending = Ending.Reschedule;
+        tables.Lanes.Add(context, entity, firing);
+    }
+
+    /// <summary>A transaction's client, or a node before its correction, may have added the delay to a time that the log contradicts.</summary>
+    public static void UseLogTime(TimerRow timer, LogTime time)
+    {
+        ulong now = time.UnixMilliseconds;
+        if (timer is { SetAt: not 0, Schedule: null } && Math.Abs((long)timer.SetAt - (long)now) > (long)(2 * ClockSkew.MaxMs))
+        {
+            timer.Due = now + (timer.Due - Math.Min(timer.Due, timer.SetAt));
+            timer.SetAt = now;
+        }
+    }
+
     private static void Repair(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, TimerRow timer)
     {
         ulong now = context.Time.UnixMilliseconds;
@@ -56,22 +93,11 @@ internal static class ClockRepair
             // The due times of a repeating timer may come again, and those firings are new ones.
             ByteString cause = EffectIds.CauseOf(entity, timer);
             timer.Cause = timer is { PeriodMs: 0, Schedule: null } ? cause : EffectIds.Derive(cause, $"repaired at {now}");
-            timer.SetAt = now;
+            timer.SetAt = setAt;
+            ClockReturn.Mark(tables.Catalog, timer, formerSetAt: Math.Max(timer.FormerSetAt, setAt));
         }
 
-        if (timer.Schedule is null)
-        {
-            timer.Due = now + (timer.Due - Math.Min(timer.Due, setAt));
-            TimerRows.Replace(tables, entity, timer, context.Time);
-            return;
-        }
-
-        // Time zones differ between nodes, so only the leader reads a calendar.
-        timer.Due = now;
-        TimerRows.Replace(tables, entity, timer, context.Time, isFired: true);
-        OwedItem firing = TimerFirings.ItemOf(entity, timer);
-        firing.Ending = Ending.Reschedule;
-        tables.Lanes.Add(context, entity, firing);
+        Restart(tables, context, entity, timer, delayFrom: setAt, now);
     }
 
     /// <summary>When an earlier version renewed a periodic timer, by the clock in its token; 0 if its due time does not follow from that.</summary>

@@ -45,6 +45,11 @@ internal static class EntityCommands
         }
 
         tables.AdvanceHorizon(context.Time);
+        if (context.MachineVersion >= EntityRequests.SchedulerVersion)
+        {
+            tables.SkipLongLag();
+        }
+
         for (int i = 0; i < commit.Indexes.Count; i++)
         {
             IndexRows.Declare(tables, entity, commit.Indexes[i]);
@@ -138,6 +143,8 @@ internal static class EntityCommands
             TimerRow timer = outcome.Timers[i];
             if (ids is not null && timer.Message is not null)
             {
+                ClockRepair.UseLogTime(timer, context.Time);
+                ClockReturn.Mark(tables.Catalog, timer);
                 timer.Cause = ids.Next($"timer\0{timer.Name}");
                 timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
                 timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, context.Time);

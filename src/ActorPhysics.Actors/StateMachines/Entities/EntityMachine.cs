@@ -33,7 +33,7 @@ internal sealed class EntityMachine(StateStore store)
     public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
 
     public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(Tables)
-        ? new LogTime(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest))
+        ? new LogTime(Math.Min(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest), ClockReturn.CheckTime(Tables.Catalog)))
         : default;
 
     public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
@@ -83,8 +83,9 @@ internal sealed class EntityMachine(StateStore store)
 
     public void OnEntryOfTime(in ApplyContext context)
     {
-        if (!Tables.Catalog.RepairFrom.IsEmpty)
+        if (Tables.Catalog is { RepairFrom.IsEmpty: false } or { OpenRewind: not null })
         {
+            ClockReturn.Observe(Tables, context.Time);
             ClockRepair.Step(Tables, context);
             Tables.Save();
         }
@@ -122,7 +123,8 @@ internal sealed class EntityMachine(StateStore store)
         foreach (byte[] due in Tables.DueTimers.TakeThrough(now.UnixMilliseconds, TimersPerEntry))
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
-            TimerRow timer = TimerRows.MarkFired(Tables, due, keepsCause: false);
+            TimerRow timer = TimerRows.FindDue(Tables, due);
+            TimerRows.MarkFired(Tables, entity, timer);
             fired.Add((new SpaceKey([.. entity]), new EmittedEffect(Queues.Messages, "", TimerRows.CallOf(entity, timer).ToByteArray())));
         }
 

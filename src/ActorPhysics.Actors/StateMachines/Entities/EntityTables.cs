@@ -69,13 +69,33 @@ internal sealed class EntityTables
         Horizon = Horizon == 0 ? _lastTime : Math.Min(_lastTime, Horizon + (2 * pause));
     }
 
+    /// <summary>
+    /// Double speed would take years to make up for a clock that began in 1970. So the horizon skips a long lag, once every receipt from before it
+    /// has had its lifetime.
+    /// </summary>
+    public void SkipLongLag()
+    {
+        const ulong LifetimeAtDoubleSpeedMs = 2 * Receipts.KeyLifetimeMs;
+        if (Catalog.HorizonSkip is { } skip && Horizon >= skip.From)
+        {
+            Horizon = Math.Max(Horizon, skip.To);
+            ChangeCatalog().HorizonSkip = null;
+        }
+        else if (Catalog.HorizonSkip is null && _lastTime > Horizon + LifetimeAtDoubleSpeedMs)
+        {
+            ChangeCatalog().HorizonSkip = new TimeRange { From = Horizon + LifetimeAtDoubleSpeedMs, To = _lastTime };
+        }
+    }
+
     /// <summary>What was sent before the time was set back may have lost its receipt to the horizon of then.</summary>
     public ulong HorizonFor(ulong sentAt) => sentAt < Catalog.RewoundAt ? Math.Max(Horizon, Catalog.FormerHorizon) : Horizon;
 
     public void Rewind(LogTime now)
     {
+        ClockReturn.NoteRewind(ChangeCatalog(), _lastTime, now.UnixMilliseconds);
         _lastTime = Math.Min(_lastTime, now.UnixMilliseconds);
-        ChangeCatalog().RepairFrom = ClockRepair.Start;
+        Catalog.RepairFrom = ClockRepair.Start;
+        Catalog.HorizonSkip = null;
         if (Horizon > now.UnixMilliseconds)
         {
             Catalog.FormerHorizon = Math.Max(Catalog.FormerHorizon, Horizon);
@@ -92,6 +112,7 @@ internal sealed class EntityTables
         Catalog.RestoredClock = Math.Max(Catalog.RestoredClock, arriving.RestoredClock);
         Catalog.RestoredAt = Math.Max(Catalog.RestoredAt, arriving.RestoredAt);
         Catalog.RepairFrom = arriving.RepairFrom.IsEmpty ? Catalog.RepairFrom : ClockRepair.Start;
+        ClockReturn.Inherit(Catalog, arriving);
     }
 
     public byte[] EncodeClocks()

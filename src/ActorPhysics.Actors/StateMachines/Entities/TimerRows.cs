@@ -60,6 +60,7 @@ internal static class TimerRows
 
         // The rows of earlier versions have neither a cause nor this time.
         timer.SetAt = timer.Cause.IsEmpty ? 0 : now.UnixMilliseconds;
+        ClockReturn.Mark(tables.Catalog, timer);
         Replace(tables, entity, timer, now);
     }
 
@@ -72,16 +73,14 @@ internal static class TimerRows
     }
 
     /// <param name="due">The key that was taken from the table of due timers.</param>
-    /// <param name="keepsCause">Whether a timer of an earlier version keeps its cause, which derives from a token that each period renews.</param>
-    public static TimerRow MarkFired(EntityTables tables, ReadOnlySpan<byte> due, bool keepsCause)
+    public static TimerRow FindDue(EntityTables tables, ReadOnlySpan<byte> due) =>
+        tables.Find(EntityKeys.Owned(EntityTable.Timers, EntityKeys.EntityOf(due), EntityKeys.NameOf(due)), TimerRow.Parser)!;
+
+    public static void MarkFired(EntityTables tables, ReadOnlySpan<byte> entity, TimerRow timer)
     {
-        ReadOnlySpan<byte> entity = EntityKeys.EntityOf(due);
-        TimerRow timer = tables.Find(EntityKeys.Owned(EntityTable.Timers, entity, EntityKeys.NameOf(due)), TimerRow.Parser)!;
         timer.IsFired = true;
-        timer.Cause = keepsCause ? EffectIds.CauseOf(entity, timer) : timer.Cause;
         Save(tables, entity, timer);
         tables.ChangeType(entity).FiredTimers++;
-        return timer;
     }
 
     public static EntityCall CallOf(ReadOnlySpan<byte> entity, TimerRow timer) => new()

@@ -5,6 +5,7 @@ using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Workloads;
+using ActorPhysics.Simulation.World;
 
 namespace ActorPhysics.Simulation.Spaces.Entities;
 
@@ -87,7 +88,8 @@ internal sealed class BacklogWorkload : EntityWorkload
         else
         {
             _orders.Add((id, number));
-            request = new StartOrder(number, Random.Pick([Slow, Failing, Hanging]), Random.OneIn(3), Random.OneIn(4) ? Random.Between(1, 500) : 0);
+            DateTimeOffset? deadline = Random.OneIn(4) ? SimulatedClock.TrueTimeAt(Run.Events.Now).AddMilliseconds(Random.Between(1, 500)) : null;
+            request = new StartOrder(number, Random.Pick([Slow, Failing, Hanging]), Random.OneIn(3), deadline);
         }
 
         // A call to the provider that hangs may find its queue full for the rest of the run.
@@ -167,7 +169,7 @@ internal sealed class BacklogWorkload : EntityWorkload
 
         foreach (RelayState state in _states)
         {
-            IEnumerable<StartOrder> due = state.Orders.Where(order => order.Destination != Hanging || order.DeadlineMs > 0 || !_hangs);
+            IEnumerable<StartOrder> due = state.Orders.Where(order => order.Destination != Hanging || order.Deadline is not null || !_hangs);
             foreach (StartOrder order in due.Where(order => !state.Answers.Exists(answer => answer.Number == order.Number)))
             {
                 yield return $"{order} has no answer{(_hangs ? ", while a provider hangs" : "")}";

@@ -17,6 +17,9 @@ internal sealed record HandlerRun(int Number, string Entity, object Cause, int P
     /// <summary>The latest that a right clock could have shown when it ran.</summary>
     public DateTimeOffset LatestTrueTime { get; init; } = DateTimeOffset.MaxValue;
 
+    /// <summary>By how much most clocks were wrong when it ran; zero if they were right.</summary>
+    public TimeSpan ErrorOfAll { get; init; }
+
     /// <summary>It changed the state, and did not throw.</summary>
     public bool Writes { get; set; }
 
@@ -109,11 +112,19 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
     /// <inheritdoc cref="HandlerRun.LatestTrueTime"/>
     public Func<DateTimeOffset> LatestTrueTime { get; set; } = () => DateTimeOffset.MaxValue;
 
+    /// <summary>Whether an error of a node's time is that of most clocks.</summary>
+    public Predicate<TimeSpan> IsErrorOfAll { get; init; } = _ => false;
+
     public int Next() => ++Last;
 
     public HandlerRun BeginRun(string entity, object cause, int parent, DateTimeOffset now)
     {
-        var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors)) { LatestTrueTime = LatestTrueTime() };
+        DateTimeOffset latest = LatestTrueTime();
+        var run = new HandlerRun(Next(), entity, cause, parent, now, random.Below(Probe.Colors))
+        {
+            LatestTrueTime = latest,
+            ErrorOfAll = IsErrorOfAll(now - latest) ? now - latest : TimeSpan.Zero,
+        };
         trace?.Note($"{run}");
         return Runs[run.Number] = run;
     }

@@ -177,16 +177,15 @@ internal sealed class ProbeJudge
                 {
                     yield return (Symptom.ExecutedTwice, $"{run} took effect, and its timer had fired, or was cancelled or replaced");
                 }
-                else if (run.Now < timer.Due)
+                else if (Earliness(run, timer) is { } early)
                 {
-                    yield return (Symptom.WrongResult, $"{run} is {(timer.Due - run.Now).TotalMilliseconds} ms early");
-                }
-                else if (run.LatestTrueTime < timer.Due)
-                {
-                    yield return (Symptom.WrongResult, $"{run} is {(timer.Due - run.LatestTrueTime).TotalMilliseconds} ms early by true time");
+                    yield return (Symptom.WrongResult, $"{run} is {early}");
                 }
 
-                timers[fired.Name] = timer?.Period is { } period ? timer with { Due = timer.Due + period } : null;
+                // A firing by wrong clocks shifts the periods that follow it.
+                timers[fired.Name] = timer?.Period is { } period
+                    ? timer with { Due = run.ErrorOfAll == TimeSpan.Zero ? timer.Due + period : DateTimeOffset.UnixEpoch }
+                    : null;
             }
 
             run.Timers.ForEach(each => timers[each.Name] = each.Timer);
@@ -198,6 +197,19 @@ internal sealed class ProbeJudge
         }
 
         bool MayCount(HandlerRun run) => _seen.Operations.Exists(each => each.Began == run.Operation && (each.Reply is [] ? each.IsInDoubt : each.Reply[0] == run.Number));
+    }
+
+    /// <summary>While most clocks are ahead, whatever is due by them fires. A timer that wrong clocks set has no due time by true time.</summary>
+    private string? Earliness(HandlerRun run, PlannedTimer timer)
+    {
+        if (run.ErrorOfAll > TimeSpan.Zero || RunOf(timer.Setter).ErrorOfAll != TimeSpan.Zero)
+        {
+            return null;
+        }
+
+        return run.ErrorOfAll == TimeSpan.Zero && run.Now < timer.Due ? $"{(timer.Due - run.Now).TotalMilliseconds} ms early"
+            : run.LatestTrueTime < timer.Due ? $"{(timer.Due - run.LatestTrueTime).TotalMilliseconds} ms early by true time"
+            : null;
     }
 
     private IEnumerable<(Symptom, string)> MessageFaults()

@@ -28,7 +28,11 @@ internal sealed class ProbeWorkload : EntityWorkload
     public ProbeWorkload(SpaceRun run, SeededRandom random)
         : base(run, random)
     {
-        _history = new ProbeHistory(random.Fork(), run.Trace) { LatestTrueTime = () => LatestTrueTimeAt(run.Events.Now) };
+        _history = new ProbeHistory(random.Fork(), run.Trace)
+        {
+            LatestTrueTime = () => LatestTrueTimeAt(run.Events.Now),
+            IsErrorOfAll = error => WrongClocks.IsErrorOfAll(run.Plan.World, error),
+        };
         _seen = new ProbeObservations(new ProbeWatch(_history.Ids));
         Effects = new EffectDeliverers().AddService<ProbeRequest, int>(ProbeRequest.Destination, (request, key, _) => Task.FromResult(Serve(request, key)));
     }

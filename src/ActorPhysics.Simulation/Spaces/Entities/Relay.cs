@@ -8,8 +8,7 @@ internal sealed record StartWave(int Number, bool IsByTimer);
 /// <param name="Path">The number of its wave, and the branch that it took at each step.</param>
 internal sealed record Wave(string Path, int StepsLeft);
 
-/// <param name="DeadlineMs">0 for none.</param>
-internal sealed record StartOrder(int Number, string Destination, bool IsUnordered, int DeadlineMs);
+internal sealed record StartOrder(int Number, string Destination, bool IsUnordered, DateTimeOffset? Deadline);
 
 internal sealed record CancelOrder(int Number);
 
@@ -75,7 +74,7 @@ internal sealed class Relay : Entity<RelayState>
         {
             Name = $"{order.Number}",
             IsUnordered = order.IsUnordered,
-            Deadline = order.DeadlineMs == 0 ? null : Now.AddMilliseconds(order.DeadlineMs),
+            Deadline = order.Deadline,
         });
     }
 

@@ -12,7 +12,15 @@ internal static class TimerFirings
         foreach (byte[] key in tables.DueTimers.TakeThrough(context.Time.UnixMilliseconds, limit))
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(key);
-            TimerRow timer = TimerRows.MarkFired(tables, key, keepsCause: true);
+            TimerRow timer = TimerRows.FindDue(tables, key);
+            if (ClockReturn.TryCorrect(tables, context, entity, timer))
+            {
+                continue;
+            }
+
+            // The cause of an earlier version's timer derives from its token, which each period renews.
+            timer.Cause = EffectIds.CauseOf(entity, timer);
+            TimerRows.MarkFired(tables, entity, timer);
             tables.Lanes.Add(context, entity, ItemOf(entity, timer));
         }
     }
