@@ -98,15 +98,23 @@ public readonly record struct ApplyContext(Coordinate Coordinate, EntryOrdinal O
     /// </summary>
     public int MachineVersion { get => _versionsAfterFirst + 1; init => _versionsAfterFirst = value - 1; }
 
+    /// <summary>
+    /// The entry's time of day. It equals <see cref="Time"/>, unless wrong clocks had moved the log ahead: then this goes back at their correction,
+    /// while <see cref="Time"/> stands still. Use it for dates and ages, and <see cref="Time"/> for an order.
+    /// </summary>
+    public LogTime TimeOfDay => RewoundTime ?? Time;
+
     /// <summary>The latest time that the log had before its time was set back.</summary>
     internal LogTime HighWater { get; init; }
 
     /// <summary>Where <see cref="Emit"/> puts effects; null where nothing takes effect, as when a transaction only asks what a command would result in.</summary>
     public EffectBuffer? Effects { get; init; }
 
+    private LogTime? RewoundTime { get; init; }
+
     /// <summary>What a machine is shown. Only the built-in machines with timed work can cope with a time that goes back.</summary>
     internal ApplyContext For(IReplicatedStateMachine machine) =>
-        HighWater > Time && machine is not ITimedMachine ? this with { Time = HighWater } : this;
+        HighWater > Time && machine is not ITimedMachine ? this with { Time = HighWater, RewoundTime = Time } : this;
 
     /// <summary>
     /// Emits an effect on another system, such as a payment or an email. It becomes part of the replicated state together with what the command

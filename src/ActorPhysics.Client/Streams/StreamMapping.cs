@@ -59,7 +59,8 @@ internal static class StreamMapping
         record.Sequence,
         record.Data.Memory,
         record.Tags.Count == 0 ? [] : [.. record.Tags.Select(tag => tag.ToStringUtf8())],
-        DateTimeOffset.FromUnixTimeMilliseconds((long)(record.Clock >> StreamRequests.ClockCounterBits)));
+        DateTimeOffset.FromUnixTimeMilliseconds(
+            (long)(record.AppendedAt != 0 ? record.AppendedAt : record.Clock >> StreamRequests.ClockCounterBits)));
 
     public static StreamInfo ToInfo(StreamHead head) => new()
     {

@@ -63,6 +63,7 @@ public sealed class TransactionClient
         {
             { Decision: PartState.Committed } => new TransactionOutcome(TransactionFate.Committed, handle) { Time = settlement.Time, Results = handle.Parts.Length == 1 ? run.Results[0] : [] },
             { IsForgotten: true } => new TransactionOutcome(TransactionFate.Unknown, handle) { Detail = "The transaction is too old: its outcome has expired." },
+            { MayBeForgotten: true } => new TransactionOutcome(TransactionFate.Unknown, handle) { Detail = TransactionSettlement.MayRepeatStart },
             { Decision: PartState.Aborted } => new TransactionOutcome(TransactionFate.Aborted, handle) { Reason = settlement.Reason, Detail = settlement.Detail },
             _ => new TransactionOutcome(TransactionFate.Unknown, handle) { Detail = "Its groups did not answer." },
         };

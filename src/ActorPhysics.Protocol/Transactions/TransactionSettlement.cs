@@ -33,6 +33,11 @@ public readonly record struct SettlementOrder(SettlementStep Step, PartNumber Pa
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TransactionSettlement
 {
+    /// <summary>
+    /// The detail of a tombstone that may stand in the place of an expired record. Only the transaction's own client knows that it is new.
+    /// </summary>
+    internal const string MayRepeatStart = "The group has no record of it, but had forgotten transactions of its age before its time was set back.";
+
     private readonly PartState[] _states;
     private readonly LogTime[] _times;
     private bool _isSettled;
@@ -62,6 +67,9 @@ public sealed class TransactionSettlement
     /// <summary>Words of the state machine; empty for most.</summary>
     public string Detail { get; private set; } = "";
 
+    /// <summary>Whether the home's tombstone says <see cref="MayRepeatStart"/>.</summary>
+    internal bool MayBeForgotten { get; private set; }
+
     /// <summary>Whether every part was seen prepared or committed: nobody can abort it any more, whether or not the home has decided.</summary>
     public bool IsCommitted => Decision == PartState.Committed || (Decision == PartState.Unknown && Array.TrueForAll(_states, state => state == PartState.Prepared));
 
@@ -86,6 +94,7 @@ public sealed class TransactionSettlement
 
         _states[part.Value] = state;
         _times[part.Value] = time;
+        MayBeForgotten |= part.IsHome && state == PartState.Aborted && detail == MayRepeatStart;
         if (state == PartState.Aborted && reason != AbortReason.None && (reason != AbortReason.Wounded || Reason == AbortReason.None))
         {
             (Reason, Detail) = (reason, detail);
@@ -157,7 +166,7 @@ public sealed class TransactionSettlement
     private void Decide(PartNumber part, PartState state, LogTime time)
     {
         PartState decision = state == PartState.Committed ? PartState.Committed : PartState.Aborted;
-        bool isSame = Decision == PartState.Unknown || Decision == decision || state == PartState.Forgotten || IsForgotten;
+        bool isSame = Decision == PartState.Unknown || Decision == decision || state == PartState.Forgotten || IsForgotten || MayBeForgotten;
         Invariant.Require(isSame, InvariantNames.TransactionAtomicity, (this, part, decision), static x => $"{x.Item1.Id}.{x.part} is {x.decision}, and was told to be otherwise");
         if (Decision == PartState.Unknown)
         {

@@ -12,6 +12,9 @@ internal readonly ref struct EventView
     public ulong Clock { get; init; }
     public ulong Group { get; init; }
 
+    /// <summary>Only the machine writes it.</summary>
+    public ulong AppendedAt { get; init; }
+
     public RepeatedBytes Tags => new(TagCount == 0 ? default : Fields, EventRecord.TagsFieldNumber);
 
     public int SizeBytes => ProtoSize.Of<Encoder, EventView>(this);
@@ -59,6 +62,7 @@ internal readonly ref struct EventView
 
             sink.Fixed64(EventRecord.ClockFieldNumber, message.Clock);
             sink.UInt64(EventRecord.GroupFieldNumber, message.Group);
+            sink.UInt64(EventRecord.AppendedAtFieldNumber, message.AppendedAt);
         }
     }
 }

@@ -85,6 +85,24 @@ public sealed class RewindTests
     }
 
     [Fact]
+    public void A_forgotten_commit_is_not_taken_for_an_abort_when_the_clocks_reach_its_start()
+    {
+        Move(_left, Tomorrow);
+        _left.Execute(Id(1, Tomorrow), "a", PutA);
+        _left.Live(2 * TransactionLimits.HorizonMs);
+        Rewind(_left, Today);
+        Move(_left, Tomorrow);
+        var settlement = new TransactionSettlement(Id(1, Tomorrow), parts: 2);
+
+        TransactionAnswer home = _left.Probe(Id(1, Tomorrow), 0, "a");
+        settlement.Hear(PartNumber.Home, home.State, home.Time, home.Reason, home.Detail);
+        settlement.Hear(new PartNumber(1), PartState.Committed, new LogTime(Tomorrow));
+
+        Assert.True(settlement.MayBeForgotten);
+        Assert.Equal(PartState.Committed, _left.Execute(Id(2, Tomorrow), "a", PutA).State);
+    }
+
+    [Fact]
     public void A_commit_at_a_wrong_time_finishes_everywhere_and_moves_no_log()
     {
         TransactionId id = Id(1, Today);
@@ -159,6 +177,7 @@ public sealed class RewindTests
         Rewind(group, Today);
 
         Assert.Equal($"{Tomorrow}", group.Plain([1]).Text);
+        Assert.Equal($"{Today}", group.Plain([TimeTeller.OfDay]).Text);
         Move(group, Tomorrow + 5);
         Assert.Equal($"{Tomorrow + 5}", group.Plain([1]).Text);
     }
@@ -194,9 +213,12 @@ public sealed class RewindTests
     /// <summary>Answers every command with its time.</summary>
     private sealed class TimeTeller : IReplicatedStateMachine, IStateCapture
     {
+        public const byte OfDay = 2;
+
         public MachineOutcome Apply(in ApplyContext context, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
         {
-            Encoding.UTF8.GetBytes(context.Time.UnixMilliseconds.ToString(CultureInfo.InvariantCulture), result);
+            LogTime time = command[0] == OfDay ? context.TimeOfDay : context.Time;
+            Encoding.UTF8.GetBytes(time.UnixMilliseconds.ToString(CultureInfo.InvariantCulture), result);
             return MachineOutcome.Done;
         }
 

@@ -93,6 +93,63 @@ public sealed class StreamMachineTests
     }
 
     [Fact]
+    public void After_the_time_is_set_back_events_keep_their_age_also_in_another_shard()
+    {
+        const ulong Year = 365 * 86_400_000UL;
+        _nowMs = Year;
+        Apply(new() { Stream = Text("s"), SetRetention = new() { MaxAgeMs = 5000 } });
+        Apply(Append("s", 1));
+        _machine.OnTimeRewound(new LogTime(1000));
+        var taker = new StreamMachine(new StateStore());
+        Move(_machine, taker, KeyRange.All);
+        _machine = taker;
+
+        _machine.OnTime(new LogTime(1000));
+        Assert.Equal(new LogTime(6000), _machine.NextDue);
+        _nowMs = 3000;
+        Apply(Append("s", 2));
+        _machine.OnTime(new LogTime(6000));
+
+        Assert.Equal(3000UL, Assert.Single(Read("s", from: 0).Events).AppendedAt);
+        Assert.Equal(new LogTime(8000), _machine.NextDue);
+    }
+
+    [Fact]
+    public void Clocks_that_were_behind_for_a_while_trim_nothing_early()
+    {
+        _nowMs = 1_000_000;
+        Apply(new() { Stream = Text("s"), SetRetention = new() { MaxAgeMs = 5000 } });
+        Apply(Append("s", 1));
+        _nowMs = 1000;
+        _machine.OnTimeRewound(new LogTime(_nowMs));
+        _machine.OnTime(new LogTime(_nowMs));
+        Apply(Append("s", 2));
+
+        _machine.OnTime(new LogTime(1_001_000));
+
+        Assert.Equal(2, Read("s", from: 1).Events.Count);
+    }
+
+    [Fact]
+    public void A_restore_after_the_time_was_set_back_passes_the_lost_positions()
+    {
+        _nowMs = 86_400_000;
+        Apply(Append("s", 1));
+        _nowMs = 1000;
+        _machine.OnTimeRewound(new LogTime(_nowMs));
+        var restored = new StreamMachine(_store.Fork());
+        Apply(Append("s", new long[500]));
+        ulong lost = Ask(new() { ReadClock = true }).Clock;
+
+        _machine = restored;
+        _machine.NoteLoss();
+        Apply(Append("s", 2));
+
+        ClockGap gap = Assert.Single(Ask(new() { ReadClock = true }).Lost.Gaps);
+        Assert.InRange(lost, gap.After + 1, gap.Before - 2);
+    }
+
+    [Fact]
     public void A_pinned_stream_refuses_retention_and_other_writers()
     {
         var retention = new StreamRequest { Stream = Text("s"), SetRetention = new() { MaxAgeMs = 1 } };

@@ -43,7 +43,10 @@ internal sealed class RewindPart(TransactionsPart transactions) : IStatePart
 
     /// <summary>Whether the record of a transaction may have expired while the log's time was ahead.</summary>
     public bool MayHaveForgotten(TransactionId id, LogTime now) =>
-        TransactionLimits.IsPastHorizon(id, _marks.ForgottenThrough) && (id.Start < FirstStart || TransactionLimits.IsAhead(id.Start, now));
+        IsBeyondForgotten(id) && (id.Start < FirstStart || TransactionLimits.IsAhead(id.Start, now));
+
+    /// <summary>Whether records of transactions with this start had expired before a rewind. New transactions have such starts too.</summary>
+    public bool IsBeyondForgotten(TransactionId id) => TransactionLimits.IsPastHorizon(id, _marks.ForgottenThrough);
 
     /// <summary>Notes a rewind. The two times are equal if the log's time was right.</summary>
     public void Note(LogTime from, LogTime to)

@@ -16,6 +16,9 @@ internal sealed class LostClocks(StateStore store)
     /// <summary>Null if there are none. Invariant: only the last may be open, and then it begins at the shard's clock.</summary>
     public ClockGaps? Stored { get; private set; } = store.TryGet(StreamKeys.LostClocks, out ReadOnlyMemory<byte> value) ? ClockGaps.Parser.ParseFrom(value.Span) : null;
 
+    /// <summary>Whether the clock has not advanced since the last loss.</summary>
+    public bool IsOpen => Stored?.Gaps[^1].Before == Open;
+
     private IEnumerable<ClockGap> Gaps => Stored?.Gaps ?? [];
 
     public void OpenAfter(ulong clock) => Save(UnusedAt(clock));

@@ -54,7 +54,14 @@ internal sealed class StreamCommands(StreamTables tables)
         int budget = 16;
         foreach (EventView each in append)
         {
-            Tables.Add(append.Stream, head, each with { Sequence = SequenceOf(each, head.LastSequence), Clock = Tables.Tick(context.Time), Group = context.Coordinate.Group.Value });
+            ulong clock = Tables.Tick(context.Time);
+            Tables.Add(append.Stream, head, each with
+            {
+                Sequence = SequenceOf(each, head.LastSequence),
+                Clock = clock,
+                Group = context.Coordinate.Group.Value,
+                AppendedAt = Tables.Rewind.IsAhead(clock, context.Time) ? context.Time.UnixMilliseconds : 0,
+            });
             budget += StreamTables.CostOf(each.Data.Length, each.TagCount);
         }
 

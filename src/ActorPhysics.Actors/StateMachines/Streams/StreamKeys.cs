@@ -15,6 +15,9 @@ internal static class StreamKeys
     /// <summary>It belongs to no stream either.</summary>
     public static ReadOnlySpan<byte> LostClocks => "#"u8;
 
+    /// <summary>Nor does this one.</summary>
+    public static ReadOnlySpan<byte> Rewind => "$"u8;
+
     public static ReadOnlySpan<byte> AllFeed => "a\0\0"u8;
     public static ReadOnlySpan<byte> NameFeed => "n\0\0"u8;
     public static ReadOnlySpan<byte> Heads => "h"u8;

@@ -50,6 +50,8 @@ internal sealed class StreamMachine(StateStore store)
 
     public void OnTime(LogTime now) => Commands.Trimmer.RunDue(now);
 
+    public void OnTimeRewound(LogTime now) => Commands.Tables.Rewind.Note(now);
+
     public string? ValidateCommand(ReadOnlySpan<byte> command) => StreamRequests.CheckCommand(command);
 
     public string? ValidateQuery(ReadOnlySpan<byte> query) => StreamRequests.TryRead(query, isQuery: true, out _, out string? refusal) ? null : refusal;
@@ -84,10 +86,13 @@ internal sealed class StreamMachine(StateStore store)
     public IStateCapture Partition(KeyRange range, ShardingKind kind)
     {
         byte[] clocks = Commands.Tables.EncodeClocks();
-        IStateCapture keys = store.Partition(key => key.SequenceEqual(StreamKeys.LostClocks) || range.Contains(kind, StreamKeys.StreamOf(key)), from: StreamKeys.After(StreamKeys.Clocks));
+        IStateCapture keys = store.Partition(
+            key => key.SequenceEqual(StreamKeys.LostClocks) || key.SequenceEqual(StreamKeys.Rewind) || range.Contains(kind, StreamKeys.StreamOf(key)),
+            from: StreamKeys.After(StreamKeys.Clocks));
 
-        // Both shards need the lost clocks.
+        // Both shards need the lost clocks and the rewind.
         Commands.Tables.Lost.Save();
+        Commands.Tables.Rewind.Save();
         _commands = null;
         return new Part(clocks, keys);
     }
@@ -100,9 +105,11 @@ internal sealed class StreamMachine(StateStore store)
         Commands.Tables.RaiseClocks(clocks);
         Commands.Tables.SaveClocks();
 
-        // The part brings the giver's lost clocks under the same key.
+        // The part brings the giver's lost clocks and rewind under the same keys.
         store.Delete(StreamKeys.LostClocks);
+        store.Delete(StreamKeys.Rewind);
         store.Absorb(part);
+        Commands.Tables.Rewind.Join(new StreamRewind(store));
         Commands.Tables.Lost.Join(ownClock, new LostClocks(store), StreamTables.ClockIn(clocks));
         _commands = null;
     }

@@ -20,6 +20,7 @@ internal sealed class StreamTables
     {
         Store = store;
         Lost = new LostClocks(store);
+        Rewind = new StreamRewind(store);
         if (store.TryGet(StreamKeys.Clocks, out ReadOnlyMemory<byte> clocks))
         {
             RaiseClocks(clocks.Span);
@@ -29,6 +30,8 @@ internal sealed class StreamTables
     public StateStore Store { get; }
 
     public LostClocks Lost { get; }
+
+    public StreamRewind Rewind { get; }
 
     /// <summary>Invariant: at least every clock that any shard has shown while it owned one of this shard's keys.</summary>
     public ulong Clock { get; private set; }
@@ -45,7 +48,8 @@ internal sealed class StreamTables
     /// <summary>Advances the clock; <see cref="SaveClocks"/> must follow.</summary>
     public ulong Tick(LogTime now)
     {
-        Clock = Math.Max(Clock + 1, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
+        ulong step = Lost.IsOpen && Rewind.IsAhead(Clock, now) ? Rewind.LeapAt(now) : 1;
+        Clock = Math.Max(Clock + step, now.UnixMilliseconds << StreamRequests.ClockCounterBits);
         Lost.CloseBefore(Clock);
         return Clock;
     }

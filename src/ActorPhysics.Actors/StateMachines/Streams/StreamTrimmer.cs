@@ -1,5 +1,4 @@
 using ActorPhysics.Core.Time;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Streams;
 
 namespace ActorPhysics.Actors.StateMachines.Streams;
@@ -19,6 +18,11 @@ internal sealed class StreamTrimmer(StreamTables tables)
     {
         get
         {
+            if (!tables.Rewind.ReviewFrom.IsEmpty)
+            {
+                return new LogTime(AtOnceMs);
+            }
+
             if (!_isEarliestExact)
             {
                 FindEarliest();
@@ -30,6 +34,12 @@ internal sealed class StreamTrimmer(StreamTables tables)
 
     public void RunDue(LogTime now)
     {
+        if (!tables.Rewind.ReviewFrom.IsEmpty)
+        {
+            Review(now);
+            return;
+        }
+
         for (int budget = StreamTables.StepBudget; budget > 0 && NextDue <= now && FindEarliest() is { } stream; budget--)
         {
             StreamHead head = tables.HeadOf(stream);
@@ -44,7 +54,7 @@ internal sealed class StreamTrimmer(StreamTables tables)
         ulong dueMs = 0;
         while (head.Retention is { } policy && (policy.MaxAgeMs > 0 || IsTooLarge(head)) && tables.OldestOf(stream, head) is { } oldest)
         {
-            ulong expiresMs = IsTooLarge(head) ? 0 : (oldest.Clock >> StreamRequests.ClockCounterBits) + (ulong)policy.MaxAgeMs;
+            ulong expiresMs = IsTooLarge(head) ? 0 : tables.Rewind.BirthOf(oldest, now) + (ulong)policy.MaxAgeMs;
             if (expiresMs > now.UnixMilliseconds || budget <= 0)
             {
                 dueMs = expiresMs > now.UnixMilliseconds ? (expiresMs + GrainMs - 1) / GrainMs * GrainMs : AtOnceMs;
@@ -61,6 +71,28 @@ internal sealed class StreamTrimmer(StreamTables tables)
 
     private static bool IsTooLarge(StreamHead head) => head.Events > 1
         && ((head.Retention.MaxBytes > 0 && head.Bytes > head.Retention.MaxBytes) || (head.Retention.MaxEvents > 0 && head.Events > head.Retention.MaxEvents));
+
+    /// <summary>Schedules a page of streams anew, because a wrong clock may have put their due times far ahead.</summary>
+    private void Review(LogTime now)
+    {
+        List<byte[]> heads = [];
+        StoreCursor cursor = tables.Store.Scan(tables.Rewind.ReviewFrom.Span, StreamKeys.After(StreamKeys.Heads));
+        while (heads.Count < StreamTables.StepBudget && cursor.MoveNext())
+        {
+            heads.Add(cursor.Key.ToArray());
+        }
+
+        tables.Rewind.ContinueReviewAt(heads.Count == StreamTables.StepBudget ? [.. heads[^1], 0] : []);
+        foreach (byte[] key in heads)
+        {
+            ReadOnlySpan<byte> stream = StreamKeys.StreamOf(key);
+            if (tables.HeadOf(stream) is { DueMs: not 0 } head)
+            {
+                Enforce(stream, head, now, budget: 0);
+                tables.Save(stream, head);
+            }
+        }
+    }
 
     private void Schedule(ReadOnlySpan<byte> stream, StreamHead head, ulong dueMs)
     {

@@ -252,7 +252,9 @@ internal sealed class TransactionDesk(
     {
         if (!IsKnown(ref call, order.Id, order.Key, out TransactionAnswer? known))
         {
-            return Bury(order.Id, order.Key, AbortReason.Wounded, "", call.Now);
+            // Refusing it as forgotten would stop all transactions until the clocks have reached the wrong time.
+            string detail = parts.Rewind.IsBeyondForgotten(order.Id.Transaction) ? TransactionSettlement.MayRepeatStart : "";
+            return Bury(order.Id, order.Key, AbortReason.Wounded, detail, call.Now);
         }
 
         // Too late to be prepared, and it never was: that is as good as a tombstone.
