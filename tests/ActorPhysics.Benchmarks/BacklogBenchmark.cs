@@ -15,6 +15,7 @@ internal static class BacklogBenchmark
     private const int Accounts = 10_000;
     private const int ItemsPerSender = 1000;
     private const int DepositsPerTimer = 20;
+    private const int Turns = 4;
 
     private static readonly TimeSpan Turn = TimeSpan.FromSeconds(15);
     private static readonly ConcurrentQueue<double> LateMs = new();
@@ -27,7 +28,7 @@ internal static class BacklogBenchmark
         EntityClient[] entities = ClientsOf(cluster);
         double before = await WarmUpAsync(entities);
         await FillAsync(entities, calls, new Bill());
-        for (int turn = 0; turn < 3; turn++)
+        for (int turn = 0; turn < Turns; turn++)
         {
             await MeasureAsync(entities, $"{calls} calls owed", before);
         }
@@ -41,7 +42,7 @@ internal static class BacklogBenchmark
         await FillAsync(entities, messages, new Publish());
         long early = Interlocked.Read(ref _notes);
         var elapsed = Stopwatch.StartNew();
-        for (int turn = 0; turn < 3; turn++)
+        for (int turn = 0; turn < Turns; turn++)
         {
             await MeasureAsync(entities, $"{messages - Interlocked.Read(ref _notes)} messages owed", before);
         }
@@ -64,7 +65,13 @@ internal static class BacklogBenchmark
         Console.WriteLine("| state | calls/s | ratio | errors | timers late at p99, ms | MiB resident, all three nodes |\n|---|---|---|---|---|---|");
         await MeasureAsync(entities, "warming up", double.NaN);
         await MeasureAsync(entities, "warming up", double.NaN);
-        return await MeasureAsync(entities, "nothing owed", double.NaN);
+        double sum = 0;
+        for (int turn = 0; turn < Turns; turn++)
+        {
+            sum += await MeasureAsync(entities, "nothing owed", double.NaN);
+        }
+
+        return sum / Turns;
     }
 
     private static Task FillAsync(EntityClient[] entities, int items, object request) => Parallel.ForAsync(
