@@ -20,7 +20,7 @@ public sealed record DestinationPolicy
     /// <summary>The longest pause, from 1 ms to 1 d.</summary>
     public TimeSpan? MaxBackoff { get; init; }
 
-    /// <summary>After so many failures under one leader an item is given up; from 1 to 1,000,000.</summary>
+    /// <summary>After so many failures an item is given up; from 1 to 1,000,000. For a machine's effect, each leader counts anew.</summary>
     public int? MaxAttempts { get; init; }
 
     /// <summary>While a shard of entities owes so many items to the destination, whatever would add to them waits; from 1 to 1,000,000,000.</summary>

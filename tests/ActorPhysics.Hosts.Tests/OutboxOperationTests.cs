@@ -70,6 +70,7 @@ public sealed class OutboxOperationTests : IDisposable
         {
             GroupOutbox outbox = await cluster.SystemOf(1).GetActorPhysics().OutboxAsync("main");
             Assert.True((await outbox.ReadAsync()).Queues[0] is { Name: "broken", IsPaused: true });
+            await Assert.ThrowsAsync<ArgumentException>(() => outbox.DropMatchingAsync(new DeadLetterFilter { Ids = [] }));
             await outbox.ResumeAsync("broken");
         }
         else
@@ -109,9 +110,27 @@ public sealed class OutboxOperationTests : IDisposable
         await UntilQueuesAreAsync(cluster, "hanging 1/0 paused, mail 0/0");
         Assert.Equal(1, AttemptsAt("hanging"));
 
-        await cluster.SucceedsAsync("outbox", "resume");
+        await cluster.SucceedsAsync("outbox", "resume", "--all");
         await UntilQueuesAreAsync(cluster, "");
         Assert.Equal(2, AttemptsAt("hanging"));
+    }
+
+    [Fact]
+    public async Task A_group_without_a_leader_keeps_no_other_from_being_paused()
+    {
+        const string OneWithEach = """
+            config.group = 0
+            groups = [ { id = 1, name = lost, machine = sender, members = [1, 2] }, { id = 2, name = kept, machine = sender, members = [1] } ]
+            """;
+        await using HostCluster cluster = await StartAsync(Host.Standalone, nodes: 2, OneWithEach);
+        await HostCluster.UntilLeadsAsync(await cluster.ConnectAsync(), new GroupId(1), new NodeId(2));
+        await cluster.KillAsync(2);
+
+        CliResult pause = await CommandLine.RunAsync("outbox", "pause", "--all", "--nodes", $"{cluster.AddressOf(1)}", "--timeout", "2s");
+
+        Assert.Equal(1, pause.ExitCode);
+        Assert.Contains("1 group(s) do not serve", pause.Errors, StringComparison.Ordinal);
+        Assert.StartsWith("paused all queues in 1 of 1 groups", pause.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -158,7 +177,8 @@ public sealed class OutboxOperationTests : IDisposable
     [InlineData("outbox drop --all --destination cards", "give either --all")]
     [InlineData("outbox drop --reason ", "--reason must not be empty")]
     [InlineData("outbox drop --older-than 5", "is not a duration")]
-    [InlineData("outbox pause cards --timers", "give only one")]
+    [InlineData("outbox pause cards --timers", "give exactly one")]
+    [InlineData("outbox resume", "give exactly one")]
     [InlineData("outbox pause $entity", "cannot be paused")]
     [InlineData("outbox resume ", "1 to 256 characters")]
     [InlineData("restore night.backup --verify --hold", "--hold needs --data")]

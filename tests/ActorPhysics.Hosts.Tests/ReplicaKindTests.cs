@@ -51,6 +51,16 @@ public sealed class ReplicaKindTests
         Assert.Contains(metrics.Of("fsync.duration"), each => nodes.Contains(each.Node));
     }
 
+    [Fact]
+    public async Task The_outbox_commands_pass_over_a_Byzantine_group()
+    {
+        await using var cluster = new HostCluster(Host.Standalone, nodes: 4);
+        await using ActorPhysicsClient client = await StartSignedAsync(cluster, "name = signed");
+        await new KvClient(client, Signed).AddAsync("n", 1, timeout: CommandLine.Patience);
+
+        Assert.Equal("0 to be delivered, 0 given up\n", await cluster.SucceedsAsync("outbox"));
+    }
+
     [Theory]
     [BothHosts]
     public async Task A_causal_replica_has_gauges(Host host)

@@ -32,6 +32,30 @@ public sealed class WrongClockTests
         await TransactionsRecoverFromAWrongMajorityAsync(cluster);
     }
 
+    [Fact]
+    public async Task A_transaction_of_a_client_that_lives_in_the_past_expires_nothing_early()
+    {
+        await using HostCluster cluster = new(Host.Standalone, nodes: 1) { Machines = (_, machines) => machines.AddEntity<Wallet>("wallet") };
+        await cluster.StartAsync();
+        _clocks[0].Error = -Year;
+        var options = new ClientOptions { Nodes = [cluster.AddressOf(1)], Clock = _clocks[0] };
+        await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options);
+        EntityClient entities = new EntityClient(client, machines => machines.AddEntity<Wallet>("wallet")).WithTimeout(TimeSpan.FromMinutes(2));
+        await cluster.EntitiesOf(1).Get<Wallet>("short").AskAsync(new Add(1));
+        await UntilAsync(async () => (await cluster.StatusAsync(1)).Groups
+            .Where(group => group.Name.StartsWith(EntityRequests.Name, StringComparison.Ordinal))
+            .All(shard => shard.MachineVersion >= EntityRequests.SchedulerVersion));
+
+        await entities.TransactAsync(async transaction =>
+        {
+            await transaction.Get<Wallet>("long").AskAsync(new Expire(AfterMs: 3_600_000));
+            await transaction.Get<Wallet>("short").AskAsync(new Expire(AfterMs: 1000));
+        });
+
+        await UntilAsync(async () => await entities.States<WalletState>().GetAsync("short") is null);
+        Assert.NotNull(await entities.States<WalletState>().GetAsync("long"));
+    }
+
     private static IEnumerable<string> Ids(string prefix) => Enumerable.Range(0, 8).Select(number => $"{prefix}{number}");
 
     private static async Task<int> CountLeadersAsync(HostCluster cluster, int node) => (await cluster.StatusAsync(node)).Groups

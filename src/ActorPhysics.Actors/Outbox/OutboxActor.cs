@@ -3,9 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Core;
-using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
@@ -193,17 +191,8 @@ public sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
         }
     }
 
-    private EffectDelivery Prepare(BeginDelivery begin)
-    {
-        CommitCertificate commit = _replica.LastCommit!;
-        GroupConfiguration configuration = _replica.Configurations.Find(commit.ConfigEpoch, _replica.Configurations.NewestFrom) ?? _replica.Configurations.Newest;
-        var token = new FencingToken(_replica.Group, _replica.Outbox.Generation, _replica.Epoch);
-        var evidence = new ExternalizationEvidence(begin.Owed.Effect.Id, begin.Owed.Owed, token, commit.Evidence, _replica.Outbox.Runs);
-        var certificate = ExternalizationCertificate.TryProve(evidence, configuration, out CertificateRefusal? refusal);
-        return certificate is not null
-            ? new EffectDelivery(begin.Owed.Effect, begin.Attempt, certificate, configuration)
-            : throw new InvariantViolationException(InvariantNames.ExternalizationOnce, $"{begin.Owed.Effect.Id} cannot be proven to be due: {refusal}");
-    }
+    private EffectDelivery Prepare(BeginDelivery begin) =>
+        Deliveries.Certify(_replica, begin.Owed.Effect, begin.Attempt, begin.Owed.Owed, _replica.Outbox.Runs);
 
     private void Tell(OutboxOrder order)
     {

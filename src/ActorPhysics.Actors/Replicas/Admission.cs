@@ -107,9 +107,12 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         command.Kind is CommandKind.Execute or CommandKind.Prepare && engine.State.Machine is KvMachine && PartOrderCodec.HasCommandWithoutResult(command.Payload)
         && engine.Configurations.Newest.Members.All(member => member.Replica == self || _sharing.Contains(member.Replica));
 
-    /// <summary>The connected members whose release halts at the commands of <see cref="HostReport.TakesControls"/>.</summary>
-    public IEnumerable<Member> MembersWithoutControls =>
-        MembersWithState.Where(member => _peers.TryGetValue(member.Replica, out HostReport report) && !report.TakesControls);
+    /// <summary>
+    /// The connected members whose release may halt at the commands of <see cref="HostReport.TakesControls"/>. One that has not reported yet, as
+    /// after an election, is among them.
+    /// </summary>
+    public IEnumerable<Member> MembersWithoutControls => MembersWithState.Where(member =>
+        _peers.TryGetValue(member.Replica, out HostReport report) ? !report.TakesControls : member.Replica != self && !IsOutOfReach(member));
 
     /// <summary>Logs a higher machine version once every member has reported it.</summary>
     public void RaiseVersionIfSupported()
@@ -206,12 +209,9 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
         return new Rejection($"snapshot isolation needs a newer release on {nodes}", IsTemporary: true);
     }
 
-    /// <summary>A connected member that has not reported yet, as after an election, may run an earlier release too.</summary>
     private Rejection? CheckOutboxControl()
     {
-        IEnumerable<Member> unheard =
-            MembersWithState.Where(member => member.Replica != self && !_peers.ContainsKey(member.Replica) && !IsOutOfReach(member));
-        string nodes = string.Join(", ", MembersWithoutControls.Concat(unheard).Select(member => member.Node));
+        string nodes = string.Join(", ", MembersWithoutControls.Select(member => member.Node));
         if (nodes.Length == 0)
         {
             return null;
@@ -249,7 +249,7 @@ internal sealed class Admission(ReplicaEngine engine, ReplicaId self, ReplicaPor
 
     private Rejection? CheckBacklog(in CommandView command) =>
         ports.Capacity is { } capacity && engine.State.FullQueueOf(command, capacity) is { } queue
-            ? new Rejection($"the shard's queue '{queue}' has reached its max-backlog", IsTemporary: true) { IsOverload = true }
+            ? new Rejection($"the queue '{queue}' is full", IsTemporary: true) { IsOverload = true }
             : null;
 
     /// <summary>One full disk must not stop the group. A follower outlives a full disk but not a full heap, so lack of memory is no reason.</summary>

@@ -48,6 +48,7 @@ public sealed partial class ReplicatedState
         ReadOnlySpan<byte> key = default;
         bool hasKey = _keys is not null && (_machine is not IPartitionedStateMachine partitioned || partitioned.TryGetKey(command, out key));
         _digester?.AddEffects(_parts.Outbox.Emitted.Emitted);
+        NoteEmitter(command);
         _parts.Outbox.TakeEmitted(context, hasKey ? new SpaceKey([.. key]) : null);
     }
 }

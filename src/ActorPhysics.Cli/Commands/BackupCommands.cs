@@ -51,7 +51,7 @@ internal static class BackupCommands
         var file = new Argument<string>("file") { Description = "A file that 'backup' wrote." };
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
-        var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume'." };
+        var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume --all'." };
         var verify = new Option<bool>("--verify") { Description = "Only check the file, and list its groups and spaces." };
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
@@ -125,7 +125,8 @@ internal static class BackupCommands
             Console.WriteLine($"Start it with 'actorphysics cluster --data {folder}', or include {settings} in the settings of your own nodes.");
             Console.WriteLine("Under Akka.Hosting, set the option RestoreFrom to the folder, and start nodes 1, 2, ... on empty databases.");
             Console.WriteLine(isHeld
-                ? "It starts with timers, calls and effects paused. Check them with 'actorphysics outbox', then run 'actorphysics outbox resume'."
+                ? "It starts with timers, calls and effects paused. "
+                    + "Check them with 'actorphysics outbox', then run 'actorphysics outbox resume --all'."
                 : "Its timers, calls and effects go on as soon as it starts. To check them first, restore with --hold instead.");
         }
 

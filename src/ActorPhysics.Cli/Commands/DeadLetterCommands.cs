@@ -65,7 +65,8 @@ internal sealed class DeadLetterCommands
         await using ActorPhysicsClient client = await _scope.Access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
         long changed = 0;
         long inDoubt = 0;
-        foreach ((GroupId group, OutboxPage page) in await _scope.ReadAsync(client, parsed, most: 0, cancellation).ConfigureAwait(false))
+        OutboxSurvey survey = await _scope.ReadAsync(client, parsed, most: 0, cancellation).ConfigureAwait(false);
+        foreach ((GroupId group, OutboxPage page) in survey.Pages)
         {
             var outbox = new OutboxClient(client, group);
             if (page.DeadCount > 0 && _isDrop)
@@ -81,7 +82,7 @@ internal sealed class DeadLetterCommands
         }
 
         Print(changed, inDoubt, filter.Ids.Count, parsed.GetValue(_scope.Json));
-        return inDoubt == 0 && changed >= filter.Ids.Count ? ExitCodes.Done : ExitCodes.Failed;
+        return survey.ReportGap() == ExitCodes.Done && inDoubt == 0 && changed >= filter.Ids.Count ? ExitCodes.Done : ExitCodes.Failed;
     }
 
     /// <summary>An empty text, as from a variable that is not set, must not choose every dead letter.</summary>
@@ -102,9 +103,8 @@ internal sealed class DeadLetterCommands
                 ? new LogTime(OutboxScope.Now.MillisecondsSince(new LogTime((ulong)age.TotalMilliseconds)))
                 : LogTime.Never,
         };
-        bool choosesAll = filter is { Ids.IsEmpty: true, Queue: null, KeyPrefix: "", Reason: "" } && filter.GivenUpBy == LogTime.Never;
-        return choosesAll == parsed.GetValue(_all)
-            ? filter
+        return filter.LacksCondition == parsed.GetValue(_all)
+            ? filter.LacksCondition ? DeadLetterFilter.All : filter
             : throw new ArgumentException("give either --all, or effect ids and filters: --destination, --key-prefix, --reason, --older-than");
     }
 

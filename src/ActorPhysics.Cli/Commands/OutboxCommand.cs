@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
 
@@ -30,7 +29,8 @@ internal static class OutboxCommand
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-            OutboxPage[] pages = [.. (await scope.ReadAsync(client, parsed, parsed.GetValue(most), cancellation).ConfigureAwait(false)).Values];
+            OutboxSurvey survey = await scope.ReadAsync(client, parsed, parsed.GetValue(most), cancellation).ConfigureAwait(false);
+            OutboxPage[] pages = [.. survey.Pages.Values];
             var all = new OutboxPage(
                 pages.Sum(page => page.PendingCount),
                 pages.Sum(page => page.DeadCount),
@@ -41,7 +41,7 @@ internal static class OutboxCommand
                 Paused = pages.Aggregate(PausedQueues.None, (paused, page) => paused.Union(page.Paused)),
             };
             Print(all, parsed.GetValue(dead), parsed.GetValue(json));
-            return ExitCodes.Done;
+            return survey.ReportGap();
         });
         command.Subcommands.Add(DeadLetterCommands.CreateRequeue(scope));
         command.Subcommands.Add(DeadLetterCommands.CreateDrop(scope));
@@ -70,7 +70,7 @@ internal static class OutboxCommand
         Console.WriteLine($"{page.PendingCount} to be delivered, {page.DeadCount} given up");
         if (page.IsHeld)
         {
-            Console.WriteLine("held: timers, calls and effects are paused until 'actorphysics outbox resume'");
+            Console.WriteLine("held: timers, calls and effects are paused until 'actorphysics outbox resume --all'");
         }
 
         foreach (QueueStatus queue in page.Queues)
@@ -90,7 +90,13 @@ internal static class OutboxCommand
 
         foreach (OwedEffect owed in isDead ? [] : page.Pending)
         {
-            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{(owed.Effect.OrderingKey is { Length: > 0 } key ? $" with ordering key {key}" : TimerOf(owed.Effect))}, since {Show(owed.Effect.EmittedAt)}");
+            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{SourceOf(owed.Effect)}, since {Show(owed.Effect.EmittedAt)}");
+        }
+
+        int shown = isDead ? page.Dead.Length : page.Pending.Length;
+        if (shown > 0 && (isDead ? page.DeadCount : page.PendingCount) - shown is > 0 and var more)
+        {
+            Console.WriteLine($"{more} more are not shown; --most takes up to {OutboxPage.MostEffects} for each group");
         }
     }
 
@@ -107,6 +113,8 @@ internal static class OutboxCommand
     {
         ["id"] = dead.Effect.Id.ToString(),
         ["destination"] = dead.Effect.Destination,
+        ["queue"] = Queues.Of(dead.Effect),
+        ["owner"] = dead.Effect.Owner?.ToString(),
         ["orderingKey"] = dead.Effect.OrderingKey,
         ["emitted"] = Show(dead.Effect.EmittedAt),
         ["givenUp"] = Show(dead.GivenUpAt),
@@ -118,11 +126,19 @@ internal static class OutboxCommand
     {
         ["id"] = owed.Effect.Id.ToString(),
         ["destination"] = owed.Effect.Destination,
+        ["queue"] = Queues.Of(owed.Effect),
+        ["owner"] = owed.Effect.Owner?.ToString(),
         ["orderingKey"] = owed.Effect.OrderingKey,
         ["emitted"] = Show(owed.Effect.EmittedAt),
     };
 
-    private static string TimerOf(OutboundEffect effect) => effect.Destination == OutboundEffect.EntityDestination ? $", a timer of {effect.Owner}" : "";
+    private static string SourceOf(OutboundEffect effect) => effect switch
+    {
+        { OrderingKey.Length: > 0 } => $" with ordering key {effect.OrderingKey}",
+        { Destination: OutboundEffect.EntityDestination } => $", a timer of {effect.Owner}",
+        { Owner: { } owner } => $" from {owner}",
+        _ => "",
+    };
 
     private static string Show(LogTime time) => DateTimeOffset.FromUnixTimeMilliseconds((long)time.UnixMilliseconds).ToString("u", CultureInfo.InvariantCulture);
 }

@@ -6,7 +6,6 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Outbox;
-using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Cli.Commands;
 
@@ -20,19 +19,21 @@ internal static class PauseCommands
         Create(scope, "pause", "Pause a destination, the timers, or all queues. Example: actorphysics outbox pause cards", isPause: true);
 
     public static Command CreateResume(OutboxScope scope) =>
-        Create(scope, "resume", "End a pause, or the hold of a restored cluster. Example: actorphysics outbox resume", isPause: false);
+        Create(scope, "resume", "End a pause, or the hold of a restored cluster. Example: actorphysics outbox resume --all", isPause: false);
 
     private static Command Create(OutboxScope scope, string name, string description, bool isPause)
     {
         var destination = new Argument<string?>("destination") { Description = "Only this destination.", Arity = ArgumentArity.ZeroOrOne };
         var timers = new Option<bool>("--timers") { Description = "Only the timers of entities." };
-        var all = new Option<bool>("--all") { Description = "All destinations and timers. This is the default." };
+        var all = new Option<bool>("--all") { Description = "All destinations and timers." };
         var command = new Command(name, description) { destination, timers, all };
         command.SetAction(async (parsed, cancellation) =>
         {
             bool[] choices = [parsed.GetValue(destination) is not null, parsed.GetValue(timers), parsed.GetValue(all)];
             var control = new SetPaused(parsed.GetValue(timers) ? Queues.Timers : parsed.GetValue(destination), isPause);
-            if ((choices.Count(isGiven => isGiven) > 1 ? "give only one of a destination, --timers and --all" : control.Mistake) is { } mistake)
+
+            // A shell turns an unquoted $timers into nothing, which must not mean everything.
+            if ((choices.Count(isGiven => isGiven) != 1 ? "give exactly one of a destination, --timers and --all" : control.Mistake) is { } mistake)
             {
                 throw new ArgumentException(mistake);
             }
@@ -49,19 +50,19 @@ internal static class PauseCommands
         HashSet<GroupId> changed = [];
         for (int round = 0; round < MaxRounds; round++)
         {
-            IReadOnlyDictionary<GroupId, OutboxPage> pages = await scope.ReadAsync(client, parsed, most: 0, cancellation).ConfigureAwait(false);
-            GroupId[] left = [.. pages.Where(page => !page.Value.HasNoEffects && !control.IsInForce(page.Value.Paused)).Select(page => page.Key)];
+            OutboxSurvey survey = await scope.ReadAsync(client, parsed, most: 0, cancellation).ConfigureAwait(false);
+            KeyValuePair<GroupId, OutboxPage>[] pages = [.. survey.Pages.Where(page => !page.Value.HasNoEffects)];
+            if (pages is [])
+            {
+                const string NoGroup = "No running group can have effects. If the cluster is starting, run the command again once it is healthy.";
+                return (survey with { Gap = survey.Gap ?? NoGroup }).ReportGap();
+            }
+
+            GroupId[] left = [.. pages.Where(page => !control.IsInForce(page.Value.Paused)).Select(page => page.Key)];
             if (left is [])
             {
-                bool isWholeCluster = parsed.GetValue(scope.Group) is null;
-                if (await FindGapAsync(client, pages, isWholeCluster, cancellation).ConfigureAwait(false) is { } gap)
-                {
-                    await Console.Error.WriteLineAsync(gap).ConfigureAwait(false);
-                    return ExitCodes.Failed;
-                }
-
-                Print(control, changed.Count, [.. pages.Values.Where(page => !page.HasNoEffects)], parsed.GetValue(scope.Json));
-                return ExitCodes.Done;
+                Print(control, changed.Count, [.. pages.Select(page => page.Value)], parsed.GetValue(scope.Json));
+                return survey.ReportGap();
             }
 
             foreach (GroupId group in left)
@@ -75,29 +76,6 @@ internal static class PauseCommands
 
         await Console.Error.WriteLineAsync("The groups or their pauses keep changing. Run the command again.").ConfigureAwait(false);
         return ExitCodes.Failed;
-    }
-
-    /// <summary>
-    /// Why the groups that were reached may not be all; null if they are. A restored cluster answers before it has imported its shards.
-    /// </summary>
-    private static async Task<string?> FindGapAsync(
-        ActorPhysicsClient client, IReadOnlyDictionary<GroupId, OutboxPage> pages, bool isWholeCluster, CancellationToken cancellation)
-    {
-        if (pages.Values.All(page => page.HasNoEffects))
-        {
-            return "No running group can have effects. If the cluster is starting, run the command again once it is healthy.";
-        }
-
-        if (!isWholeCluster)
-        {
-            return null;
-        }
-
-        NodeStatus[] answers = HealthCommand.AnswersIn(await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false));
-        List<GroupId> expected = await HealthCommand.ExpectedGroupsAsync(client, answers, cancellation).ConfigureAwait(false);
-        return expected.Count(group => !pages.ContainsKey(group)) is > 0 and var missing
-            ? $"{missing} group(s) do not run yet, and were left as they are. Run the command again once the cluster is healthy."
-            : null;
     }
 
     private static void Print(SetPaused control, int changed, OutboxPage[] pages, bool isJson)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Membership;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.FailureModels;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Outbox;
@@ -23,23 +24,10 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     public static async Task<ImmutableSortedDictionary<GroupId, OutboxPage>> ReadAllAsync(ActorPhysicsClient client, int most = 100, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        ImmutableArray<NodeReport> reports = await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false);
-        if (reports.All(report => report.Status is null))
-        {
-            throw new RequestRefusedException(ResponseOutcome.Unavailable, $"No node answers. {string.Join(' ', reports.Select(report => report.Trouble))}");
-        }
-
-        // Nodes remember groups that have ended, and replicas that have left.
-        IEnumerable<GroupId> groups = reports
-            .SelectMany(report => report.Status?.Groups ?? [])
-            .Where(group => group.Replicas.Any(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired }))
-            .Select(group => group.Group)
-            .Distinct();
         ImmutableSortedDictionary<GroupId, OutboxPage>.Builder pages = ImmutableSortedDictionary.CreateBuilder<GroupId, OutboxPage>();
-        foreach (GroupId group in groups)
+        foreach ((GroupId group, Func<Task<OutboxPage>> read) in await FindAllAsync(client, most, cancellation).ConfigureAwait(false))
         {
-            MembershipView? known = MembershipView.Of(group, reports);
-            pages[group] = await new OutboxClient(client, group).ReadAsync(known, most, cancellation).ConfigureAwait(false);
+            pages[group] = await read().ConfigureAwait(false);
         }
 
         return pages.ToImmutable();
@@ -74,6 +62,30 @@ public sealed class OutboxClient(ActorPhysicsClient client, GroupId group)
     /// <summary>Ends a pause, or the hold of a restored group.</summary>
     /// <inheritdoc cref="PauseAsync"/>
     public Task ResumeAsync(string? queue, CancellationToken cancellation = default) => Orders(cancellation).SetPausedAsync(queue, isPaused: false);
+
+    /// <summary>The groups that have an outbox, each with the way to read it.</summary>
+    internal static async Task<List<(GroupId Group, Func<Task<OutboxPage>> Read)>> FindAllAsync(
+        ActorPhysicsClient client, int most, CancellationToken cancellation)
+    {
+        ImmutableArray<NodeReport> reports = await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false);
+        if (reports.All(report => report.Status is null))
+        {
+            string troubles = string.Join(' ', reports.Select(report => report.Trouble));
+            throw new RequestRefusedException(ResponseOutcome.Unavailable, $"No node answers. {troubles}");
+        }
+
+        // Nodes remember groups that have ended, and replicas that have left.
+        IEnumerable<GroupId> groups = reports
+            .SelectMany(report => report.Status?.Groups ?? [])
+            .Where(group => group.Replicas.Any(replica => replica is { IsLocal: true, Role: not ReplicaRole.Retired }))
+            .Where(group => group.Configuration?.FailureModel is not Byzantine)
+            .Select(group => group.Group)
+            .Distinct();
+        return [.. groups.Select(group => (group, ReaderOf(group)))];
+
+        Func<Task<OutboxPage>> ReaderOf(GroupId group) =>
+            () => new OutboxClient(client, group).ReadAsync(MembershipView.Of(group, reports), most, cancellation);
+    }
 
     private async Task<OutboxPage> ReadAsync(MembershipView? known, int most, CancellationToken cancellation)
     {

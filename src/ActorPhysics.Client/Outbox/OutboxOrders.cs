@@ -29,6 +29,11 @@ internal sealed class OutboxOrders(Func<CommandKind, byte[], Task<ReadOnlyMemory
     private async Task<RequeueResult> ChangeDeadAsync(DeadLetterFilter filter, DeadLetterAction action)
     {
         ArgumentNullException.ThrowIfNull(filter);
+        if (filter.LacksCondition)
+        {
+            throw new ArgumentException("The filter has no condition. To choose every dead letter, pass DeadLetterFilter.All.", nameof(filter));
+        }
+
         if (filter.IsOnlyIds && action != DeadLetterAction.ForceRequeue)
         {
             // Every release takes this form.

@@ -5,7 +5,6 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
@@ -21,6 +20,9 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     private const int MaxWaitingCalls = 256;
     private const int MaxRowBytes = 4 * 1024 * 1024;
     private const uint LongestHoldMs = 5000;
+
+    // Appended to an encoded row, it sets that field.
+    private static readonly byte[] SchedulerMark = new EntityRow { HasScheduler = true }.ToByteArray();
 
     // The batch or load under way is about the first ones.
     private readonly List<PendingCall> _calls = [];
@@ -101,7 +103,8 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
             clientSends |= outcome.Sends.Count > 0 && !_calls[i].IsDelivery;
         }
 
-        if (clientSends && replica is not null && IsHalfFull(replica.Outbox))
+        // Before version 3 of the machine, a full outbox refuses every command, and so the very deliveries that would empty it.
+        if (clientSends && replica is { Outbox.IsHalfFull: true })
         {
             OnAnswered(batch, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many messages and calls of the shard wait in its outbox"));
             return;
@@ -111,10 +114,6 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
         runtime.AskShard(_calls[0].Group, request, answer => OnAnswered(batch, answer));
     }
-
-    /// <summary>Before version 3 of the machine, a full outbox refuses every command, and so the very deliveries that would empty it.</summary>
-    private static bool IsHalfFull(OutboxState outbox) =>
-        outbox.Pending.Count > OutboxState.MostPending / 2 || outbox.PendingBytes > OutboxState.MostPendingBytes / 2;
 
     private static bool LacksRoom(PeerAnswer answer) => answer.Outcome == ResponseOutcome.Overloaded || QuotaRefusal.Is(answer.Detail);
 
@@ -185,7 +184,8 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     private void OnLoaded(PeerAnswer answer)
     {
         Hold hold = _calls[0].Call.Load;
-        EndFirst(1, answer);
+        bool hasScheduler = answer.IsDone && runtime.ReplicaOf(_calls[0].Group)?.Engine.State.HasScheduler == true;
+        EndFirst(1, hasScheduler ? answer with { Result = (byte[])[.. answer.Result.Span, .. SchedulerMark] } : answer);
         if (answer.IsDone && hold.DurationMs > 0)
         {
             _heldFor = hold.Transaction;

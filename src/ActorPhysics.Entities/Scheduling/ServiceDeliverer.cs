@@ -1,10 +1,9 @@
+using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
-using ActorPhysics.Core;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
-using ActorPhysics.Core.Membership;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
@@ -80,14 +79,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
     /// <summary>The state at the last applied entry holds the call, so that entry stands for the one that emitted it.</summary>
     private EffectDelivery Certify(OutboundEffect effect, uint attempt)
     {
-        CommitCertificate commit = replica.LastCommit!;
-        ConfigurationTrail trail = replica.Configurations;
-        GroupConfiguration configuration = trail.Find(commit.ConfigEpoch, trail.NewestFrom) ?? trail.Newest;
         Coordinate applied = replica.Progress.Applied;
-        var token = new FencingToken(replica.Group, replica.Outbox.Generation, replica.Epoch);
-        var evidence = new ExternalizationEvidence(effect.Id, applied, token, commit.Evidence, EpochRuns.Empty.With(applied.Position));
-        return ExternalizationCertificate.TryProve(evidence, configuration, out CertificateRefusal? refusal) is { } certificate
-            ? new EffectDelivery(effect, attempt, certificate, configuration)
-            : throw new InvariantViolationException(InvariantNames.ExternalizationOnce, $"{effect.Id} cannot be proven to be due: {refusal}");
+        return Deliveries.Certify(replica, effect, attempt, applied, EpochRuns.Empty.With(applied.Position));
     }
 }

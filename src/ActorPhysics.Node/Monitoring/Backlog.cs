@@ -21,6 +21,8 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
 
     public LogTime? Oldest => All.Min(queue => queue.Oldest);
 
+    private bool HasNoRoomForDead { get; init; }
+
     /// <summary>Call it on the loop.</summary>
     public static Backlog Of(NodeCore node, ReplicaActor replica)
     {
@@ -30,16 +32,19 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         }
 
         LogTime now = node.Clock.WallTime;
-        return new Backlog(OwedWork.ReadQueues(replica, now), replica.Outbox.Paused, now);
+        return new Backlog(OwedWork.ReadQueues(replica, now), replica.Outbox.Paused, now)
+        {
+            HasNoRoomForDead = replica.Outbox.Dead.Count >= OutboxState.MostDead,
+        };
     }
 
     /// <summary>What an operator should know, each with its remedy.</summary>
     /// <param name="destinations">Those that the node can deliver to.</param>
-    /// <param name="maxBacklogOf">Null where that limit does not apply.</param>
-    public ImmutableArray<string> Notices(string[] destinations, Func<string, long>? maxBacklogOf = null)
+    /// <param name="isFull">Whether the leader refuses what adds to a queue.</param>
+    public ImmutableArray<string> Notices(string[] destinations, Func<string, bool>? isFull = null)
     {
         QueueStatus[] late = [.. All.Where(queue => !queue.IsPaused && queue.AgeAt(Now) >= LateAfter).OrderBy(queue => queue.Oldest)];
-        string[] full = [.. All.Where(queue => queue.Pending >= maxBacklogOf?.Invoke(queue.Name)).Select(queue => queue.Name)];
+        string[] full = [.. All.Select(queue => queue.Name).Where(name => isFull?.Invoke(name) == true)];
         string?[] notices =
             [Pauses(), UnknownDestinations(destinations), Fullness(full), .. late.Take(MaxQueuesNamed).Select(Lateness), DeadLetters()];
         return [.. notices.OfType<string>()];
@@ -51,14 +56,14 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
         Quoted(names.Take(MaxQueuesNamed)) + (names.Count > MaxQueuesNamed ? $" and {names.Count - MaxQueuesNamed} more" : "");
 
     private static string? Fullness(string[] full) => full is [] ? null
-        : $"The backlog of {Few(full)} has reached max-backlog. Whatever would add to it waits: mend or resume the destination.";
+        : $"The backlog of {Few(full)} has reached its limit. Whatever would add to it waits: mend or resume the destination.";
 
     private string? Pauses() => Paused switch
     {
         { IsEmpty: true } => null,
-        { ByDefault: false } => $"Delivery to {Few(Paused.Exceptions)} is paused. 'actorphysics outbox resume' lets it go on.",
+        { ByDefault: false } => $"Delivery to {Few(Paused.Exceptions)} is paused. 'actorphysics outbox resume NAME' lets it go on.",
         _ => $"It is held: its timers, calls and effects are paused{(Paused.Exceptions.IsEmpty ? "" : $", except {Few(Paused.Exceptions)}")}. "
-            + "'actorphysics outbox resume' lets them go on. After a restore, first compare them with the receivers' records.",
+            + "'actorphysics outbox resume --all' lets them go on. After a restore, first compare them with the receivers' records.",
     };
 
     private string? UnknownDestinations(string[] known)
@@ -88,5 +93,6 @@ internal sealed record Backlog(ImmutableArray<QueueStatus> All, PausedQueues Pau
 
     private string? DeadLetters() => Dead == 0 ? null
         : $"It has {Dead} dead letter(s), in {Few([.. All.Where(queue => queue.Dead > 0).Select(queue => queue.Name)])}. "
-            + "'actorphysics outbox --dead' lists them: requeue or drop them.";
+            + "'actorphysics outbox --dead' lists them: requeue or drop them."
+            + (HasNoRoomForDead ? " There is no room for more, so what should be given up is attempted again and again." : "");
 }

@@ -22,9 +22,15 @@ internal sealed class ExpectedShards(NodeCore node) : IExpectedShards
 
     public IEnumerable<NodeProblem> Problems =>
         _missing is { } missing ? missing.Where(shard => !TakesPartIn(shard.Group)).GroupBy(shard => shard.IsOnlyCopy, (isOnlyCopy, shards) => Describe([.. shards], isOnlyCopy))
-        : node.Reporter is not null && node.Loop.Now < _waitsUntil && !node.Replicas.All.Any(group => group is { IsResident: true, RetiredBecause: null }) && node.Registry.Causal.Count == 0
-            ? [new NodeProblem($"{node.Id} has no data, and has not heard from the config group which shards it should hold", BlocksReadiness: true)]
+        : node.Reporter is not null && node.Loop.Now < _waitsUntil && (IsRestoring || HasNoData)
+            ? [new NodeProblem($"{node.Id} {Plight}, and has not heard from the config group which shards it should hold", BlocksReadiness: true)]
         : [];
+
+    private bool IsRestoring => node.Options.Cluster.RestoreFrom is not null;
+
+    private bool HasNoData => !node.Replicas.All.Any(group => group is { IsResident: true, RetiredBecause: null }) && node.Registry.Causal.Count == 0;
+
+    private string Plight => IsRestoring ? "starts from a backup" : "has no data";
 
     public void Start() => _waitsUntil = node.Loop.Now + node.Options.Node.FoundingTimeout;
 
@@ -42,11 +48,11 @@ internal sealed class ExpectedShards(NodeCore node) : IExpectedShards
         var hosted => hosted is { StoppedBecause: not null } or { IsResident: true, Actor.NeverBegan: false } or { HasJoined: true },
     };
 
-    // A lost shard never comes back, and the node's other shards work.
+    // A lost shard never comes back, and the node's other shards work. One in a backup is about to be imported.
     private NodeProblem Describe(ExpectedShard[] shards, bool isOnlyCopy)
     {
         string names = $"'{shards[0].Name}'{(shards.Length > 1 ? $" and {shards.Length - 1} more" : "")}";
-        return isOnlyCopy
+        return isOnlyCopy && !(IsRestoring && node.Loop.Now < _waitsUntil)
             ? new NodeProblem($"{node.Id} does not run the only copy of {names}; if its disk is lost, restore a backup or delete the space", BlocksReadiness: false)
             : new NodeProblem($"{node.Id} has not joined {names} yet", BlocksReadiness: true);
     }

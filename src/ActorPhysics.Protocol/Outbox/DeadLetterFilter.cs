@@ -4,9 +4,11 @@ using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Protocol.Outbox;
 
-/// <summary>Chooses dead letters. One must meet every condition that is set.</summary>
+/// <summary>Chooses dead letters. One must meet every condition that is set. Only <see cref="All"/> may have no condition.</summary>
 public sealed record DeadLetterFilter
 {
+    public static DeadLetterFilter All { get; } = new() { MeansAll = true };
+
     /// <summary>Empty for any id.</summary>
     public ImmutableHashSet<EffectId> Ids { get; init; } = [];
 
@@ -22,8 +24,13 @@ public sealed record DeadLetterFilter
     /// <summary>The latest time at which it was given up.</summary>
     public LogTime GivenUpBy { get; init; } = LogTime.Never;
 
+    /// <summary>An empty list of ids, or a text that was never set, must not choose every dead letter.</summary>
+    internal bool LacksCondition => !MeansAll && this is { Ids.IsEmpty: true, Queue: null, KeyPrefix: "", Reason: "" } && GivenUpBy == LogTime.Never;
+
     /// <summary>Whether it names ids and sets no other condition.</summary>
     internal bool IsOnlyIds => !Ids.IsEmpty && this == new DeadLetterFilter { Ids = Ids };
+
+    private bool MeansAll { get; init; }
 
     internal bool Matches(DeadEffect dead) =>
         (Ids.IsEmpty || Ids.Contains(dead.Effect.Id))

@@ -72,6 +72,11 @@ public sealed record OutboxState
     /// <summary>Timers wait while the outbox is a third full, which leaves room for what their handlers emit.</summary>
     internal bool TakesTimers => Pending.Count < MostPending / 3 && PendingBytes < MostPendingBytes / 3;
 
+    /// <summary>The queues with pending effects.</summary>
+    internal IEnumerable<string> QueueNames => ByQueue.Rows.Keys;
+
+    internal bool IsHalfFull => Pending.Count > MostPending / 2 || PendingBytes > MostPendingBytes / 2;
+
     /// <summary>What was written down before.</summary>
     /// <exception cref="ArgumentException">The parts contradict each other.</exception>
     public static OutboxState Restore(
@@ -174,6 +179,10 @@ public sealed record OutboxState
         Invariant.Require(generation > Generation, InvariantNames.ExternalizationOnce, $"generation {generation} does not follow {Generation}");
         return this with { Generation = generation };
     }
+
+    /// <summary>Whether a queue holds nine times what the outbox has left. Each destination that hangs so leaves room for the others.</summary>
+    internal bool HasTakenItsShare(string queue) => ByQueue.Rows.TryGetValue(queue, out (ImmutableSortedSet<ulong> Numbers, long Bytes) row)
+        && (row.Numbers.Count >= 9L * (MostPending - Pending.Count) || row.Bytes >= 9 * (MostPendingBytes - PendingBytes));
 
     internal OutboxState WithoutEffects() =>
         this with { Pending = Empty.Pending, ByQueue = QueueIndex.Empty, Dead = Empty.Dead, PendingBytes = 0, Runs = EpochRuns.Empty };

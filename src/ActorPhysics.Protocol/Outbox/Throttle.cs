@@ -12,6 +12,9 @@ internal sealed class Throttle(string queue, DestinationPolicies policies)
 
     private static readonly TimeSpan LongestPauseInOutage = TimeSpan.FromMilliseconds(50);
 
+    // Otherwise all groups would begin at once after a pause.
+    private static readonly TimeSpan ReservationLife = TimeSpan.FromSeconds(1);
+
     private MonotonicTime? _reserved;
     private MonotonicTime _lastBegun;
     private int _failuresInARow;
@@ -35,7 +38,11 @@ internal sealed class Throttle(string queue, DestinationPolicies policies)
             return _lastBegun + pause;
         }
 
-        _reserved ??= policies.Reserve(queue, now);
+        if (_reserved is not { } start || start + ReservationLife < now)
+        {
+            _reserved = policies.Reserve(queue, now);
+        }
+
         return _reserved.Value;
     }
 

@@ -26,15 +26,13 @@ public sealed class BacklogTests
         Assert.Equal(notice, string.Concat(notices.Select(text => text[..(text.IndexOf(". ", StringComparison.Ordinal) + 1)])));
     }
 
-    [Theory]
-    [InlineData(7, 1)]
-    [InlineData(8, 0)]
-    public void Health_names_a_queue_that_is_full(long maxBacklog, int notices)
+    [Fact]
+    public void Health_names_a_queue_that_is_full()
     {
-        var backlog = new Backlog([new QueueStatus("cards", Pending: 7, Dead: 0, Now)], PausedQueues.None, Now);
+        var backlog = new Backlog([new QueueStatus("cards", 7, Dead: 0, Now), new QueueStatus("mail", 7, Dead: 0, Now)], PausedQueues.None, Now);
 
-        IEnumerable<string> texts = backlog.Notices(["cards"], _ => maxBacklog);
+        string notice = Assert.Single(backlog.Notices(["cards", "mail"], isFull: queue => queue == "cards"));
 
-        Assert.Equal(notices, texts.Count(text => text.Contains("'cards' has reached max-backlog", StringComparison.Ordinal)));
+        Assert.StartsWith("The backlog of 'cards' has reached its limit.", notice, StringComparison.Ordinal);
     }
 }

@@ -28,9 +28,12 @@ public sealed class OwedWorkTests
         // Only a shard with the scheduler takes a calendar timer, so this call waits for that.
         await customer.AskAsync(new Order("ring each second"));
         await customer.AskAsync(new Order("charge", Count: 1501));
-        await Assert.ThrowsAnyAsync<Exception>(() =>
-            entities.WithTimeout(TimeSpan.FromMilliseconds(300)).Get<Customer>("a").AskAsync(new Order("charge")));
+        Task oneMore = customer.AskAsync(new Order("charge"));
+        int rings = (await UntilAsync(entities, "a", _ => true)).Rings;
+        await UntilAsync(entities, "a", state => state.Rings >= rings + 2);
+        Assert.False(oneMore.IsCompleted, "The queue is full.");
         await customer.AskAsync(new Order("cancel"));
+        await oneMore;
 
         CustomerState state = await UntilAsync(entities, "a", state => state.Rings >= 2 && state.Notes >= 2 && state.Answers.Count == 2);
         Assert.Equal(["1499 cancelled", "1498 failed"], state.Answers.OrderDescending(StringComparer.Ordinal));

@@ -37,6 +37,17 @@ public sealed class ThrottleTests
     }
 
     [Fact]
+    public void Groups_that_were_paused_together_do_not_begin_together()
+    {
+        var policies = DestinationPolicies.Uniform(new OutboxPolicy { RatePerSecond = 1 });
+        Throttle[] throttles = [.. Enumerable.Range(0, 8).Select(_ => new Throttle("cards", policies))];
+        Array.ForEach(throttles, throttle => throttle.NextStart(Start));
+        MonotonicTime resumed = Start + TimeSpan.FromHours(1);
+
+        Assert.Single(throttles, throttle => throttle.NextStart(resumed) <= resumed);
+    }
+
+    [Fact]
     public void An_idle_time_saves_up_no_burst()
     {
         var policies = DestinationPolicies.Uniform(new OutboxPolicy { RatePerSecond = 10 });
