@@ -78,6 +78,7 @@
     - href: design/bad-commands.md
     - href: design/broken-links.md
     - href: design/byzantine.md
+    - href: design/call-path.md
     - href: design/causal.md
     - href: design/checking.md
     - href: design/deployments.md

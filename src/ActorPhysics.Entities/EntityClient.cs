@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities;

@@ -7,6 +7,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;

@@ -98,7 +98,7 @@ public sealed class EntityTester<TEntity, TState>
     private async Task<CallReply> RunAsync(Message message, TimerRow? fired)
     {
         List<(Type?, string, object)> sent = [];
-        Outcome outcome = await _type.RunAsync(_id, _stored, message, _services, sent).ConfigureAwait(false);
+        (Outcome outcome, _) = await _type.RunAsync(_id, new StoredState(_stored), message, _services, sent).ConfigureAwait(false);
         _stored = outcome.StateAfter(_stored);
         _sent.AddRange(sent);
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));

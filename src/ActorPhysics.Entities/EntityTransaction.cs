@@ -1,9 +1,7 @@
 using ActorPhysics.Client;
-using ActorPhysics.Client.Transactions;
-using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -12,7 +10,7 @@ namespace ActorPhysics.Entities;
 /// <summary>One attempt of a transaction. Its calls run in this process, on copies of the entities, and see each other's changes. They may be awaited together.</summary>
 public sealed class EntityTransaction
 {
-    private readonly SortedDictionary<string, Copy> _copies = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, EntityCopy> _copies = new(StringComparer.Ordinal);
     private readonly EntityClient _entities;
     private readonly Hold _hold;
     private readonly TimeLimit _deadline;
@@ -39,6 +37,12 @@ public sealed class EntityTransaction
     /// <summary>In order. Read it after the attempt has ended.</summary>
     internal ByteString[] Keys => [.. _copies.Values.Select(copy => copy.Key)];
 
+    /// <summary>Whether it waits in the client's lane when it reaches a hot entity.</summary>
+    internal bool MayJoinLane { get; init; }
+
+    /// <summary>Null unless it has joined the lane. Read it after the attempt has ended.</summary>
+    internal Seat? Seat { get; private set; }
+
     /// <summary>Returns a handle whose calls are part of this transaction.</summary>
     public EntityRef Get<TEntity>(string id)
         where TEntity : Entity => new(_entities, _entities.Types.Require(typeof(TEntity)), id, this);
@@ -47,33 +51,32 @@ public sealed class EntityTransaction
     {
         foreach (ByteString key in keys)
         {
-            await LoadAsync(_copies[key.ToStringUtf8()] = new Copy(key)).ConfigureAwait(false);
+            await LoadAsync(_copies[key.ToStringUtf8()] = new EntityCopy(key)).ConfigureAwait(false);
         }
     }
 
     internal async ValueTask<CallReply> CallAsync(EntityType type, ByteString key, Message message)
     {
         var done = new TaskCompletionSource();
-        (Copy copy, Task earlier) = Enqueue(key, done.Task);
+        (EntityCopy copy, Task earlier) = Enqueue(key, done.Task);
         try
         {
             bool waits = !earlier.IsCompleted || copy.Row is null;
             await earlier.ConfigureAwait(false);
-            EntityRow row = copy.Row ?? await LoadAsync(copy).ConfigureAwait(false);
+            if (copy.Row is null)
+            {
+                await LoadAsync(copy).ConfigureAwait(false);
+            }
+
             if (waits)
             {
                 await _entities.Services.Flows.SwitchThread();
             }
 
-            copy.Commit ??= type.NewCommit(row.Version);
-            Outcome outcome = await _handlers.RunAsync(type, key, row.State, message).ConfigureAwait(false);
-            if (!row.HasScheduler)
-            {
-                outcome.DropSetTimes();
-            }
-
+            copy.Commit ??= type.NewCommit(copy.Row!.Version);
+            (Outcome outcome, copy.State) = await _handlers.RunAsync(type, key, copy.State, message).ConfigureAwait(false);
             CallReply reply = outcome.Reply;
-            (row.State, outcome.Reply) = (outcome.StateAfter(row.State), null);
+            outcome.Reply = null;
             if (outcome.HasEffect())
             {
                 copy.Add(outcome);
@@ -87,15 +90,19 @@ public sealed class EntityTransaction
         }
     }
 
-    /// <summary>Returns a commit for each entity that was changed, and a check for each that was only read.</summary>
-    internal List<TransactionStep> End(bool keepsChanges)
+    /// <summary>Returns the entities that its handlers have seen.</summary>
+    internal EntityCopy[] End(bool keepsChanges)
     {
         lock (_copies)
         {
             _hasEnded = true;
-            return keepsChanges && (Calls.HasOpenCalls || _copies.Values.Any(copy => !copy.LastCall.IsCompleted))
-                ? throw new InvalidOperationException("The transaction's body has returned before one of its calls. Await every call.")
-                : [.. _copies.Values.Where(copy => copy.Commit is not null).Select(copy => StepOf(copy.Key, copy.Commit!, keepsChanges))];
+            if (keepsChanges && (Calls.HasOpenCalls || _copies.Values.Any(copy => !copy.LastCall.IsCompleted)))
+            {
+                throw new InvalidOperationException("The transaction's body has returned before one of its calls. Await every call.");
+            }
+
+            IEnumerable<EntityCopy> seen = _copies.Values.Where(copy => copy.Commit is not null);
+            return [.. keepsChanges ? seen : seen.Select(copy => copy.WithoutChanges())];
         }
     }
 
@@ -106,14 +113,15 @@ public sealed class EntityTransaction
             _hasEnded = true;
         }
 
+        Seat?.Offer.TrySetResult(null);
         _handlers.AbandonAll();
-        foreach (ByteString key in _hold.DurationMs > 0 ? Keys : [])
+        foreach (EntityCopy copy in _hold.DurationMs > 0 ? [.. _copies.Values] : (EntityCopy[])[])
         {
-            _ = TryReleaseAsync(key);
+            _ = copy.TryReleaseAsync(_entities.Caller, _hold);
         }
     }
 
-    private (Copy Copy, Task Earlier) Enqueue(ByteString key, Task call)
+    private (EntityCopy Copy, Task Earlier) Enqueue(ByteString key, Task call)
     {
         lock (_copies)
         {
@@ -124,72 +132,46 @@ public sealed class EntityTransaction
             }
 
             string name = key.ToStringUtf8();
-            Copy copy = _copies.GetValueOrDefault(name) ?? (_copies[name] = new Copy(key));
+            EntityCopy copy = _copies.GetValueOrDefault(name) ?? (_copies[name] = new EntityCopy(key));
             (Task earlier, copy.LastCall) = (copy.LastCall, call);
             return (copy, earlier);
         }
     }
 
-    private async Task<EntityRow> LoadAsync(Copy copy)
+    private async Task LoadAsync(EntityCopy copy)
     {
-        try
+        if (SeatFor(copy.Key) is { Turn.Task: var turn })
         {
-            Reply<ReadOnlyMemory<byte>> loaded = await _entities.Caller.SendAsync(new EntityCall { Key = copy.Key, Load = _hold }, _deadline.Remaining, _cancellation).ConfigureAwait(false);
-            return copy.Row = EntityRow.Parser.ParseFrom(loaded.Result.Span);
-        }
-        catch (OutcomeUnknownException)
-        {
+            Task waited = turn.WaitAsync(_deadline.Remaining, _entities.Caller.Clock, _cancellation);
+            await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _cancellation.ThrowIfCancellationRequested();
-            throw new RequestTimedOutException($"The transaction could not read '{copy.Key.ToStringUtf8()}'.");
-        }
-    }
-
-    private TransactionStep StepOf(ByteString key, Commit commit, bool keepsChanges)
-    {
-        if (!keepsChanges || commit.Outcomes.Count == 0)
-        {
-            var check = new EntityRequest { Key = key, Check = new Commit { ExpectedVersion = commit.ExpectedVersion } };
-            return TransactionStep.Expect(EntityRequests.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
-        }
-
-        commit.Version = _entities.Caller.Runtime.NextId() | 1;
-        return TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
-    }
-
-    /// <summary>A hold that is not released ends by itself.</summary>
-    private async Task<bool> TryReleaseAsync(ByteString key)
-    {
-        try
-        {
-            await _entities.Caller.SendAsync(new EntityCall { Key = key, Release = _hold }, TimeSpan.FromMilliseconds(_hold.DurationMs), CancellationToken.None).ConfigureAwait(false);
-            return true;
-        }
-        catch (Exception fault) when (fault is RequestException or ObjectDisposedException)
-        {
-            return false;
-        }
-    }
-
-    private sealed class Copy(ByteString key)
-    {
-        public ByteString Key => key;
-        public Task LastCall { get; set; } = Task.CompletedTask;
-
-        /// <summary>The version that was read, with the state as the transaction has changed it.</summary>
-        public EntityRow? Row { get; set; }
-
-        /// <summary>Null until a handler has seen the state.</summary>
-        public Commit? Commit { get; set; }
-
-        /// <summary>Only the last state is kept, so that no watcher sees the inside of a transaction.</summary>
-        public void Add(Outcome outcome)
-        {
-            if (outcome.ChangeCase != Outcome.ChangeOneofCase.None)
+            if (!turn.IsCompleted)
             {
-                Commit!.Outcomes.LastOrDefault(earlier => earlier.HasState)?.ClearState();
+                throw new RequestTimedOutException($"The transaction did not get its turn at '{copy.Key.ToStringUtf8()}'.");
             }
 
-            Commit!.Outcomes.Add(outcome);
+            if ((await turn.ConfigureAwait(false))?.TryShare(copy) == true)
+            {
+                return;
+            }
+        }
+
+        await copy.LoadAsync(_entities.Caller, _hold, _deadline.Remaining, _cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have changed it.</summary>
+    private Seat? SeatFor(ByteString key)
+    {
+        TransactionLane lane = _entities.Caller.Lane;
+        lock (_copies)
+        {
+            if (Seat is null && MayJoinLane && !_hasEnded && lane.HotKeys.Contains(key))
+            {
+                Seat = new Seat(key, Keys, _deadline);
+                lane.Join(Seat);
+            }
+
+            return Seat;
         }
     }
 }

@@ -202,6 +202,14 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
         return result.Output;
     }
 
+    /// <summary>A new shard begins with the first version of its machine.</summary>
+    public async Task UntilEntitiesAreCurrentAsync()
+    {
+        int shards = (await EntitiesOf(1).Caller.MapAsync(TimeSpan.FromMinutes(2), CancellationToken.None)).Shards.Length;
+        await UntilAsync(async () => (await StatusAsync(1)).Groups.Count(group =>
+            group.Name.StartsWith("entities", StringComparison.Ordinal) && group.MachineVersion == group.SupportedMachineVersion) == shards);
+    }
+
     public async ValueTask DisposeAsync()
     {
         // Before the nodes stop, so that the log ends with what the test did.

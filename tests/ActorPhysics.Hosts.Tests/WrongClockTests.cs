@@ -41,10 +41,7 @@ public sealed class WrongClockTests
         var options = new ClientOptions { Nodes = [cluster.AddressOf(1)], Clock = _clocks[0] };
         await using ActorPhysicsClient client = await ActorPhysicsClient.ConnectAsync(options);
         EntityClient entities = new EntityClient(client, machines => machines.AddEntity<Wallet>("wallet")).WithTimeout(TimeSpan.FromMinutes(2));
-        await cluster.EntitiesOf(1).Get<Wallet>("short").AskAsync(new Add(1));
-        await UntilAsync(async () => (await cluster.StatusAsync(1)).Groups
-            .Where(group => group.Name.StartsWith(EntityRequests.Name, StringComparison.Ordinal))
-            .All(shard => shard.MachineVersion >= EntityRequests.SchedulerVersion));
+        await cluster.UntilEntitiesAreCurrentAsync();
 
         await entities.TransactAsync(async transaction =>
         {

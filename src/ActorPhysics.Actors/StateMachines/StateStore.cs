@@ -34,6 +34,9 @@ public sealed class StateStore
     // New keys on their way to the disk, beneath _recent. They are written by themselves, so that keys which change again and again stay in memory.
     private AddedEntries? _added;
 
+    // Dropped whenever the disk changes. A fork has none, because other threads read it.
+    private RecentReads? _reads;
+
     /// <summary>An empty store in memory.</summary>
     public StateStore() => _recent = new();
 
@@ -160,6 +163,24 @@ public sealed class StateStore
         }
     }
 
+    /// <summary>As <see cref="Delete"/>, for a key that the caller has just seen with a value of this length. It reads nothing from disk.</summary>
+    internal void Remove(ReadOnlySpan<byte> key, int valueBytes)
+    {
+        if (_disk is null)
+        {
+            _recent.Remove(key);
+        }
+        else
+        {
+            _recent.Set(key, null);
+            _hasRecentDeletions = true;
+        }
+
+        Count--;
+        SizeBytes -= key.Length + valueBytes;
+        OnChanged(key.Length + ChangeOverheadBytes);
+    }
+
     /// <summary>Removes the matching keys of a range, and returns a fork from before that.</summary>
     internal StateStore Extract(Func<ReadOnlySpan<byte>, bool> matches, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
@@ -181,6 +202,7 @@ public sealed class StateStore
         WriteAdded();
         if (_table is not null && _recent.Count > 0)
         {
+            _reads = null;
             _table.Write(CopyRecentTo);
             (_recent, _recentBytes, _hasRecentDeletions) = (new(), 0, false);
         }
@@ -191,7 +213,8 @@ public sealed class StateStore
 
     private byte[]? Find(ReadOnlySpan<byte> key) => _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
 
-    private byte[]? FindOlder(ReadOnlySpan<byte> key) => _added?.Find(key) ?? _disk?.Get(key);
+    private byte[]? FindOlder(ReadOnlySpan<byte> key) =>
+        _added?.Find(key) ?? (_table is null ? _disk?.Get(key) : (_reads ??= new RecentReads()).Get(_table, key));
 
     private void CopyRecentTo(IStoreWriter writer)
     {
@@ -213,6 +236,7 @@ public sealed class StateStore
         if (_added is { } added)
         {
             _added = null;
+            _reads = null;
             _table!.Write(writer => added.Drain(writer.Put));
         }
     }
@@ -230,23 +254,6 @@ public sealed class StateStore
         });
         _added = null;
         return _recent;
-    }
-
-    private void Remove(ReadOnlySpan<byte> key, int valueBytes)
-    {
-        if (_disk is null)
-        {
-            _recent.Remove(key);
-        }
-        else
-        {
-            _recent.Set(key, null);
-            _hasRecentDeletions = true;
-        }
-
-        Count--;
-        SizeBytes -= key.Length + valueBytes;
-        OnChanged(key.Length + ChangeOverheadBytes);
     }
 
     private void OnChanged(int bytes)

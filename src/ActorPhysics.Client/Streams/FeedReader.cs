@@ -18,6 +18,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     // Invariant: in order, and together they cover the key space.
     private Cursor[] _cursors = [.. after.Segments().Select(each => new Cursor(each.Range, each.Position, each.Position, End: null))];
     private KeyRange[]? _ranges;
+    private ShardReply[] _clocks = [];
     private bool _hasReportedLoss;
 
     /// <summary>Resumes the feed after the entry that was returned last.</summary>
@@ -39,12 +40,12 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     {
         while (true)
         {
-            ShardReply[] clocks = await BeginPassAsync(cancellation).ConfigureAwait(false);
+            await BeginPassAsync(cancellation).ConfigureAwait(false);
             bool hadNews = false;
-            while (await NextCursorAsync(cancellation).ConfigureAwait(false) is { } cursor)
+            while (await TakeAsync(cancellation).ConfigureAwait(false) is { } entry)
             {
                 hadNews = true;
-                yield return cursor.Take();
+                yield return entry;
             }
 
             if (!isLive)
@@ -52,18 +53,32 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
                 yield break;
             }
 
-            await _watch.WaitAsync(clocks.Select(shard => shard.Known), hadNews, cancellation).ConfigureAwait(false);
+            await WaitAsync(hadNews, cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <summary>The next entry; null at the end of a pass.</summary>
+    public async ValueTask<FeedEntry?> TakeAsync(CancellationToken cancellation) =>
+        (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Take();
+
+    /// <summary>After a pass: ends when another one may find something.</summary>
+    /// <inheritdoc cref="ChangeWatch.WaitAsync"/>
+    public Task WaitAsync(bool hadNews, CancellationToken cancellation) =>
+        _watch.WaitAsync(_clocks.Select(shard => shard.Known), hadNews, cancellation);
+
+    /// <summary>After a pass: moves on, where the offset is further. The caller knows that the feed has nothing for it in between.</summary>
+    public void SkipTo(FeedOffset offset) => Replace(
+        from own in _cursors
+        from other in own.End is null ? [(own.Range, own.Position)] : offset.Segments()
+        let shared = own.Range.Intersect(other.Range)
+        where shared is not null
+        let position = UInt128.Max(own.Position, other.Position)
+        select new Cursor(shared.Value, position, position, End: null));
 
     /// <summary>The entry that <see cref="ReadAsync"/> returns next; null at the end of a pass.</summary>
     public async ValueTask<FeedEntry?> PeekAsync(CancellationToken cancellation) => (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Page.Peek();
 
-    private static UInt128 PositionOf(FeedEntry entry) => new(entry.Clock, entry.Group);
-
-    private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
-
-    private async Task<ShardReply[]> BeginPassAsync(CancellationToken cancellation)
+    public async Task BeginPassAsync(CancellationToken cancellation)
     {
         ShardReply[] clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
         if (NeedsOneShard && clocks.Length > 1)
@@ -91,8 +106,12 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             where shared is not null
             select new Cursor(shared.Value, segment.Position, segment.Position, part.End));
         ReportLostOffset(clocks);
-        return clocks;
+        _clocks = clocks;
     }
+
+    private static UInt128 PositionOf(FeedEntry entry) => new(entry.Clock, entry.Group);
+
+    private static UInt128 After(ulong clock) => new(clock, ulong.MaxValue);
 
     private void ReportLostOffset(ShardReply[] clocks)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
@@ -5,6 +6,8 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Transactions;
+using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -21,6 +24,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     private readonly Dictionary<ByteString, List<ulong>> _open = [];
     private ulong _lastSequence;
 
+    private readonly ConcurrentDictionary<(ByteString Type, KeyRange Range), ChangeNotifier> _notifiers = [];
+
     // Known only after a shard has refused a call as too old.
     private readonly GroupTime _shardTime = new(client.Options.Clock);
 
@@ -29,6 +34,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public SpaceClient Space { get; } = new(client, EntityRequests.Name);
 
     public TransactionClient Transactions { get; } = client.TransactionsBy(new ClientTransactionCarrier(client, isPatient: true));
+
+    public TransactionLane Lane => LazyInitializer.EnsureInitialized(ref field, () => new TransactionLane(this));
 
     public TimeProvider Clock => client.Options.Clock;
 
@@ -96,6 +103,13 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         ByteString anyKey = ByteString.CopyFromUtf8(EntityRequests.Name);
         Reply<ReadOnlyMemory<byte>> own = await Submit(RequestKind.EntitySchemas, anyKey, new Schemas(), timeout, cancellation).ConfigureAwait(false);
         return Schemas.Parser.ParseFrom(own.Result.Span);
+    }
+
+    /// <param name="key">An entity's key, or "type/".</param>
+    public ChangeNotifier NotifierOf(ByteString key, KeyRange range)
+    {
+        ByteString type = ByteString.CopyFrom(key.Span[..(EntityRequests.TypeOf(key.Span).Length + 1)]);
+        return _notifiers.GetOrAdd((type, range), static (each, caller) => new ChangeNotifier(caller, each.Type, each.Range), this);
     }
 
     /// <summary>Waits for the space, which a new cluster has yet to create.</summary>

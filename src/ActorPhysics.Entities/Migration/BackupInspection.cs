@@ -92,7 +92,7 @@ internal sealed class BackupInspection(EntityTypes types)
     {
         for (StoreCursor row = machine.Tables.Scan(EntityTable.Entities); row.MoveNext();)
         {
-            CheckState(ByteString.CopyFrom(EntityKeys.EntityOf(row.Key)), EntityRow.Parser.ParseFrom(row.Value).State);
+            CheckState(ByteString.CopyFrom(EntityKeys.EntityOf(row.Key)), machine.Tables.Rows.ReadAt(row).State);
         }
 
         for (StoreCursor row = machine.Tables.Scan(EntityTable.Timers); row.MoveNext();)

@@ -21,9 +21,6 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     private const int MaxRowBytes = 4 * 1024 * 1024;
     private const uint LongestHoldMs = 5000;
 
-    // Appended to an encoded row, it sets that field.
-    private static readonly byte[] SchedulerMark = new EntityRow { HasScheduler = true }.ToByteArray();
-
     // The batch or load under way is about the first ones.
     private readonly List<PendingCall> _calls = [];
     private bool _isBusy;
@@ -91,11 +88,6 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         for (int i = 0; i < batch.Results.Count; i++)
         {
             Outcome outcome = batch.Commit.Outcomes[i];
-            if (replica?.Engine.State.HasScheduler != true)
-            {
-                outcome.DropSetTimes();
-            }
-
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
@@ -142,6 +134,8 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         }
         else if (answer.Result.Span is [(byte)Verdict.Done])
         {
+            runtime.LogDistrust(batch.Type);
+            runtime.States.Put(key, batch.Version, batch.State);
             for (int i = 0; i < count; i++)
             {
                 runtime.LogFailure(_calls[i], batch.Results[i].Fault);
@@ -184,8 +178,10 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     private void OnLoaded(PeerAnswer answer)
     {
         Hold hold = _calls[0].Call.Load;
-        bool hasScheduler = answer.IsDone && runtime.ReplicaOf(_calls[0].Group)?.Engine.State.HasScheduler == true;
-        EndFirst(1, hasScheduler ? answer with { Result = (byte[])[.. answer.Result.Span, .. SchedulerMark] } : answer);
+
+        // Two encoded messages in a row read as one with the fields of both.
+        var version = new EntityRow { MachineVersion = runtime.ReplicaOf(_calls[0].Group)?.Engine.State.MachineVersion ?? 0 };
+        EndFirst(1, answer.IsDone ? answer with { Result = (byte[])[.. answer.Result.Span, .. version.ToByteArray()] } : answer);
         if (answer.IsDone && hold.DurationMs > 0)
         {
             _heldFor = hold.Transaction;
@@ -202,11 +198,13 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     {
         List<PendingCall> batch = [];
         EntityRow row;
+        StoredState state;
         try
         {
             EntityTables tables = replica.Machine<EntityMachine>().Tables;
-            row = tables.RowOf(key.Span);
+            row = tables.Rows.ReadHead(key.Span);
             bool isCrowded = row.CalculateSize() > MaxRowBytes;
+            state = runtime.States.Find(key, row.Version) ?? new StoredState(tables.Rows.WithState(key.Span, row).State);
             while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Group == replica.Group && next.Call.Message is not null && MayFollow(batch, next))
             {
                 if (TryAnswerAtOnce(next, tables, row, isCrowded))
@@ -228,7 +226,10 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
         if (batch.Count > 0)
         {
-            _running = new Batch(runtime, this, runtime.Types.Find(key.Span), row, batch);
+            _running = new Batch(runtime, this, runtime.Types.Find(key.Span), row.Version, state, batch)
+            {
+                MachineVersion = replica.Engine.State.MachineVersion,
+            };
             _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + HandlerRun.Limit, this, tag: 0);
             runtime.RunHandlers(_running.Start);
         }

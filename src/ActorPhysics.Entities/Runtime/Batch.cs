@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -7,7 +8,7 @@ namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Runs the handlers of consecutive calls off the loop, each on the state that the one before left. The loop reads the results after it has ended.</summary>
 /// <param name="type">Null if this build does not know it.</param>
-internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType? type, EntityRow row, List<PendingCall> calls)
+internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType? type, ulong version, StoredState stored, List<PendingCall> calls)
 {
     // With one outcome of the largest size on top, a commit still fits the smallest default of limits.max-command-bytes.
     private const int FullBytes = 192 * 1024;
@@ -15,14 +16,26 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
     // Later calls do not hold back the replies to earlier ones for longer.
     private static readonly TimeSpan FullTime = TimeSpan.FromMilliseconds(20);
 
+    private readonly ByteString _bytesBefore = stored.Bytes;
     private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
 
     public Activation Owner => owner;
 
-    public Commit Commit { get; } = type?.NewCommit(row.Version) ?? new Commit { ExpectedVersion = row.Version };
+    public EntityType? Type => type;
+
+    public Commit Commit { get; } = type?.NewCommit(version) ?? new Commit { ExpectedVersion = version };
 
     /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls.</summary>
     public List<(CallReply Reply, Exception? Fault)> Results { get; } = new(calls.Count);
+
+    /// <summary>The state that the outcomes leave.</summary>
+    public StoredState State { get; private set; } = stored;
+
+    /// <summary>Of <see cref="State"/>, once the shard has taken the commit.</summary>
+    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) ? version : Commit.Version;
+
+    /// <summary>Of the shard's machine.</summary>
+    public int MachineVersion { get; init; }
 
     public void Start() => _ = RunAsync();
 
@@ -37,7 +50,9 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
     private async Task RunAsync()
     {
         TimeProvider time = runtime.Services.Time;
-        (long began, ByteString state, int bytes) = (time.GetTimestamp(), row.State, 0);
+        long began = time.GetTimestamp();
+        int bytes = 0;
+        int patchedBytes = 0;
         for (bool isFull = false; !isFull;)
         {
             if (Results.Count > 0)
@@ -45,7 +60,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
                 _running = new Attempt(calls[Results.Count], new Flow(runtime.Services.Flows, owner.Key));
             }
 
-            ValueTask<(Outcome, Exception?)> run = RunAsync(_running.Call, state);
+            ValueTask<(Outcome, Exception?)> run = RunAsync(_running.Call);
 
             // After an await this may be the loop or a thread of the application's pool, which the next handler must not block.
             bool hasLeftThread = !run.IsCompleted;
@@ -53,14 +68,16 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
             outcome.Origin = _running.Call.Origin;
             Commit.Outcomes.Add(outcome);
             Results.Add((outcome.Reply, fault));
-            state = outcome.StateAfter(state);
-            isFull = Results.Count == calls.Count || hasLeftThread || (bytes += outcome.CalculateSize()) >= FullBytes || time.GetElapsedTime(began) >= FullTime;
+            bytes += outcome.CalculateSize();
+            patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
+            isFull = Results.Count == calls.Count || hasLeftThread || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
+                || time.GetElapsedTime(began) >= FullTime;
         }
 
         runtime.OnBatchEnded(this);
     }
 
-    private async ValueTask<(Outcome, Exception?)> RunAsync(PendingCall call, ByteString state)
+    private async ValueTask<(Outcome, Exception?)> RunAsync(PendingCall call)
     {
         // The clock may step back, so the handler gets the very reading that was checked.
         DateTimeOffset now = runtime.Services.Time.GetUtcNow();
@@ -74,8 +91,11 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             RequireNotStuck(call);
             HandlerServices services = runtime.Services with { Flow = _running.Flow };
-            Outcome outcome = await known.RunAsync(known.IdOf(owner.Key), state, call.Call.Message, services, now: now).ConfigureAwait(false);
+            (Outcome outcome, StoredState after) =
+                await known.RunAsync(known.IdOf(owner.Key), State, call.Call.Message, services, now: now).ConfigureAwait(false);
             outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
+            outcome.FitTo(MachineVersion, State.Bytes);
+            State = after;
             return (outcome, null);
         }
         catch (Exception fault)

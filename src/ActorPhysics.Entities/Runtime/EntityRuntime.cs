@@ -35,6 +35,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
 
     private readonly Dictionary<ByteString, Activation> _activations = [];
     private readonly ConditionalWeakTable<ReplicaActor, ShardScheduler> _schedulers = [];
+    private readonly HashSet<EntityType> _distrusted = [];
     private readonly NodeCore _node;
     private readonly NodeRequests _shards;
     private readonly ReplySender _replies;
@@ -49,6 +50,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
         Types = EntityTypes.Of(node.Machines);
         Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
         RunHandlers = runHandlers;
+        States = new StateCache(node.Options.Store.ActiveStateBytes);
         Deliverer = new EntityDeliverer(caller);
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));
@@ -64,6 +66,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     public bool HasClients => Loop.Now < _hasClientsUntil;
 
     public EntityTypes Types { get; }
+    public StateCache States { get; }
     public HandlerServices Services { get; }
     public Action<Action> RunHandlers { get; }
     public IEventLoop Loop => _node.Loop;
@@ -205,6 +208,20 @@ internal sealed partial class EntityRuntime : IEntityRuntime
             HandlerFailed(_node.Logger, fault, call.Call.Key.ToStringUtf8(), call.Call.Message.Name);
         }
     }
+
+    /// <summary>Logs once that a type has lost the quick way.</summary>
+    public void LogDistrust(EntityType? type)
+    {
+        if (type is { Graph.IsDistrusted: true } && _distrusted.Add(type))
+        {
+            CopiesDiffer(_node.Logger, type.Name);
+        }
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A copy of a state of '{Type}' differed from its stored form, so these states are now decoded for every call. Please report this")]
+    private static partial void CopiesDiffer(ILogger logger, string type);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Entity {Entity} failed to handle {Request}, and nothing was changed")]
     private static partial void HandlerFailed(ILogger logger, Exception fault, string entity, string request);

@@ -10,7 +10,8 @@ namespace ActorPhysics.Entities.Storage;
 /// <summary>One of the base library's collections, in the notation of <see cref="CollectionConverter{TCollection,TKey}"/>.</summary>
 internal sealed class StoredCollection(StoredTypes types, CollectionKind kind) : StoredType
 {
-    private const string ComparerName = "$comparer";
+    public const string ComparerName = "$comparer";
+
     private const string ClassName = "$class";
 
     private readonly bool _hasNamedKeys =

@@ -15,8 +15,6 @@ internal sealed class StoredObject : StoredType
     private readonly StoredProperty[] _written;
     private readonly StoredProperty[] _accessors;
     private readonly UnstoredFields _unstored;
-    private readonly bool _isExtended;
-    private readonly bool _needsCheck;
 
     public StoredObject(StoredTypes types, Layout layout)
     {
@@ -36,9 +34,9 @@ internal sealed class StoredObject : StoredType
 
         bool storesAllFields = Shape.Fields.All(field => Properties.Any(each => each.Field == field));
         IsOnlyData = storesAllFields && Shape.Ignored is [];
-        _isExtended = !Shape.IsConstructible || Steps.Latest > 0
+        IsExtended = !Shape.IsConstructible || Steps.Latest > 0
             || Properties.Any(each => !each.IsSettable || (each.TakesInitialComparer && HasItems(each)));
-        _needsCheck = !storesAllFields || HasSetters || Factory.MayChangeArguments || Factory.UsesMembers
+        NeedsCheck = !storesAllFields || HasSetters || Factory.MayChangeArguments || Factory.UsesMembers
             || Shape.Singletons.Length > 0 || Info.OnDeserialized is not null;
     }
 
@@ -52,6 +50,12 @@ internal sealed class StoredObject : StoredType
     public MigrationSteps Steps { get; }
     public InstanceFactory Factory { get; }
     public bool HasSetters { get; }
+
+    /// <inheritdoc cref="WriteContext.IsExtended"/>
+    public bool IsExtended { get; }
+
+    /// <inheritdoc cref="WriteContext.NeedsCheck"/>
+    public bool NeedsCheck { get; }
 
     /// <summary>Whether a value is stored twice: by a property that computes, and by a field that its setter uses.</summary>
     public bool HasFieldsBesideAccessors { get; }
@@ -163,8 +167,8 @@ internal sealed class StoredObject : StoredType
 
     private void WriteMembers(Utf8JsonWriter writer, object owner, WriteContext context)
     {
-        context.IsExtended |= _isExtended;
-        context.NeedsCheck |= _needsCheck;
+        context.IsExtended |= IsExtended;
+        context.NeedsCheck |= NeedsCheck;
         Info.OnSerializing?.Invoke(owner);
         if (context.Role == JsonRole.State)
         {

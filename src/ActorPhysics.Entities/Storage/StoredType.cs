@@ -38,6 +38,8 @@ internal abstract class StoredType
 /// <summary>A nullable value type.</summary>
 internal sealed class StoredNullable(StoredType inner) : StoredType
 {
+    public StoredType Inner => inner;
+
     public override void Write(Utf8JsonWriter writer, object? value, WriteContext context)
     {
         if (value is null)

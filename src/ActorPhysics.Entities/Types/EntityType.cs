@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text;
+using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines;
@@ -44,6 +45,7 @@ internal sealed class EntityType
 
         StateCodec = ValueCodec.Of(State, JsonRole.State);
         Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(StateCodec);
+        Graph = StateCodec.Graph;
         Prefix = ByteString.CopyFromUtf8($"{name}/");
         int[] steps = [.. StateCodec.Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
         _hasSteps = steps.Length > 0;
@@ -69,6 +71,10 @@ internal sealed class EntityType
     public string Name { get; }
     public Type State { get; }
     public ValueCodec StateCodec { get; }
+
+    /// <inheritdoc cref="ValueCodec.Graph"/>
+    public StateGraph? Graph { get; }
+
     public StateIndex[] Indexes { get; }
     public TypeSchema Schema { get; }
 
@@ -149,34 +155,43 @@ internal sealed class EntityType
     }
 
     /// <summary>Runs the handler on a copy of the state, and throws what it throws.</summary>
-    /// <param name="stored">Empty for an entity that does not exist.</param>
     /// <param name="sent">See <see cref="HandlerContext.Sent"/>.</param>
-    public async ValueTask<Outcome> RunAsync(string id, ByteString stored, Message message, HandlerServices services, List<(Type?, string, object)>? sent = null, DateTimeOffset? now = null)
+    public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(
+        string id,
+        StoredState stored,
+        Message message,
+        HandlerServices services,
+        List<(Type?, string, object)>? sent = null,
+        DateTimeOffset? now = null)
     {
         if (message.Name.Length == 0)
         {
-            return new Outcome { Deleted = true, Reply = new CallReply() };
+            return (new Outcome { Deleted = true, Reply = new CallReply() }, new StoredState(ByteString.Empty));
         }
 
         Handler handler = HandlerNamed(message.Name);
         object request = handler.Decode(message);
-        var state = new LoadedState(this, id, stored);
-        var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists: !stored.IsEmpty, state.Value) { Sent = sent };
+        var state = new WorkingState(this, id, stored);
+        bool exists = !stored.Bytes.IsEmpty;
+        var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value) { Sent = sent };
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
+        StoredState after = state.Before;
         if (outcome.Deleted)
         {
             context.RequireNoChangeAfterDelete();
+            after = new StoredState(ByteString.Empty);
         }
-        else if (state.Save(context.State, evenIfUnchanged: stored.IsEmpty && outcome.Timers.Any(timer => timer.Message is not null)) is { } changed)
+        else if (state.Save(context.State, evenIfUnchanged: !exists && outcome.Timers.Any(timer => timer.Message is not null)) is { } changed)
         {
-            outcome.State = changed;
+            outcome.State = changed.Bytes;
+            after = changed;
         }
 
         return outcome.CalculateSize() is var bytes and > MaxOutcomeBytes
             ? throw new EntityException(EntityFailure.TooLarge, $"The state, reply, timers and messages of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
-            : outcome;
+            : (outcome, after);
     }
 
     private EntityException NoHandler(string message) =>

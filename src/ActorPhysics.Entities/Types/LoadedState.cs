@@ -22,8 +22,9 @@ internal readonly struct LoadedState
     private readonly ByteString _asLoaded;
 
     /// <param name="stored">Empty for an entity that does not exist.</param>
+    /// <param name="tryWrite">May know a quicker way to the JSON of the decoded state.</param>
     /// <exception cref="EntityException">The state cannot be read without a loss.</exception>
-    public LoadedState(EntityType type, string id, ByteString stored)
+    public LoadedState(EntityType type, string id, ByteString stored, Func<object, ByteString?>? tryWrite = null)
     {
         _type = type;
         _id = id;
@@ -32,7 +33,7 @@ internal readonly struct LoadedState
         try
         {
             Value = Load(out _reading);
-            _asLoaded = Write(Value).Json;
+            _asLoaded = tryWrite?.Invoke(Value) ?? Write(Value).Json;
         }
         catch (EntityException fault)
         {

@@ -1,4 +1,6 @@
+using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -9,18 +11,30 @@ internal static class Outcomes
 {
     private const int LongestReason = 2000;
 
+    // Below this, the feed's second row for a patch costs more than the state.
+    private const int MinPatchedBytes = 512;
+
     public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
 
     public static bool HasEffect(this Outcome outcome) => outcome.ChangeCase != Outcome.ChangeOneofCase.None || outcome.Timers.Count + outcome.Sends.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
 
-    /// <summary>For a shard that may not have version 3 yet. It would refuse the outcome for the sake of a field that only a repair needs.</summary>
-    public static void DropSetTimes(this Outcome outcome)
+    /// <summary>
+    /// Gives the outcome the best form that a shard's version takes: with a patch for its state, or without what only a repair needs.
+    /// </summary>
+    /// <param name="before">The state that it follows.</param>
+    public static void FitTo(this Outcome outcome, int machineVersion, ByteString before)
     {
-        for (int i = 0; i < outcome.Timers.Count; i++)
+        for (int i = 0; i < outcome.Timers.Count && machineVersion < EntityRequests.SchedulerVersion; i++)
         {
             outcome.Timers[i].SetAt = 0;
+        }
+
+        if (machineVersion >= EntityRequests.PatchVersion && outcome.State.Length >= MinPatchedBytes
+            && StatePatch.TryCreate(before.Span, outcome.State.Span, outcome.State.Length / 2) is { } patch)
+        {
+            outcome.Patch = UnsafeByteOperations.UnsafeWrap(patch);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
@@ -21,8 +22,11 @@ internal sealed class ValueCodec
 {
     private static readonly ConcurrentDictionary<(Type, JsonRole), ValueCodec> Known = new();
 
+    private readonly Lazy<StateGraph?> _graph;
+
     private ValueCodec(Type type, JsonRole role)
     {
+        _graph = new(() => StateGraph.For(this));
         Type = type;
         Role = role;
         Types = role == JsonRole.Request ? StoredTypes.Strict : StoredTypes.Lenient;
@@ -35,6 +39,9 @@ internal sealed class ValueCodec
     public StoredTypes Types { get; }
     public Layout Layout { get; }
     public StoredType Root => field ??= Types.Of(Type);
+
+    /// <summary>Of a state; null unless it is only data.</summary>
+    public StateGraph? Graph => _graph.Value;
 
     /// <summary>The member that cannot round-trip, with the remedy; null if there is none.</summary>
     /// <exception cref="NotSupportedException">A migration step is declared wrongly.</exception>

@@ -46,6 +46,10 @@ public sealed record StoreSettings
     /// <summary>For their caches, write buffers and recent log entries.</summary>
     [Within("8 MiB", "1 TiB")]
     public long MemoryBytes { get; init; } = 256 * 1024 * 1024;
+
+    /// <summary>For the decoded states of the entities that were called last. 0 decodes a state for every call.</summary>
+    [Within("0", "1 TiB")]
+    public long ActiveStateBytes { get; init; } = 128 * 1024 * 1024;
 }
 
 /// <summary>When state snapshots are taken, how many are kept, and how they travel.</summary>

@@ -22,6 +22,9 @@ internal static class EntityRequests
     /// <summary>Of a state, a message or a reply.</summary>
     public const int MaxValueBytes = 256 * 1024;
 
+    /// <summary>Of all the states that the patches of one commit give.</summary>
+    public const int MaxPatchedBytes = 16 * 1024 * 1024;
+
     public const int MaxPageRows = 1000;
 
     /// <summary>The end of the year 9999.</summary>
@@ -29,6 +32,9 @@ internal static class EntityRequests
 
     /// <summary>The version of the machine that keeps what it owes in its store.</summary>
     public const int SchedulerVersion = 3;
+
+    /// <summary>The version of the machine that takes a patch in place of a state.</summary>
+    public const int PatchVersion = 4;
 
     private const int MaxKeyBytes = 2 * MaxNameBytes;
 
@@ -57,7 +63,7 @@ internal static class EntityRequests
         request = Parse(Requests, encoded);
         bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
         bool isCommand = request?.OperationCase is Operation.Commit or Operation.Answer or Operation.Close;
-        return request is not null && isQuery != isCommand && request.OperationCase switch
+        return request is not null && isQuery != isCommand && (!request.OmitsStates || request.Feed is not null) && request.OperationCase switch
         {
             Operation.Close => hasKey && request.Close is { Caller: 0, Receipt.IsEmpty: false } && IsValid(request.Close),
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
@@ -77,12 +83,11 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            if (NeedsScheduler(outcome))
-            {
-                return SchedulerVersion;
-            }
-
-            version = outcome.IsRewrite ? StateStamp.MachineVersion : version;
+            int needed = outcome.HasPatch ? PatchVersion
+                : NeedsScheduler(outcome) ? SchedulerVersion
+                : outcome.IsRewrite ? StateStamp.MachineVersion
+                : 1;
+            version = Math.Max(version, needed);
         }
 
         return version;
@@ -122,7 +127,7 @@ internal static class EntityRequests
         {
             // A timer is checked before the commit, so no outcome that could cancel it may precede its own.
             Outcome outcome = commit.Outcomes[i];
-            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || (outcome.HasState && commit.Version == 0))
+            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || ((outcome.HasState || outcome.HasPatch) && commit.Version == 0))
             {
                 return false;
             }
@@ -132,15 +137,15 @@ internal static class EntityRequests
     }
 
     private static bool IsValid(Outcome outcome) =>
-        IsValid(outcome.Origin) && outcome is { NextDue: <= MaxTime } and not { HasState: true, State.IsEmpty: true }
+        IsValid(outcome.Origin)
+            && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
     /// <summary>Only the machine writes a timer's cause, and what it knows of dead letters, restores and rewinds.</summary>
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
-        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0 }
-        and { IsAfterRewind: false, FormerSetAt: 0 };
+        and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
 
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes

@@ -128,6 +128,8 @@ public sealed class StreamMachineTests
         _machine.OnTime(new LogTime(1_001_000));
 
         Assert.Equal(2, Read("s", from: 1).Events.Count);
+        _machine.OnTime(new LogTime(1_005_500));
+        Assert.Equal(2, Assert.Single(Read("s", from: 0).Events).Sequence);
     }
 
     [Fact]

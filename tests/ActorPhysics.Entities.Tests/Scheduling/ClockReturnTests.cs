@@ -32,6 +32,37 @@ public sealed class ClockReturnTests
     }
 
     [Fact]
+    public void A_second_start_with_the_wrong_clock_does_not_hide_the_first()
+    {
+        Set("before", 30 * Day);
+        Rewind(Start - Year);
+        _shard.Wait(10 * Minute);
+        _shard.Commit("a/1", new Outcome());
+        Rewind(Start - Year);
+        Assert.Empty(FiredAt(_shard.Machine.NextDue.UnixMilliseconds));
+
+        Assert.Empty(FiredAt(Start + Minute));
+
+        Assert.Equal(Start + (30 * Day), DueOf("before"));
+    }
+
+    [Fact]
+    public void A_timer_from_after_an_earlier_rewind_is_not_taken_for_one_of_a_later_mistake()
+    {
+        _shard.Now = Start + Day;
+        _shard.Commit("a/1", new Outcome());
+        Rewind(Start);
+        Set("early", 30 * Day);
+        Assert.Empty(FiredAt(_shard.Machine.NextDue.UnixMilliseconds));
+        _shard.Now = Start + (29 * Day);
+        _shard.Commit("a/1", new Outcome());
+        Rewind(Start + (28 * Day));
+        Assert.Empty(FiredAt(Start + (29 * Day)));
+
+        Assert.Equal(["early"], FiredAt(Start + (30 * Day)));
+    }
+
+    [Fact]
     public void A_calendar_timer_fires_for_no_time_that_had_passed_before()
     {
         var daily = new TimerRow(Timer("daily", Start + Day)) { SetAt = Start, Schedule = new Schedule { Cron = "0 0 * * *", TimeZone = "UTC" } };

@@ -17,7 +17,7 @@ internal static class ChangeFeed
     public static int CostOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> state) => RowOverheadBytes + key.Length + state.Length;
 
     /// <summary>Returns the clock of the change.</summary>
-    /// <param name="state">Empty for a deletion.</param>
+    /// <param name="state">Empty for a deletion, or <see cref="PastStates.Mark"/>.</param>
     public static ulong Add(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> state)
     {
         byte[] key = EntityKeys.Feed(tables.Tick(context.Time), context.Coordinate.Group.Value, entity);
@@ -36,12 +36,12 @@ internal static class ChangeFeed
     }
 
     /// <summary>An entry without a key marks a cliff.</summary>
-    public static StreamReply Read(EntityTables tables, ReadFeed read)
+    public static StreamReply Read(EntityTables tables, ReadFeed read, bool omitsStates)
     {
         var reply = new StreamReply { Outcome = StreamOutcome.Done, Clock = read.ThroughClock };
         ReadOnlySpan<byte> watched = read.Tag.Span;
         bool isType = EntityRequests.TypeOf(watched).Length == watched.Length - 1;
-        if (!isType && tables.RowOf(watched) is { Version: not 0 } row && IsSeen(row.ChangedAt, read))
+        if (!isType && tables.Rows.ReadHead(watched) is { Version: not 0 } row && IsSeen(row.ChangedAt, read))
         {
             return reply;
         }
@@ -59,9 +59,9 @@ internal static class ChangeFeed
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
             if (isType ? entity.StartsWith(watched) : entity.SequenceEqual(watched))
             {
-                var change = new EventRecord { Data = ByteString.CopyFrom(cursor.Value) };
+                var change = new EventRecord { Data = omitsStates ? ByteString.Empty : StateOf(tables, cursor.Key, cursor.Value) };
                 reply.Entries.Add(new FeedEntry { Stream = ByteString.CopyFrom(entity), Clock = EntityKeys.TimeOf(cursor.Key), Group = EntityKeys.GroupOf(cursor.Key), Event = change });
-                bytes += CostOf(cursor.Key, cursor.Value);
+                bytes += CostOf(cursor.Key, change.Data.Span);
                 reply.HasMore = bytes >= EntityQueries.PageBytes || reply.Entries.Count == read.Limit;
             }
         }
@@ -72,16 +72,33 @@ internal static class ChangeFeed
     // After a merge, changes of two groups may share a clock.
     private static bool IsSeen(ulong clock, ReadFeed read) => clock < read.AfterClock || (clock == read.AfterClock && read.AfterGroup == ulong.MaxValue);
 
-    private static void TrimTo(EntityTables tables, long bytes, ulong before) => tables.Feed.TakeWhile(row =>
-    {
-        if (tables.FeedBytes <= bytes || EntityKeys.TimeOf(row.Key) >= before)
-        {
-            return false;
-        }
+    private static ByteString StateOf(EntityTables tables, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => value.SequenceEqual(PastStates.Mark)
+        ? PastStates.Read(tables, EntityKeys.EntityOf(key), EntityKeys.TimeOf(key))
+        : ByteString.CopyFrom(value);
 
-        tables.FeedBytes -= CostOf(row.Key, row.Value);
-        TypeRow type = tables.ChangeType(EntityKeys.EntityOf(row.Key));
-        type.TrimmedThrough = Math.Max(type.TrimmedThrough, EntityKeys.TimeOf(row.Key));
-        return true;
-    });
+    private static void TrimTo(EntityTables tables, long bytes, ulong before)
+    {
+        List<(byte[] Key, int Bytes)> pastStates = [];
+        tables.Feed.TakeWhile(row =>
+        {
+            if (tables.FeedBytes <= bytes || EntityKeys.TimeOf(row.Key) >= before)
+            {
+                return false;
+            }
+
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(row.Key);
+            tables.FeedBytes -= CostOf(row.Key, row.Value);
+            if (row.Value.SequenceEqual(PastStates.Mark) && PastStates.KeyOf(entity, EntityKeys.TimeOf(row.Key)) is var key
+                && tables.Store.TryGet(key, out ReadOnlyMemory<byte> past))
+            {
+                tables.FeedBytes -= CostOf(key, past.Span);
+                pastStates.Add((key, past.Length));
+            }
+
+            TypeRow type = tables.ChangeType(entity);
+            type.TrimmedThrough = Math.Max(type.TrimmedThrough, EntityKeys.TimeOf(row.Key));
+            return true;
+        });
+        pastStates.ForEach(past => tables.Store.Remove(past.Key, past.Bytes));
+    }
 }

@@ -93,8 +93,7 @@ internal static class ClockRepair
             // The due times of a repeating timer may come again, and those firings are new ones.
             ByteString cause = EffectIds.CauseOf(entity, timer);
             timer.Cause = timer is { PeriodMs: 0, Schedule: null } ? cause : EffectIds.Derive(cause, $"repaired at {now}");
-            timer.SetAt = setAt;
-            ClockReturn.Mark(tables.Catalog, timer, formerSetAt: Math.Max(timer.FormerSetAt, setAt));
+            timer.FormerSetAt = Math.Max(timer.FormerSetAt, setAt);
         }
 
         Restart(tables, context, entity, timer, delayFrom: setAt, now);

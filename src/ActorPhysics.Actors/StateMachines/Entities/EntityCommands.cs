@@ -33,6 +33,7 @@ internal static class EntityCommands
         return row.Version == commit.ExpectedVersion ? Verdict.Done : Verdict.Conflict;
     }
 
+    /// <returns><see cref="Verdict.Unspecified"/> if a patch does not fit its state, or the patches give too much.</returns>
     public static Verdict Commit(EntityTables tables, in ApplyContext context, ByteString key, Commit commit)
     {
         ReadOnlySpan<byte> entity = key.Span;
@@ -42,6 +43,11 @@ internal static class EntityCommands
         if (commit.Outcomes.Count > 0 && Check(tables, entity, row, commit) is var verdict and not Verdict.Done)
         {
             return verdict;
+        }
+
+        if (!TryExpandPatches(row, commit, out ByteString?[]? patches))
+        {
+            return Verdict.Unspecified;
         }
 
         tables.AdvanceHorizon(context.Time);
@@ -63,12 +69,17 @@ internal static class EntityCommands
         ByteString before = row.State;
         for (int i = 0; i < commit.Outcomes.Count; i++)
         {
-            Apply(tables, context, key, row, commit, i);
+            Apply(tables, context, key, row, commit, i, patches?[i]);
         }
 
         if (before.IsEmpty != row.State.IsEmpty)
         {
             tables.ChangeType(entity).Entities += before.IsEmpty ? 1 : -1;
+        }
+
+        if ((context.MachineVersion >= EntityRequests.PatchVersion || row.HasEdits) && before != row.State)
+        {
+            tables.Rows.PlaceState(entity, row);
         }
 
         IndexRows.Update(tables, entity, before.Span, row.State.Span);
@@ -84,7 +95,7 @@ internal static class EntityCommands
     /// </summary>
     public static Verdict Close(EntityTables tables, in ApplyContext context, ByteString key, Origin message)
     {
-        EntityRow row = tables.RowOf(key.Span);
+        EntityRow row = tables.Rows.ReadHead(key.Span);
         if (Receipts.FirstReply(tables, key.Span, row, message, out _) is { } first)
         {
             return first.Kind switch
@@ -110,7 +121,36 @@ internal static class EntityCommands
         return Verdict.Done;
     }
 
-    private static void Apply(EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Commit commit, int place)
+    /// <summary>Gives each outcome with a patch its whole state.</summary>
+    /// <param name="patches">By outcome; null if none has one.</param>
+    private static bool TryExpandPatches(EntityRow row, Commit commit, out ByteString?[]? patches)
+    {
+        patches = null;
+        ByteString state = row.State;
+        long room = EntityRequests.MaxPatchedBytes;
+        for (int i = 0; i < commit.Outcomes.Count; i++)
+        {
+            Outcome outcome = commit.Outcomes[i];
+            if (outcome.HasPatch)
+            {
+                room -= StatePatch.LengthOf(outcome.Patch.Span);
+                if (room < 0 || StatePatch.TryApply(state.Span, outcome.Patch.Span) is not { } whole)
+                {
+                    return false;
+                }
+
+                (patches ??= new ByteString?[commit.Outcomes.Count])[i] = outcome.Patch;
+                outcome.State = UnsafeByteOperations.UnsafeWrap(whole);
+            }
+
+            state = outcome.ChangeCase == Outcome.ChangeOneofCase.None ? state : outcome.State;
+        }
+
+        return true;
+    }
+
+    private static void Apply(
+        EntityTables tables, in ApplyContext context, ByteString key, EntityRow row, Commit commit, int place, ByteString? patch)
     {
         Outcome outcome = commit.Outcomes[place];
         ReadOnlySpan<byte> entity = key.Span;
@@ -129,8 +169,10 @@ internal static class EntityCommands
         // Watchers do not see a deletion that the same transaction undoes. Only a transaction's outcomes lack a reply.
         if (outcome.HasState || (outcome.Deleted && row.Version != 0 && (outcome.Reply is not null || !commit.Outcomes.Skip(place).Any(static later => later.HasState))))
         {
+            PastStates.BeforeChange(tables, entity, row, patch);
             (row.State, row.Version) = (outcome.State, outcome.Deleted ? 0 : commit.Version);
-            row.ChangedAt = outcome.IsRewrite ? row.ChangedAt : ChangeFeed.Add(tables, context, entity, row.State.Span);
+            ReadOnlySpan<byte> inFeed = patch is null ? row.State.Span : PastStates.Mark;
+            row.ChangedAt = outcome.IsRewrite ? row.ChangedAt : ChangeFeed.Add(tables, context, entity, inFeed);
         }
 
         if (outcome.Deleted)
@@ -144,7 +186,6 @@ internal static class EntityCommands
             if (ids is not null && timer.Message is not null)
             {
                 ClockRepair.UseLogTime(timer, context.Time);
-                ClockReturn.Mark(tables.Catalog, timer);
                 timer.Cause = ids.Next($"timer\0{timer.Name}");
                 timer.FirstDue = timer.PeriodMs > 0 ? timer.Due : 0;
                 timer.HeadStartMs = HeadStart.After(ids.HeadStartMs, timer, context.Time);

@@ -12,6 +12,7 @@ internal enum EntityTable : byte
 
     // From here on, each key names an entity and moves with it.
     AwaitedAnswers = (byte)'a',
+    Bases = (byte)'b',
     DueTimers = (byte)'d',
     Entities = (byte)'e',
     Feed = (byte)'f',
@@ -22,6 +23,7 @@ internal enum EntityTable : byte
     QueueIndex = (byte)'q',
     Receipts = (byte)'r',
     Timers = (byte)'t',
+    PastStates = (byte)'u',
     Deadlines = (byte)'w',
     Sweeps = (byte)'x',
     DeadLetters = (byte)'z',

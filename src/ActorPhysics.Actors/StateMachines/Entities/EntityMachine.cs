@@ -23,7 +23,7 @@ internal sealed class EntityMachine(StateStore store)
     private long _formerRevisions;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.SchedulerVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.PatchVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store);
 
@@ -50,7 +50,7 @@ internal sealed class EntityMachine(StateStore store)
             { Close: { } message } => EntityCommands.Close(Tables, context, request.Key, message),
             _ => EntityCommands.Answer(Tables, context, request.Key, request.Answer),
         };
-        return Done(verdict, result);
+        return verdict == Verdict.Unspecified ? Refused(result) : Done(verdict, result);
     }
 
     public int VersionOfCommand(ReadOnlySpan<byte> command) =>
@@ -65,7 +65,7 @@ internal sealed class EntityMachine(StateStore store)
 
         if (request.Check is { } commit)
         {
-            return Done(EntityCommands.Check(Tables, request.Key.Span, Tables.RowOf(request.Key.Span), commit), answer);
+            return Done(EntityCommands.Check(Tables, request.Key.Span, Tables.Rows.ReadHead(request.Key.Span), commit), answer);
         }
 
         EntityQueries.Answer(Tables, request).WriteTo(answer);
@@ -83,7 +83,7 @@ internal sealed class EntityMachine(StateStore store)
 
     public void OnEntryOfTime(in ApplyContext context)
     {
-        if (Tables.Catalog is { RepairFrom.IsEmpty: false } or { OpenRewind: not null })
+        if (Tables.Catalog is { RepairFrom.IsEmpty: false } or { OpenRewinds.Count: > 0 })
         {
             ClockReturn.Observe(Tables, context.Time);
             ClockRepair.Step(Tables, context);

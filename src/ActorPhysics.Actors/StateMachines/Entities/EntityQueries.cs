@@ -21,7 +21,8 @@ internal static class EntityQueries
         Operation.Receipt => tables.Find(EntityKeys.Owned(EntityTable.Receipts, request.Key.Span, request.Receipt.Span), Receipt.Parser) ?? new Receipt(),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.CountAt => Count(tables, request.CountAt),
-        _ => request.Feed.ReadFeed is { } feed ? ChangeFeed.Read(tables, feed) : new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock },
+        _ when request.Feed.ReadFeed is { } feed => ChangeFeed.Read(tables, feed, request.OmitsStates),
+        _ => new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock },
     };
 
     private static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) =>
@@ -46,7 +47,7 @@ internal static class EntityQueries
         for (StoreCursor cursor = tables.Store.Scan(from, EntityKeys.After(prefix)); !page.HasMore && cursor.MoveNext();)
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
-            EntityRow row = isIndexed ? tables.RowOf(entity) : EntityRow.Parser.ParseFrom(cursor.Value);
+            EntityRow row = isIndexed ? tables.RowOf(entity) : tables.Rows.ReadAt(cursor);
             page.HasMore = row.Version != 0 && (page.Rows.Count == scan.Limit || bytes >= PageBytes);
             if (row.Version != 0 && !page.HasMore)
             {

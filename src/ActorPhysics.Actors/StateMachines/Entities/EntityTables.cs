@@ -27,6 +27,7 @@ internal sealed class EntityTables
         Feed = new TimedTable(store, EntityTable.Feed, origin?.Feed);
         Deadlines = new TimedTable(store, EntityTable.Deadlines, origin?.Deadlines);
         Lanes = new Lanes(this);
+        Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
         if (store.TryGet([(byte)EntityTable.Clocks], out ReadOnlyMemory<byte> clocks))
         {
@@ -43,6 +44,8 @@ internal sealed class EntityTables
     public TimedTable Deadlines { get; }
 
     public Lanes Lanes { get; }
+
+    public EntityRows Rows { get; }
 
     public QueueCounts Queues => _queues ??= new QueueCounts(this);
 
@@ -92,9 +95,9 @@ internal sealed class EntityTables
 
     public void Rewind(LogTime now)
     {
-        ClockReturn.NoteRewind(ChangeCatalog(), _lastTime, now.UnixMilliseconds);
+        ClockReturn.NoteRewind(this, _lastTime, now.UnixMilliseconds);
         _lastTime = Math.Min(_lastTime, now.UnixMilliseconds);
-        Catalog.RepairFrom = ClockRepair.Start;
+        ChangeCatalog().RepairFrom = ClockRepair.Start;
         Catalog.HorizonSkip = null;
         if (Horizon > now.UnixMilliseconds)
         {
@@ -171,7 +174,7 @@ internal sealed class EntityTables
         return type;
     }
 
-    public EntityRow RowOf(ReadOnlySpan<byte> entity) => Find(EntityKeys.Row(entity), EntityRow.Parser) ?? new EntityRow();
+    public EntityRow RowOf(ReadOnlySpan<byte> entity) => Rows.Read(entity);
 
     public T? Find<T>(ReadOnlySpan<byte> key, MessageParser<T> parser)
         where T : class, IMessage<T> => Store.TryGet(key, out ReadOnlyMemory<byte> value) ? parser.ParseFrom(value.Span) : null;
@@ -193,7 +196,7 @@ internal sealed class EntityTables
 
         for (StoreCursor row = Scan(EntityTable.Entities); row.MoveNext();)
         {
-            if (EntityRow.Parser.ParseFrom(row.Value) is { Version: not 0 } entity)
+            if (Rows.ReadAt(row) is { Version: not 0 } entity)
             {
                 ChangeType(EntityKeys.EntityOf(row.Key)).Entities++;
                 StampRows.Recount(this, EntityKeys.EntityOf(row.Key), entity.State.Span);
@@ -207,9 +210,12 @@ internal sealed class EntityTables
             type.FiredTimers += TimerRow.Parser.ParseFrom(row.Value).IsFired ? 1 : 0;
         }
 
-        for (StoreCursor row = Scan(EntityTable.Feed); row.MoveNext();)
+        foreach (EntityTable table in (EntityTable[])[EntityTable.Feed, EntityTable.PastStates])
         {
-            FeedBytes += ChangeFeed.CostOf(row.Key, row.Value);
+            for (StoreCursor row = Scan(table); row.MoveNext();)
+            {
+                FeedBytes += ChangeFeed.CostOf(row.Key, row.Value);
+            }
         }
     }
 }

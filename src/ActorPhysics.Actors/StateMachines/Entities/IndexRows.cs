@@ -95,7 +95,9 @@ internal static class IndexRows
         List<(byte[] Entity, ByteString State)> rows = [];
         for (int bytes = 0; rows.Count < BuildStepRows && bytes < BuildStepBytes && cursor.MoveNext(); bytes += cursor.Value.Length)
         {
-            rows.Add((EntityKeys.EntityOf(cursor.Key).ToArray(), EntityRow.Parser.ParseFrom(cursor.Value).State));
+            EntityRow row = tables.Rows.ReadAt(cursor);
+            rows.Add((EntityKeys.EntityOf(cursor.Key).ToArray(), row.State));
+            bytes += row.HasEdits ? row.State.Length : 0;
         }
 
         index.BuildFrom = rows is [.., var last] ? ByteString.CopyFrom([.. last.Entity, 0]) : ByteString.Empty;

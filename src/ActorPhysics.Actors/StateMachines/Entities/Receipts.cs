@@ -103,7 +103,7 @@ internal static class Receipts
         }
         else
         {
-            tables.Put(EntityKeys.Row(entity), row);
+            tables.Rows.Save(entity, row);
         }
     }
 
@@ -119,7 +119,7 @@ internal static class Receipts
                 continue;
             }
 
-            EntityRow row = tables.RowOf(entity);
+            EntityRow row = tables.Rows.ReadHead(entity);
             row.AwaitsSweep = false;
             SaveRow(tables, entity, row);
         }

@@ -27,15 +27,21 @@ internal sealed class TimedTable(StateStore store, EntityTable table, TimedTable
     public List<byte[]> TakeWhile(Func<StoreCursor, bool> takes)
     {
         List<byte[]> taken = [];
+        List<int> valueBytes = [];
         StoreCursor cursor = From(Earliest);
         bool hasNext;
         while ((hasNext = cursor.MoveNext()) && takes(cursor))
         {
             taken.Add(cursor.Key.ToArray());
+            valueBytes.Add(cursor.Value.Length);
         }
 
         _earliest = hasNext ? EntityKeys.TimeOf(cursor.Key) : ulong.MaxValue;
-        taken.ForEach(key => store.Delete(key));
+        for (int i = 0; i < taken.Count; i++)
+        {
+            store.Remove(taken[i], valueBytes[i]);
+        }
+
         return taken;
     }
 

@@ -60,7 +60,7 @@ internal static class TimerRows
 
         // The rows of earlier versions have neither a cause nor this time.
         timer.SetAt = timer.Cause.IsEmpty ? 0 : now.UnixMilliseconds;
-        ClockReturn.Mark(tables.Catalog, timer);
+        timer.FormerSetAt = 0;
         Replace(tables, entity, timer, now);
     }
 

@@ -20,7 +20,7 @@ internal sealed class StreamMachine(StateStore store)
 
     public long? SizeBytes => store.SizeBytes;
 
-    public LogTime NextDue => Commands.Trimmer.NextDue;
+    public LogTime NextDue => Commands.Trimmer.NextDue is var trim && trim < Commands.Tables.Rewind.NextDue ? trim : Commands.Tables.Rewind.NextDue;
 
     public SlowestConsumers SlowestConsumers { get; } = new(store);
 
@@ -48,9 +48,13 @@ internal sealed class StreamMachine(StateStore store)
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
         StreamRequests.TryRead(query, isQuery: true, out StreamRequest? request, out string? refusal) ? Done(StreamQueries.Answer(Commands.Tables, request), answer) : Refused(refusal, answer);
 
-    public void OnTime(LogTime now) => Commands.Trimmer.RunDue(now);
+    public void OnTime(LogTime now)
+    {
+        Commands.Tables.Rewind.Observe(now);
+        Commands.Trimmer.RunDue(now);
+    }
 
-    public void OnTimeRewound(LogTime now) => Commands.Tables.Rewind.Note(now);
+    public void OnTimeRewound(LogTime now) => Commands.Tables.Rewind.Note(now, Commands.Tables.Clock);
 
     public string? ValidateCommand(ReadOnlySpan<byte> command) => StreamRequests.CheckCommand(command);
 

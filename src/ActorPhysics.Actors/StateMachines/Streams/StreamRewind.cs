@@ -20,17 +20,39 @@ internal sealed class StreamRewind(StateStore store)
     /// <summary>The next head whose retention must be scheduled anew; empty if there is none.</summary>
     public ByteString ReviewFrom => _stored?.ReviewFrom ?? ByteString.Empty;
 
-    public void Note(LogTime now) => Save(new RewindRecord { At = now.UnixMilliseconds, ReviewFrom = ByteString.CopyFrom(StreamKeys.Heads) });
+    /// <summary>When the shard must log its time, to learn whether that walks or jumps back up.</summary>
+    public LogTime NextDue => _stored is { ReachedAt: 0 } ? new LogTime(_stored.FormerTime) : LogTime.Never;
 
-    public void ContinueReviewAt(ReadOnlySpan<byte> head) => Save(new RewindRecord { At = _stored!.At, ReviewFrom = ByteString.CopyFrom(head) });
+    public void Note(LogTime now, ulong clock) => Save(new RewindRecord
+    {
+        At = now.UnixMilliseconds,
+        ReviewFrom = ByteString.CopyFrom(StreamKeys.Heads),
+        FormerTime = clock >> StreamRequests.ClockCounterBits,
+    });
+
+    public void Observe(LogTime now)
+    {
+        if (now >= NextDue)
+        {
+            Save(new RewindRecord(_stored) { ReachedAt = now.UnixMilliseconds });
+        }
+    }
+
+    public void ContinueReviewAt(ReadOnlySpan<byte> head) => Save(new RewindRecord(_stored) { ReviewFrom = ByteString.CopyFrom(head) });
 
     /// <summary>Keys have arrived from the other shard.</summary>
     public void Join(StreamRewind other)
     {
         if (other._stored is { } arriving)
         {
-            ByteString from = arriving.ReviewFrom.IsEmpty ? ReviewFrom : ByteString.CopyFrom(StreamKeys.Heads);
-            _stored = new RewindRecord { At = Math.Max(_stored?.At ?? 0, arriving.At), ReviewFrom = from };
+            RewindRecord own = _stored ?? arriving;
+            _stored = new RewindRecord
+            {
+                At = Math.Max(own.At, arriving.At),
+                ReviewFrom = arriving.ReviewFrom.IsEmpty ? own.ReviewFrom : ByteString.CopyFrom(StreamKeys.Heads),
+                FormerTime = Math.Max(own.FormerTime, arriving.FormerTime),
+                ReachedAt = Math.Min(own.ReachedAt, arriving.ReachedAt) == 0 ? 0 : Math.Max(own.ReachedAt, arriving.ReachedAt),
+            };
         }
 
         Save();
@@ -41,13 +63,17 @@ internal sealed class StreamRewind(StateStore store)
     public bool IsAhead(ulong clock, LogTime now) =>
         _stored is not null && clock >> StreamRequests.ClockCounterBits > now.UnixMilliseconds + ClockSkew.MaxMs;
 
-    /// <summary>
-    /// From when an event's age counts. A position that the time has reached goes first, because the rewind may have been a mistake.
-    /// </summary>
-    public ulong BirthOf(EventRecord record, LogTime now) =>
-        !IsAhead(record.Clock, now) ? record.Clock >> StreamRequests.ClockCounterBits
-        : record.AppendedAt != 0 && record.AppendedAt <= now.UnixMilliseconds + ClockSkew.MaxMs ? record.AppendedAt
-        : _stored!.At;
+    /// <summary>From when an event's age counts. Once the time has reached its position again, the rewind may have been a mistake.</summary>
+    public ulong BirthOf(EventRecord record, LogTime now)
+    {
+        if (IsAhead(record.Clock, now))
+        {
+            return record.AppendedAt != 0 && record.AppendedAt <= now.UnixMilliseconds + ClockSkew.MaxMs ? record.AppendedAt : _stored!.At;
+        }
+
+        ulong position = record.Clock >> StreamRequests.ClockCounterBits;
+        return record.AppendedAt == 0 ? position : Math.Max(position, _stored is { ReachedAt: > 0 } ? _stored.ReachedAt : now.UnixMilliseconds);
+    }
 
     /// <summary>What a clock that is ahead adds after a restore, to pass the lost positions. A later restore adds more.</summary>
     public ulong LeapAt(LogTime now) => (LeastLeapMs + now.MillisecondsSince(new LogTime(_stored!.At))) << StreamRequests.ClockCounterBits;

@@ -55,9 +55,8 @@ internal sealed class BacklogWorkload : EntityWorkload
 
     public override (Symptom Symptom, string What)? Unfinished => _missing is null ? base.Unfinished : (Symptom.Unanswered, _missing);
 
-    public override NodeOptions Configure(NodeOptions options) => options with
+    public override NodeOptions Configure(NodeOptions options) => base.Configure(options) with
     {
-        Transactions = base.Configure(options).Transactions,
         Effects = base.Configure(options).Effects with
         {
             MaxBacklog = _maxBacklog,

@@ -17,6 +17,8 @@ namespace ActorPhysics.Simulation.Spaces.Entities;
 /// <summary>An application of entities in a run. Its clients repeat a round until the faults are healed, and then it checks the result.</summary>
 internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWorldPart
 {
+    private const ulong CachePurpose = 151;
+    private const ulong LanePurpose = 152;
     private const int Processes = 2;
     private const int CallersPerProcess = 2;
 
@@ -55,6 +57,7 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
     public virtual NodeOptions Configure(NodeOptions options) => options with
     {
         Effects = options.Effects with { Timeout = TimeSpan.FromSeconds(1), MaxAttempts = 50 },
+        Store = options.Store with { ActiveStateBytes = SeededRandom.For(run.Plan.World.Seed, CachePurpose).Pick([0, 1, 1 << 20, 1 << 20]) },
         Transactions = new TransactionSettings { InDoubtAfter = TimeSpan.FromSeconds(1) },
     };
 
@@ -94,7 +97,12 @@ internal abstract class EntityWorkload(SpaceRun run, SeededRandom random) : IWor
     /// <summary>Called once, when all rounds have ended and every late request has arrived.</summary>
     protected abstract Task CheckAsync(EntityClient client);
 
-    protected EntityClient Connect(ClientProcess process) => new(process.Client, EntityTypes.Of(Machines), Services);
+    protected EntityClient Connect(ClientProcess process)
+    {
+        var client = new EntityClient(process.Client, EntityTypes.Of(Machines), Services);
+        client.Caller.Lane.HotKeys.AbortsUntilHot = SeededRandom.For(run.Plan.World.Seed, LanePurpose).Pick([0, 0, 1, 3]);
+        return client;
+    }
 
     /// <summary>Returns whether the cluster answered. An <see cref="EntityException"/> is not the work of a fault, and is thrown.</summary>
     protected async Task<bool> TryAsync(Task attempt)

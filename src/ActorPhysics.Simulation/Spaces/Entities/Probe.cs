@@ -20,6 +20,9 @@ internal class ProbeState
 
     [Indexed]
     public int Color { get; set; }
+
+    /// <summary>In some seeds it is long enough for changes to be logged as patches, or for the state to lie apart from its row.</summary>
+    public string Padding { get; set; } = "";
 }
 
 /// <summary>The state of the next build. Its new index has the nodes rewrite all older states, once they all run that build.</summary>
@@ -117,6 +120,7 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
     private void Act(HandlerRun run)
     {
         (State.Writer, State.Color) = (run.Number, run.Color);
+        State.Padding = run.Number % 8 == 0 ? "" : history.Padding;
         (string name, TimeSpan delay) = (Random.Pick(TimerNames), TimeSpan.FromMilliseconds(Random.Below(400)));
         switch (Random.Below(run.Cause is ProbeCall ? 9 : 27))
         {

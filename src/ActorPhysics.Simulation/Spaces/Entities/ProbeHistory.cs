@@ -105,6 +105,9 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
     /// <summary>Only the first is ever deleted.</summary>
     public string[] Ids { get; } = [.. Enumerable.Range(random.Below(90), random.Between(2, 5)).Select(number => $"e{number:00}")];
 
+    /// <inheritdoc cref="ProbeState.Padding"/>
+    public string Padding => new('x', Ids.Length switch { 2 => 2048, 4 => 512, _ => 0 });
+
     public SortedDictionary<int, HandlerRun> Runs { get; } = [];
 
     public int Last { get; private set; }

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Transactions;
@@ -9,16 +10,18 @@ using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Calls;
+namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>
 /// Runs a transaction's body until it commits. The first attempt is optimistic. Later ones hold the entities that the one before has used, in the order of
-/// their keys. A hold only prevents starvation: the commit checks every version anyway.
+/// their keys. A hold only prevents starvation: the commit checks every version anyway. The first few attempts at a hot entity run in the
+/// <see cref="TransactionLane"/> instead.
 /// </summary>
 /// <param name="keyed">Null without an idempotency key.</param>
 internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTransaction, Task<T>> body, Origin? keyed, CancellationToken cancellation)
 {
     private const double ShortestHoldMs = 500;
+    private const int MaxAttemptsInLane = 4;
 
     private readonly TimeLimit _deadline = new(entities.Caller.Clock, entities.Timeout);
 
@@ -33,10 +36,10 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
 
     public async Task<T> RunAsync()
     {
-        var attempt = new EntityTransaction(entities, new Hold { Transaction = Caller.Runtime.NextId() | 1 }, _deadline, cancellation);
-        ByteString[] used = [];
+        EntityTransaction attempt = BeginAttempt(holdMs: 0);
+        ByteString[] held = [];
         KeyOwner.Claim(keyed);
-        while (true)
+        for (int number = 1; ; number++)
         {
             if (await FirstReplyAsync().ConfigureAwait(false) is { } first)
             {
@@ -47,23 +50,17 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
             long began = Caller.Clock.GetTimestamp();
             try
             {
-                await attempt.LoadAllAsync(used).ConfigureAwait(false);
-                bool isOnCallersThread = keyed is null && used is [];
+                await attempt.LoadAllAsync(held).ConfigureAwait(false);
+                bool isOnCallersThread = keyed is null && number == 1;
                 (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
 
                 // A failure counts only if what the body read was consistent.
-                List<TransactionStep> steps = attempt.End(keepsChanges: failure is null);
-                if (keyed is not null)
-                {
-                    CallReply reply = failure is null ? new CallReply { Json = Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
-                    KeyOwner.Record(reply, keyed);
-                    steps.Add(ReceiptStep(reply));
-                }
-
-                if (steps.Count == 0 || await TryCommitAsync(steps).ConfigureAwait(false))
+                var offer = new Offer(attempt.End(keepsChanges: failure is null), ReceiptStep(result, failure));
+                bool isEmpty = offer is { Copies: [], Receipt: null };
+                if (isEmpty || await TryCommitAsync(offer, attempt.Seat).ConfigureAwait(false))
                 {
                     failure?.Throw();
-                    EffectWatch.Note(steps.Count > 0);
+                    EffectWatch.Note(!isEmpty);
                     return result!;
                 }
             }
@@ -72,10 +69,18 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
                 attempt.Release();
             }
 
-            used = attempt.Keys;
-            var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds)) };
-            attempt = new EntityTransaction(entities, hold, _deadline, cancellation);
+            bool usesLane = number < MaxAttemptsInLane && attempt is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
+                && Array.Exists(attempt.Keys, Caller.Lane.HotKeys.Contains);
+            held = usesLane ? [] : attempt.Keys;
+            attempt = BeginAttempt(usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds)));
         }
+    }
+
+    /// <summary>An attempt that holds entities must not wait in the lane, whose round may wait for them.</summary>
+    private EntityTransaction BeginAttempt(uint holdMs)
+    {
+        var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs };
+        return new EntityTransaction(entities, hold, _deadline, cancellation) { MayJoinLane = holdMs == 0 };
     }
 
     private async Task<(T?, ExceptionDispatchInfo?)> RunBodyAsync(EntityTransaction attempt, bool isOnCallersThread)
@@ -146,22 +151,75 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
         return receipt.Reply is null || Fingerprint!.Matches(receipt) ? receipt.Reply : Outcomes.KeyReused;
     }
 
-    private TransactionStep ReceiptStep(CallReply reply) => TransactionStep.Do(
-        Caller.Space, _receiptKey.Memory, EntityRequests.Encode(new EntityRequest { Key = _receiptKey, Commit = new Commit { Outcomes = { new Outcome { Origin = keyed, Reply = reply } } } }));
-
-    private async Task<bool> TryCommitAsync(List<TransactionStep> steps)
+    private TransactionStep? ReceiptStep(T? result, ExceptionDispatchInfo? failure)
     {
-        TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
-        EffectWatch.Note(outcome.Fate == TransactionFate.Unknown);
+        if (keyed is null)
+        {
+            return null;
+        }
+
+        CallReply reply = failure is null ? new CallReply { Json = Encode(result) } : Outcomes.ReplyOf(failure.SourceException);
+        KeyOwner.Record(reply, keyed);
+        var commit = new Commit { Outcomes = { new Outcome { Origin = keyed, Reply = reply } } };
+        return TransactionStep.Do(Caller.Space, _receiptKey.Memory, EntityRequests.Encode(new EntityRequest { Key = _receiptKey, Commit = commit }));
+    }
+
+    private async Task<bool> TryCommitAsync(Offer offer, Seat? seat)
+    {
+        TransactionOutcome? outcome = await (seat is null ? CommitAloneAsync(offer) : CommitInRoundAsync(offer, seat)).ConfigureAwait(false);
+        EffectWatch.Note(outcome?.Fate == TransactionFate.Unknown);
         return outcome switch
         {
             { Fate: TransactionFate.Committed } => true,
-            { Fate: TransactionFate.Unknown } =>
-                throw new OutcomeUnknownException(cancellation.IsCancellationRequested ? UnknownCause.Cancellation : UnknownCause.Deadline, outcome.Detail, cancellation),
+            { Fate: TransactionFate.Unknown } => throw InDoubt(outcome.Detail),
             { Reason: AbortReason.Refused } => throw new RequestRefusedException(ResponseOutcome.Refused, outcome.Detail),
             _ when cancellation.IsCancellationRequested => throw new OperationCanceledException(cancellation),
-            _ when _deadline.IsPast => throw new RequestTimedOutException($"The transaction was aborted: {outcome.Reason}. {outcome.Detail}"),
+            _ when _deadline.IsPast =>
+                throw new RequestTimedOutException($"The transaction was aborted: {outcome?.Reason ?? AbortReason.Conflict}. {outcome?.Detail}"),
             _ => false,
         };
     }
+
+    private async Task<TransactionOutcome?> CommitAloneAsync(Offer offer)
+    {
+        List<TransactionStep> steps = [.. offer.Copies.Select(copy => copy.ToStep(Caller.Runtime))];
+        steps.AddRange(offer.Receipt is null ? [] : [offer.Receipt]);
+        TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
+        if (outcome.Fate == TransactionFate.Aborted)
+        {
+            Caller.Lane.HotKeys.NoteAbort(offer.Copies.Where(copy => copy.Commit!.Outcomes.Count > 0).Select(copy => copy.Key));
+        }
+
+        return outcome;
+    }
+
+    /// <summary>Null if the round has not committed the offer. The round goes on for the others if this caller gives up.</summary>
+    private async Task<TransactionOutcome?> CommitInRoundAsync(Offer offer, Seat seat)
+    {
+        // A body that has had no turn has seen nothing of a round.
+        if (!seat.Turn.Task.IsCompleted || await seat.Turn.Task.ConfigureAwait(false) is null)
+        {
+            seat.Offer.TrySetResult(null);
+            return await CommitAloneAsync(offer).ConfigureAwait(false);
+        }
+
+        if (!seat.Offer.TrySetResult(offer))
+        {
+            seat.MustRunAlone = true;
+            return null;
+        }
+
+        Task waited = seat.Outcome.Task.WaitAsync(_deadline.Remaining, Caller.Clock, cancellation);
+        await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!seat.Outcome.Task.IsCompleted)
+        {
+            EffectWatch.Note(mayHaveTakenEffect: true);
+            throw InDoubt("The commit that it shares with other transactions has not ended.");
+        }
+
+        return await seat.Outcome.Task.ConfigureAwait(false);
+    }
+
+    private OutcomeUnknownException InDoubt(string detail) =>
+        new(cancellation.IsCancellationRequested ? UnknownCause.Cancellation : UnknownCause.Deadline, detail, cancellation);
 }

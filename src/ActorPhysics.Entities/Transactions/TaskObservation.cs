@@ -3,7 +3,7 @@ using System.Reflection;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Wire.Machines.Json;
 
-namespace ActorPhysics.Entities.Calls;
+namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>
 /// Tells whether anybody has seen a task's exception. .NET keeps track of that, but publishes it only when the task is finalized, so this reads

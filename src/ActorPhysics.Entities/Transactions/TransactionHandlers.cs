@@ -4,7 +4,7 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Calls;
+namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>Runs the handlers of one attempt of a transaction, each within its time limit. Thread-safe.</summary>
 internal sealed class TransactionHandlers(EntityClient entities, Flow body)
@@ -17,7 +17,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
     public static InvalidOperationException Ended() => new("The transaction has ended. Use its handles only inside its body, and await every call.");
 
-    public async ValueTask<Outcome> RunAsync(EntityType type, ByteString key, ByteString state, Message message)
+    public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(EntityType type, ByteString key, StoredState state, Message message)
     {
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
 #pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.

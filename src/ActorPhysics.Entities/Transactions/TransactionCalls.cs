@@ -2,7 +2,7 @@ using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Flows;
 
-namespace ActorPhysics.Entities.Calls;
+namespace ActorPhysics.Entities.Transactions;
 
 /// <summary>Hands the results of calls to a transaction's body, and knows which of them the body has ignored. Thread-safe.</summary>
 internal sealed class TransactionCalls(Flow body)

@@ -3,12 +3,13 @@ using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
 
-namespace ActorPhysics.Entities.Calls;
+namespace ActorPhysics.Entities.Watches;
 
 /// <summary>
 /// Notes the end of the change feed, lists the states that have not changed since, and follows the feed from there. So no state comes twice or goes back.
@@ -18,6 +19,8 @@ namespace ActorPhysics.Entities.Calls;
 /// <param name="prefix">Null for one entity.</param>
 internal sealed class EntityWatch(EntityClient entities, ByteString watched, ByteString? prefix, string? token)
 {
+    private static readonly TimeSpan PauseWithoutNotifier = TimeSpan.FromMilliseconds(100);
+
     private readonly (FeedOffset? Offset, ByteString? ListedThrough) _start = Parse(token?.Split('~')[0]);
 
     public async IAsyncEnumerable<(ByteString Key, ByteString State, string Token)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -49,7 +52,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         }
 
         var reader = new FeedReader(source, feed, offset, isLive: true);
-        await foreach (FeedEntry change in reader.ReadAsync(cancellation).ConfigureAwait(false))
+        await foreach (FeedEntry change in FollowAsync(reader, cancellation).ConfigureAwait(false))
         {
             if (change.Stream.IsEmpty)
             {
@@ -72,6 +75,42 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
     };
 
     private static KeyRange RangeOf(HashPoint point) => KeyRange.TryCreate(KeyPoint.At(point), KeyPoint.At(new HashPoint(unchecked(point.Value + 1)))) ?? KeyRange.All;
+
+    /// <summary>Makes a pass through the feed whenever the client's notifier has seen a change for this watch.</summary>
+    private async IAsyncEnumerable<FeedEntry> FollowAsync(FeedReader reader, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            ChangeNotifier notifier = await FindNotifierAsync(cancellation).ConfigureAwait(false);
+            Interest interest = await notifier.SubscribeAsync(prefix ?? watched, prefix is not null, cancellation).ConfigureAwait(false);
+            try
+            {
+                await reader.BeginPassAsync(cancellation).ConfigureAwait(false);
+                while (await reader.TakeAsync(cancellation).ConfigureAwait(false) is { } change)
+                {
+                    yield return change;
+                }
+
+                Wakeup wakeup = await interest.Woken.WaitAsync(cancellation).ConfigureAwait(false);
+                reader.SkipTo(wakeup.QuietThrough);
+                if (wakeup.HasNotifierEnded)
+                {
+                    await entities.Caller.Runtime.DelayAsync(PauseWithoutNotifier, entities.Caller.Clock, cancellation).ConfigureAwait(false);
+                }
+            }
+            finally
+            {
+                notifier.Unsubscribe(interest);
+            }
+        }
+    }
+
+    private async Task<ChangeNotifier> FindNotifierAsync(CancellationToken cancellation)
+    {
+        ShardMap map = await entities.Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+        KeyRange range = prefix is null ? map.Find(watched.Span).Range : KeyRange.All;
+        return entities.Caller.NotifierOf(watched, range);
+    }
 
     private async Task<(List<EntityRow> Rows, ByteString? Next)> ListAsync(ByteString after, CancellationToken cancellation)
     {

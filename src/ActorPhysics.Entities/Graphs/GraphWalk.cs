@@ -1,0 +1,63 @@
+using System.Runtime.InteropServices;
+using ActorPhysics.Wire.Machines;
+
+namespace ActorPhysics.Entities.Graphs;
+
+/// <summary>One pass over a state. It notes the objects for which it would matter that they occur twice.</summary>
+internal sealed class GraphWalk(int expectedObjects = 0)
+{
+    // Ends a cycle, and stays below the depth that JSON may have.
+    private const int MaxDepth = 24;
+
+    private readonly List<Reference> _objects = new(expectedObjects);
+    private int _depth;
+    private long _bytes;
+
+    /// <summary>Whether it has met a value that only the general stored form can hold. Its result then means nothing.</summary>
+    public bool HasFailed { get; set; }
+
+    /// <inheritdoc cref="Storage.WriteContext.IsExtended"/>
+    public bool IsExtended { get; set; }
+
+    public int Count => _objects.Count;
+
+    public void Note(object mutable) => _objects.Add(new Reference(mutable));
+
+    /// <summary>Counts bytes that the JSON will have at least. A few objects that occur many times can stand for gigabytes.</summary>
+    public void Spend(int bytes)
+    {
+        _bytes += bytes;
+        HasFailed |= _bytes > EntityRequests.MaxValueBytes;
+    }
+
+    /// <summary><see cref="Leave"/> must follow if it returns true.</summary>
+    public bool TryEnter(int values)
+    {
+        Spend(values);
+        HasFailed |= _depth == MaxDepth;
+        _depth += HasFailed ? 0 : 1;
+        return !HasFailed;
+    }
+
+    public void Leave() => _depth--;
+
+    /// <param name="distinct">An earlier pass that met no object twice. Most handlers leave its objects in their places.</param>
+    public bool HasRepeats(GraphWalk? distinct)
+    {
+        if (distinct is not null && CollectionsMarshal.AsSpan(_objects).SequenceEqual(CollectionsMarshal.AsSpan(distinct._objects)))
+        {
+            return false;
+        }
+
+        var seen = new HashSet<object>(Count, ReferenceEqualityComparer.Instance);
+        return _objects.Exists(each => !seen.Add(each.Target));
+    }
+
+    /// <summary>A record's own equality compares values.</summary>
+    private readonly record struct Reference(object Target)
+    {
+        public bool Equals(Reference other) => ReferenceEquals(Target, other.Target);
+
+        public override int GetHashCode() => ReferenceEqualityComparer.Instance.GetHashCode(Target);
+    }
+}

@@ -1,0 +1,114 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using ActorPhysics.Entities.Storage;
+
+namespace ActorPhysics.Entities.Graphs;
+
+/// <summary>The part of an <see cref="ObjectGraph{T}"/> that is set after its creation, because a type may contain itself.</summary>
+internal interface IObjectGraph
+{
+    void SetMembers(IEnumerable<object> members);
+}
+
+/// <summary>A class or struct whose fields are all that it has, and in whose loading no code of its own has a part.</summary>
+internal sealed class ObjectGraph<T>(StoredObject type) : Graph<T>, IObjectGraph
+{
+    private readonly bool _hasIdentity = type.Shape.HasIdentity;
+    private MemberGraph<T>[] _members = [];
+    private MemberGraph<T>[] _mutableMembers = [];
+    private bool _isImmutable;
+
+    public override bool IsImmutable => _isImmutable;
+
+    public static T Clone(T owner) => typeof(T).IsValueType ? owner : (T)ShallowCopy.Of(owner!);
+
+    public void SetMembers(IEnumerable<object> members)
+    {
+        _members = [.. members.Cast<MemberGraph<T>>()];
+        _mutableMembers = Array.FindAll(_members, member => !member.IsImmutable);
+
+        // Mappers set the members of a record through its init accessors, so every object is copied.
+        _isImmutable = _mutableMembers is [] && typeof(T).IsValueType;
+    }
+
+    public override T Copy(T kept, GraphWalk walk)
+    {
+        if (kept is null || _isImmutable)
+        {
+            return kept;
+        }
+
+        T copy = Clone(kept);
+        if (_hasIdentity)
+        {
+            walk.Note(copy!);
+        }
+
+        foreach (MemberGraph<T> member in _mutableMembers)
+        {
+            member.CopyInPlace(ref copy, walk);
+        }
+
+        return copy;
+    }
+
+    public override bool Keep(T working, ref T kept, GraphWalk walk)
+    {
+        if (working is null)
+        {
+            bool wasNull = kept is null;
+            kept = working;
+            return wasNull;
+        }
+
+        walk.HasFailed |= !typeof(T).IsValueType && working.GetType() != typeof(T);
+        if (!walk.TryEnter(_members.Length))
+        {
+            return false;
+        }
+
+        if (_hasIdentity)
+        {
+            walk.Note(working);
+        }
+
+        bool isNew = kept is null;
+        kept ??= (T)RuntimeHelpers.GetUninitializedObject(typeof(T));
+        foreach (MemberGraph<T> member in _members)
+        {
+            member.Keep(ref working, ref kept, ref isNew, walk);
+        }
+
+        walk.Leave();
+        return !isNew;
+    }
+
+    public override void Write(Utf8JsonWriter writer, T kept, GraphWalk walk)
+    {
+        if (kept is null)
+        {
+            writer.WriteNullValue();
+            return;
+        }
+
+        walk.IsExtended |= type.IsExtended;
+        writer.WriteStartObject();
+        if (type.Steps.Latest > 0)
+        {
+            writer.WriteNumber(MigrationSteps.VersionName, type.Steps.Latest);
+        }
+
+        foreach (MemberGraph<T> member in _members)
+        {
+            member.Write(writer, ref kept, walk);
+        }
+
+        writer.WriteEndObject();
+    }
+}
+
+internal static class ShallowCopy
+{
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(MemberwiseClone))]
+    public static extern object Of(object original);
+}

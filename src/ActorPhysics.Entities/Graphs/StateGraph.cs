@@ -1,0 +1,129 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines.Json;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Graphs;
+
+/// <summary>
+/// The quick way with states that are only data: it copies and compares objects where the general way decodes and encodes them. A sample of its
+/// results is checked against that way, and one difference ends its use. Thread-safe. See docs/design/call-path.md.
+/// </summary>
+internal abstract class StateGraph(ValueCodec codec)
+{
+    private const int FirstChecks = 16;
+    private const int CheckEvery = 1024;
+    private const int LongestKeptScratchBytes = 512 * 1024;
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _scratch;
+
+    private long _copies;
+    private long _writes;
+    private volatile bool _isDistrusted;
+
+    /// <summary>Whether a check has found a difference, which is a fault of ours.</summary>
+    public bool IsDistrusted => _isDistrusted;
+
+    /// <summary>Null if the type needs the general way.</summary>
+    public static StateGraph? For(ValueCodec codec) =>
+        RuntimeFeature.IsDynamicCodeSupported && new GraphCompiler(codec.Types).Compile(codec.Type, codec.Root) is { } root
+            ? (StateGraph)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(codec.Type), codec, root)!
+            : null;
+
+    /// <summary>Returns a state for a handler; null if it must be decoded.</summary>
+    /// <param name="json">Gives the stored bytes of <paramref name="kept"/>.</param>
+    public object? TryCopy(object kept, Func<ByteString> json, out GraphWalk objects)
+    {
+        objects = new GraphWalk();
+        _isDistrusted = _isDistrusted || (IsSampled(ref _copies) && TryWrite(kept) != json());
+        return _isDistrusted ? null : Copy(kept, objects);
+    }
+
+    /// <summary>Returns the kept form of a state, which is <paramref name="before"/> if they are equal. Null if it needs the general way.</summary>
+    /// <param name="objects">The objects that the state had when it was handed out, if it was; then those that it has now.</param>
+    public object? TryKeep(object working, object? before, ref GraphWalk? objects)
+    {
+        if (_isDistrusted)
+        {
+            return null;
+        }
+
+        GraphWalk? earlier = objects;
+        objects = new GraphWalk(earlier?.Count ?? 0);
+        object kept = Keep(working, before, objects);
+        return objects.HasFailed || objects.HasRepeats(earlier) ? null : kept;
+    }
+
+    /// <summary>Returns the bytes to store for a changed state; null if it needs the general way.</summary>
+    public ByteString? TryWriteChecked(object kept, object working)
+    {
+        ByteString? json = TryWrite(kept);
+        _isDistrusted = _isDistrusted || (json is not null && IsSampled(ref _writes) && !IsFaithful(json, kept, working));
+        return _isDistrusted ? null : json;
+    }
+
+    /// <summary>Null if a converter refuses a value. The general way then says why.</summary>
+    public ByteString? TryWrite(object kept)
+    {
+        ArrayBufferWriter<byte> json = _scratch ?? new();
+        json.ResetWrittenCount();
+        var walk = new GraphWalk();
+        try
+        {
+            using var writer = new Utf8JsonWriter(json, new JsonWriterOptions { SkipValidation = true });
+            Write(writer, kept, walk);
+        }
+        catch (Exception fault) when (fault is JsonException or ArgumentException or NotSupportedException)
+        {
+            return null;
+        }
+
+        if (walk.IsExtended)
+        {
+            json.Write(new JsonTrailer(JsonForm.Fields, StringOrder: 0).ToBytes());
+        }
+
+        _scratch = json.Capacity <= LongestKeptScratchBytes ? json : null;
+        return ByteString.CopyFrom(json.WrittenSpan);
+    }
+
+    protected abstract object Copy(object kept, GraphWalk walk);
+
+    protected abstract object Keep(object working, object? before, GraphWalk walk);
+
+    protected abstract void Write(Utf8JsonWriter writer, object kept, GraphWalk walk);
+
+    private static bool IsSampled(ref long count) =>
+        Interlocked.Increment(ref count) is var number && (number <= FirstChecks || number % CheckEvery == 0);
+
+    private bool IsFaithful(ByteString json, object kept, object working)
+    {
+        try
+        {
+            return codec.Encode(working, maxBytes: int.MaxValue) == json && Keep(codec.Decode(json.Span)!, kept, new GraphWalk()) == kept;
+        }
+        catch (EntityException fault)
+        {
+            // The caller refuses such a state anyway.
+            return fault.Failure == EntityFailure.TooLarge;
+        }
+    }
+
+    private sealed class Typed<T>(ValueCodec codec, Graph<T> root) : StateGraph(codec)
+        where T : class
+    {
+        protected override object Copy(object kept, GraphWalk walk) => root.Copy((T)kept, walk);
+
+        protected override object Keep(object working, object? before, GraphWalk walk)
+        {
+            var kept = (T)before!;
+            root.Keep((T)working, ref kept, walk);
+            return kept;
+        }
+
+        protected override void Write(Utf8JsonWriter writer, object kept, GraphWalk walk) => root.Write(writer, (T)kept, walk);
+    }
+}

@@ -1,0 +1,59 @@
+using ActorPhysics.Entities.Types;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>
+/// The states that this node has used last, with their kept forms. An entry counts only for the version that it names, so nothing has to clear it
+/// when a leader changes, keys move or a transaction commits. Used on the loop.
+/// </summary>
+/// <param name="maxBytes">The newest entry stays even if it is larger, unless this is 0.</param>
+internal sealed class StateCache(long maxBytes)
+{
+    private const int OverheadBytes = 256;
+
+    // The stored bytes, and about twice as much for the objects.
+    private const int BytesPerStoredByte = 3;
+
+    private readonly Dictionary<ByteString, LinkedListNode<Entry>> _entries = [];
+
+    // The least recently used comes first.
+    private readonly LinkedList<Entry> _order = [];
+    private long _bytes;
+
+    public StoredState? Find(ByteString key, ulong version) =>
+        _entries.TryGetValue(key, out LinkedListNode<Entry>? node) && node.ValueRef.Version == version ? node.ValueRef.State : null;
+
+    public void Put(ByteString key, ulong version, StoredState state)
+    {
+        if (_entries.TryGetValue(key, out LinkedListNode<Entry>? node))
+        {
+            Unlink(node);
+        }
+
+        if (state.Kept is null || maxBytes == 0)
+        {
+            _entries.Remove(key);
+            return;
+        }
+
+        node ??= _entries[key] = new LinkedListNode<Entry>(new Entry { Key = key });
+        long bytes = OverheadBytes + key.Length + ((long)BytesPerStoredByte * state.Bytes.Length);
+        node.Value = node.Value with { Version = version, State = state, Bytes = bytes };
+        _order.AddLast(node);
+        _bytes += bytes;
+        while (_bytes > maxBytes && _order.First is { } oldest && oldest != node)
+        {
+            Unlink(oldest);
+            _entries.Remove(oldest.ValueRef.Key);
+        }
+    }
+
+    private void Unlink(LinkedListNode<Entry> node)
+    {
+        _order.Remove(node);
+        _bytes -= node.ValueRef.Bytes;
+    }
+
+    private readonly record struct Entry(ByteString Key, ulong Version, StoredState State, long Bytes);
+}

@@ -1,0 +1,105 @@
+using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Transactions;
+
+/// <summary>What a transaction, or a <see cref="TransactionRound"/>, has read of one entity and done to it.</summary>
+internal sealed class EntityCopy(ByteString key)
+{
+    public ByteString Key => key;
+
+    public Task LastCall { get; set; } = Task.CompletedTask;
+
+    /// <summary>As it was read; null until then.</summary>
+    public EntityRow? Row { get; private set; }
+
+    /// <summary>The state on which the first handler ran. In a round, earlier transactions may have changed it since it was read.</summary>
+    public ByteString FirstState { get; private set; } = ByteString.Empty;
+
+    public StoredState State { get; set; }
+
+    /// <summary>Null until a handler has seen the state.</summary>
+    public Commit? Commit { get; set; }
+
+    public async Task LoadAsync(EntityCaller caller, Hold hold, TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            var load = new EntityCall { Key = key, Load = hold };
+            Reply<ReadOnlyMemory<byte>> loaded = await caller.SendAsync(load, timeout, cancellation).ConfigureAwait(false);
+            EntityRow row = EntityRow.Parser.ParseFrom(loaded.Result.Span);
+            Begin(row, new StoredState(row.State));
+        }
+        catch (OutcomeUnknownException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            throw new RequestTimedOutException($"The transaction could not read '{key.ToStringUtf8()}'.");
+        }
+    }
+
+    public void Begin(EntityRow row, StoredState state)
+    {
+        FirstState = state.Bytes;
+        State = state;
+        Row = row;
+    }
+
+    /// <summary>A hold that is not released ends by itself.</summary>
+    public async Task<bool> TryReleaseAsync(EntityCaller caller, Hold hold)
+    {
+        try
+        {
+            var release = new EntityCall { Key = key, Release = hold };
+            await caller.SendAsync(release, TimeSpan.FromMilliseconds(hold.DurationMs), CancellationToken.None).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception fault) when (fault is RequestException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Only the last state is kept, so that no watcher sees the inside of a transaction.</summary>
+    public void Add(Outcome outcome)
+    {
+        if (outcome.ChangeCase != Outcome.ChangeOneofCase.None)
+        {
+            Commit!.Outcomes.LastOrDefault(earlier => earlier.HasState)?.ClearState();
+        }
+
+        Commit!.Outcomes.Add(outcome);
+    }
+
+    /// <summary>Only what was read. A handler that the body has left running may still change this copy.</summary>
+    public EntityCopy WithoutChanges()
+    {
+        var read = new EntityCopy(key) { Commit = new Commit { ExpectedVersion = Commit!.ExpectedVersion, Indexes = { Commit.Indexes } } };
+        read.Begin(Row!, new StoredState(FirstState));
+        return read;
+    }
+
+    /// <summary>A commit if the entity was changed, and a check if it was only read. Call it once.</summary>
+    public TransactionStep ToStep(ClientRuntime runtime)
+    {
+        if (Commit!.Outcomes.Count == 0)
+        {
+            var check = new EntityRequest { Key = key, Check = new Commit { ExpectedVersion = Commit.ExpectedVersion } };
+            return TransactionStep.Expect(EntityRequests.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
+        }
+
+        ByteString state = Row!.State;
+        foreach (Outcome outcome in Commit.Outcomes)
+        {
+            (ByteString before, state) = (state, outcome.StateAfter(state));
+            outcome.FitTo(Row.MachineVersion, before);
+        }
+
+        Commit.Version = runtime.NextId() | 1;
+        return TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
+    }
+}

@@ -1,0 +1,34 @@
+using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Transactions;
+
+/// <summary>What an attempt wants to commit.</summary>
+/// <param name="Copies">Those that its handlers have seen.</param>
+/// <param name="Receipt">Null without an idempotency key.</param>
+internal sealed record Offer(EntityCopy[] Copies, TransactionStep? Receipt);
+
+/// <summary>One attempt's place in the <see cref="TransactionLane"/>. Each of its tasks is completed once, by whoever comes first.</summary>
+/// <param name="hotKey">The entity for which it waits.</param>
+/// <param name="readKeys">Those that it had asked for by then.</param>
+internal sealed class Seat(ByteString hotKey, ByteString[] readKeys, TimeLimit deadline)
+{
+    public ByteString HotKey => hotKey;
+
+    public ByteString[] ReadKeys => readKeys;
+
+    public TimeLimit Deadline => deadline;
+
+    /// <summary>The round on whose states the attempt goes on; null if it must go on alone.</summary>
+    public TaskCompletionSource<TransactionRound?> Turn { get; } = new();
+
+    /// <summary>Null if the attempt has ended without one, or has taken too long.</summary>
+    public TaskCompletionSource<Offer?> Offer { get; } = new();
+
+    /// <summary>Of the round's commit; null if that has certainly not taken the offer.</summary>
+    public TaskCompletionSource<TransactionOutcome?> Outcome { get; } = new();
+
+    /// <summary>Whether its body, or the commit of its round, has kept the others waiting for too long.</summary>
+    public bool MustRunAlone { get; set; }
+}

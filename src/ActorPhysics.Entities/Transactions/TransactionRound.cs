@@ -1,0 +1,137 @@
+using ActorPhysics.Client;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Transactions;
+
+/// <summary>
+/// Transactions that run in turn, each on the states that those before it have left, and commit as one. Invariant: each accepted offer began on the
+/// round's present state of every entity that it has seen, so their order is a serial one. Thread-safe.
+/// </summary>
+internal sealed class TransactionRound(EntityCaller caller)
+{
+    // With one more transaction on top, a part still fits the smallest default of limits.max-command-bytes.
+    private const int FullBytes = 192 * 1024;
+    private const uint HoldMs = 2000;
+
+    private readonly Dictionary<ByteString, EntityCopy> _copies = [];
+    private readonly Dictionary<ByteString, ulong> _versions = [];
+    private readonly Dictionary<ByteString, int> _writers = [];
+    private readonly List<TransactionStep> _receipts = [];
+    private readonly List<EntityCopy> _held = [];
+    private readonly Hold _hold = new() { Transaction = caller.Runtime.NextId() | 1, DurationMs = HoldMs };
+    private int _bytes;
+
+    /// <summary>Watchers would not see a deletion that a later outcome of the same commit undoes, so one ends the round.</summary>
+    public bool IsFull { get; private set; }
+
+    /// <summary>The entities that more than one of its transactions have changed.</summary>
+    public IEnumerable<ByteString> SharedKeys => _writers.Where(each => each.Value > 1).Select(each => each.Key);
+
+    /// <summary>
+    /// Holds the hot entities, in the order that all transactions keep. Then it reads the others again, so that one outdated read does not abort all.
+    /// </summary>
+    public async Task LoadAsync(IEnumerable<ByteString> hot, IEnumerable<ByteString> others, TimeLimit limit)
+    {
+        foreach (ByteString key in hot.Distinct().OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal).TakeWhile(_ => !limit.IsPast))
+        {
+            _held.Add(new EntityCopy(key));
+            await HoldAsync(_held[^1], limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        // An entity that cannot be read is left to the transactions, which then meet the failure themselves.
+        ByteString[] rest = [.. others.Except(_held.Select(copy => copy.Key))];
+        await Task.WhenAll(rest.Select(key => ReadVersionAsync(key, limit))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public bool Holds(ByteString key) => _held.Exists(copy => copy.Key == key && copy.Row is not null);
+
+    /// <summary>Starts a transaction's copy from the round's present state, if the round has the entity.</summary>
+    public bool TryShare(EntityCopy copy)
+    {
+        lock (_copies)
+        {
+            if (_copies.TryGetValue(copy.Key, out EntityCopy? own))
+            {
+                copy.Begin(own.Row!, own.State);
+            }
+
+            return own is not null;
+        }
+    }
+
+    /// <summary>False if the transaction has seen another state than the round has, and must run again.</summary>
+    public bool TryAccept(Offer offer)
+    {
+        lock (_copies)
+        {
+            if (Array.Exists(offer.Copies, IsOutdated) || _receipts.Exists(other => offer.Receipt?.Key.Span.SequenceEqual(other.Key.Span) == true))
+            {
+                return false;
+            }
+
+            Array.ForEach(offer.Copies, Merge);
+            _receipts.AddRange(offer.Receipt is null ? [] : [offer.Receipt]);
+            _bytes += offer.Receipt?.Command?.Length ?? 0;
+            IsFull |= _bytes >= FullBytes;
+            return true;
+        }
+    }
+
+    public List<TransactionStep> ToSteps()
+    {
+        lock (_copies)
+        {
+            return [.. _copies.Values.Where(copy => copy.Commit is not null).Select(copy => copy.ToStep(caller.Runtime)), .. _receipts];
+        }
+    }
+
+    public void Release() => _held.ForEach(copy => _ = copy.TryReleaseAsync(caller, _hold));
+
+    private async Task HoldAsync(EntityCopy copy, TimeLimit limit)
+    {
+        await copy.LoadAsync(caller, _hold, limit.Remaining, CancellationToken.None).ConfigureAwait(false);
+        lock (_copies)
+        {
+            _copies.Add(copy.Key, copy);
+        }
+    }
+
+    /// <summary>It asks the shard itself. At the entity it could wait for the hold of a transaction that waits for this round.</summary>
+    private async Task ReadVersionAsync(ByteString key, TimeLimit limit)
+    {
+        Reply<ReadOnlyMemory<byte>> row =
+            await caller.AskShardAsync(new EntityRequest { Key = key, Load = true }, limit.Remaining, CancellationToken.None).ConfigureAwait(false);
+        ulong version = EntityRow.Parser.ParseFrom(row.Result.Span).Version;
+        lock (_copies)
+        {
+            _versions.Add(key, version);
+        }
+    }
+
+    private bool IsOutdated(EntityCopy copy) => _copies.TryGetValue(copy.Key, out EntityCopy? own)
+        ? own.Row!.Version != copy.Row!.Version || own.State.Bytes != copy.FirstState
+        : _versions.TryGetValue(copy.Key, out ulong version) && version != copy.Row!.Version;
+
+    private void Merge(EntityCopy copy)
+    {
+        if (!_copies.TryGetValue(copy.Key, out EntityCopy? own))
+        {
+            own = new EntityCopy(copy.Key);
+            own.Begin(copy.Row!, copy.State);
+            _copies.Add(copy.Key, own);
+        }
+
+        own.Commit ??= new Commit { ExpectedVersion = copy.Commit!.ExpectedVersion, Indexes = { copy.Commit.Indexes } };
+        own.State = copy.State;
+        if (copy.Commit!.Outcomes.Count > 0)
+        {
+            own.Commit.Outcomes.Add(copy.Commit.Outcomes);
+            _writers[copy.Key] = _writers.GetValueOrDefault(copy.Key) + 1;
+            _bytes += copy.Commit.CalculateSize();
+            IsFull |= copy.Commit.Outcomes.Any(outcome => outcome.Deleted);
+        }
+    }
+}

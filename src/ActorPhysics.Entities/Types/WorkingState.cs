@@ -1,0 +1,78 @@
+using ActorPhysics.Entities.Graphs;
+using ActorPhysics.Wire.Machines;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Types;
+
+/// <summary>A state as it is stored, and in its kept form if that is known. See <see cref="Graph{T}"/>.</summary>
+/// <param name="Bytes">Empty for an entity that does not exist.</param>
+internal readonly record struct StoredState(ByteString Bytes, object? Kept = null);
+
+/// <summary>The state that one handler works on. It takes the quick way of <see cref="StateGraph"/> where it can.</summary>
+internal sealed class WorkingState
+{
+    private readonly EntityType _type;
+    private readonly string _id;
+    private GraphWalk? _objects;
+
+    // Null while the quick way has sufficed.
+    private LoadedState? _loaded;
+
+    /// <exception cref="EntityException">The state cannot be read without a loss.</exception>
+    public WorkingState(EntityType type, string id, StoredState stored)
+    {
+        _type = type;
+        _id = id;
+        Before = stored;
+        if (stored.Kept is not null && type.Graph!.TryCopy(stored.Kept, Json, out _objects) is { } copy)
+        {
+            Value = copy;
+            return;
+        }
+
+        Before = new StoredState(stored.Bytes);
+        _objects = null;
+        _loaded = new LoadedState(type, id, stored.Bytes, stored.Bytes.IsEmpty ? null : WriteQuickly);
+        Value = _loaded.Value.Value;
+    }
+
+    public object Value { get; }
+
+    public StoredState Before { get; private set; }
+
+    /// <summary>Returns what to store, or null if the state has not changed.</summary>
+    /// <inheritdoc cref="LoadedState.Save"/>
+    public StoredState? Save(object state, bool evenIfUnchanged)
+    {
+        if (Before.Kept is { } before && !evenIfUnchanged && _type.Graph!.TryKeep(state, before, ref _objects) is { } kept)
+        {
+            if (kept == before)
+            {
+                return null;
+            }
+
+            if (_type.Graph.TryWriteChecked(kept, state) is { Length: <= EntityRequests.MaxValueBytes } json)
+            {
+                return json == Json() ? null : new StoredState(_type.WithStamp(json), kept);
+            }
+        }
+
+        _loaded ??= new LoadedState(_type, _id, Before.Bytes);
+        return _loaded.Value.Save(state, evenIfUnchanged) is { } changed ? new StoredState(changed) : null;
+    }
+
+    private ByteString Json() =>
+        StateStamp.Remove(Before.Bytes.Span) is var json && json.Length == Before.Bytes.Length ? Before.Bytes : ByteString.CopyFrom(json);
+
+    /// <summary>Only bytes that this build would write again have a kept form: no member is unknown, absent or migrated.</summary>
+    private ByteString? WriteQuickly(object decoded)
+    {
+        if (_type.Graph?.TryKeep(decoded, before: null, ref _objects) is not { } kept || _type.Graph.TryWrite(kept) is not { } json || json != Json())
+        {
+            return null;
+        }
+
+        Before = Before with { Kept = kept };
+        return json;
+    }
+}

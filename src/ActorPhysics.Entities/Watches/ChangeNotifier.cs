@@ -1,0 +1,179 @@
+using ActorPhysics.Client;
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Watches;
+
+/// <summary>
+/// Follows the keys in the feed of one entity type for all of a client's watches, and wakes only those whose entities have changed. It runs while
+/// somebody waits. Thread-safe. See docs/design/call-path.md.
+/// </summary>
+/// <param name="type">"type/".</param>
+/// <param name="range">That of one shard, if it can be, because a pass waits for every shard in it.</param>
+internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRange range)
+{
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private Follower? _follower;
+
+    /// <summary>
+    /// Returns once every later change will be noticed. Call it before a pass through the feed, so that no change falls between that pass and the
+    /// wait.
+    /// </summary>
+    /// <param name="key">An entity's key, or the start of many.</param>
+    public async Task<Interest> SubscribeAsync(ByteString key, bool isPrefix, CancellationToken cancellation)
+    {
+        Follower follower;
+        Interest interest;
+        bool isNew;
+        lock (_gate)
+        {
+            isNew = _follower is null;
+            follower = _follower ??= new Follower();
+            interest = follower.Interests.Add(key, isPrefix);
+        }
+
+        if (isNew)
+        {
+            _ = FollowAsync(follower);
+        }
+
+        await ((Task)follower.Began.Task).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (cancellation.IsCancellationRequested)
+        {
+            Unsubscribe(interest);
+            cancellation.ThrowIfCancellationRequested();
+        }
+
+        return interest;
+    }
+
+    public void Unsubscribe(Interest interest)
+    {
+        lock (_gate)
+        {
+            _follower?.Interests.Remove(interest);
+        }
+    }
+
+    private FeedReader ReaderFrom(FeedOffset offset, bool omitsStates)
+    {
+        var source = new FeedSource(caller.Client, caller.Space, Timeout: null, EntityRequests.MaxPageRows)
+        {
+            Range = range,
+            Encode = request =>
+                EntityRequests.Encode(new EntityRequest { Feed = request, OmitsStates = omitsStates && request.ReadFeed is not null }),
+        };
+        return new FeedReader(source, new ReadFeed { Tag = type }, offset, isLive: true);
+    }
+
+    /// <summary>
+    /// However it ends, the watches read for themselves and subscribe again. So they meet a lasting failure with their own requests.
+    /// </summary>
+    private async Task FollowAsync(Follower follower)
+    {
+        try
+        {
+            FeedOffset end =
+                await ReaderFrom(FeedOffset.Start, omitsStates: true).FindEndAsync(CancellationToken.None).ConfigureAwait(false);
+            follower.Began.SetResult();
+            FeedReader reader = ReaderFrom(end, omitsStates: true);
+            try
+            {
+                await ReadAsync(follower, reader).ConfigureAwait(false);
+            }
+            catch (RequestRefusedException refusal) when (refusal.Outcome is ResponseOutcome.Refused or ResponseOutcome.BadRequest)
+            {
+                // A node of release 0.3.0 leads.
+                await ReadAsync(follower, ReaderFrom(reader.Offset, omitsStates: false)).ConfigureAwait(false);
+            }
+        }
+        catch (Exception fault) when (fault is RequestException or ObjectDisposedException or OperationCanceledException)
+        {
+            // The watches go on without it.
+        }
+        finally
+        {
+            List<Interest> all;
+            lock (_gate)
+            {
+                _follower = _follower == follower ? null : _follower;
+                all = follower.Interests.TakeAll();
+            }
+
+            follower.Began.TrySetResult();
+            all.ForEach(interest => interest.Wake(new Wakeup(follower.PassBegan, HasNotifierEnded: true)));
+        }
+    }
+
+    /// <summary>Returns when nobody has waited for a while, or the feed has lost entries that it had not read.</summary>
+    private async Task ReadAsync(Follower follower, FeedReader reader)
+    {
+        while (true)
+        {
+            follower.PassBegan = reader.Offset;
+            bool hasWoken = false;
+            await reader.BeginPassAsync(CancellationToken.None).ConfigureAwait(false);
+            while (await reader.TakeAsync(CancellationToken.None).ConfigureAwait(false) is { } change)
+            {
+                if (change.Stream.IsEmpty)
+                {
+                    return;
+                }
+
+                List<Interest>? woken;
+                lock (_gate)
+                {
+                    woken = follower.Interests.Take(change.Stream);
+                }
+
+                hasWoken |= woken is not null;
+                woken?.ForEach(interest => interest.Wake(new Wakeup(follower.PassBegan, HasNotifierEnded: false)));
+            }
+
+            // A pass would wake a quiescent shard, so the end of the idle time only begins another wait.
+            for (bool isIdle = true; isIdle;)
+            {
+                using var idle = new CancellationTokenSource(IdleTime, caller.Clock);
+                Task wait = reader.WaitAsync(hasWoken, idle.Token);
+                await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                isIdle = wait.IsCanceled;
+                if (IsAbandoned(follower))
+                {
+                    return;
+                }
+            }
+        }
+    }
+
+    private bool IsAbandoned(Follower follower)
+    {
+        lock (_gate)
+        {
+            follower.EmptySince = follower.Interests.IsEmpty ? follower.EmptySince ?? caller.Clock.GetTimestamp() : null;
+            bool isAbandoned = follower.EmptySince is { } since && caller.Clock.GetElapsedTime(since) >= IdleTime;
+            _follower = isAbandoned ? null : _follower;
+            return isAbandoned;
+        }
+    }
+
+    /// <summary>One unbroken reading of the feed.</summary>
+    private sealed class Follower
+    {
+        public TaskCompletionSource Began { get; } = new();
+
+        public Interests Interests { get; } = new();
+
+        /// <summary>Every change through this offset has woken those who waited for it.</summary>
+        public FeedOffset PassBegan { get; set; } = FeedOffset.Start;
+
+        public long? EmptySince { get; set; }
+    }
+}
