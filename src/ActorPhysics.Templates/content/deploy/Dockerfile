@@ -10,7 +10,10 @@ WORKDIR /app
 COPY tool /tool
 COPY app .
 ENV PATH="/tool:$PATH"
-ENV ASPNETCORE_HTTP_PORTS=8080 Physics__ConnectionString="Data Source=/data/node.db"
+ENV ASPNETCORE_HTTP_PORTS=8080
+#if (!postgres)
+ENV Physics__ConnectionString="Data Source=/data/node.db"
+#endif
 USER 1654:1654
 VOLUME /data
 EXPOSE 8080
