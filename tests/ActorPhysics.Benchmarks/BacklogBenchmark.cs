@@ -7,7 +7,7 @@ using ActorPhysics.Entities;
 namespace ActorPhysics.Benchmarks;
 
 /// <summary>
-/// What a large backlog costs the entities that have nothing to do with it. Three Akka.NET nodes in this process, with entities on disk.
+/// What a large backlog costs the entities that have nothing to do with it. Three Akka.NET nodes in this process, stored as the template is.
 /// </summary>
 internal static class BacklogBenchmark
 {
@@ -62,7 +62,8 @@ internal static class BacklogBenchmark
     private static async Task<double> WarmUpAsync(EntityClient[] entities)
     {
         await entities[0].WithTimeout(TimeSpan.FromMinutes(1)).Get<Account>("first").AskAsync(new Deposit(SetsTimer: false));
-        Console.WriteLine("| state | calls/s | ratio | errors | timers late at p99, ms | MiB resident, all three nodes |\n|---|---|---|---|---|---|");
+        Console.WriteLine("| state | calls/s | ratio | errors | timers late at p99, ms | MiB resident, all three nodes | slowest call, ms |");
+        Console.WriteLine("|---|---|---|---|---|---|---|");
         await MeasureAsync(entities, "warming up", double.NaN);
         await MeasureAsync(entities, "warming up", double.NaN);
         double sum = 0;
@@ -87,15 +88,18 @@ internal static class BacklogBenchmark
         var elapsed = Stopwatch.StartNew();
         long calls = 0;
         long errors = 0;
+        var slowest = new TimeSpan[Clients];
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
         {
             while (elapsed.Elapsed < Turn)
             {
                 try
                 {
+                    TimeSpan began = elapsed.Elapsed;
                     var deposit = new Deposit(SetsTimer: Random.Shared.Next(DepositsPerTimer) == 0);
                     await entities[client % entities.Length].Get<Account>($"account-{Random.Shared.Next(Accounts)}").AskAsync(deposit);
                     Interlocked.Increment(ref calls);
+                    slowest[client] = TimeSpan.FromTicks(Math.Max(slowest[client].Ticks, (elapsed.Elapsed - began).Ticks));
                 }
                 catch (Client.RequestException)
                 {
@@ -108,7 +112,8 @@ internal static class BacklogBenchmark
         double[] late = [.. LateMs.Order()];
         long resident = Process.GetCurrentProcess().PeakWorkingSet64 >> 20;
         Console.WriteLine(
-            $"| {state} | {rate:F0} | {rate / baseline:F2} | {errors} | {late.ElementAtOrDefault(late.Length * 99 / 100):F0} | {resident} |");
+            $"| {state} | {rate:F0} | {rate / baseline:F2} | {errors} | {late.ElementAtOrDefault(late.Length * 99 / 100):F0} | {resident} "
+            + $"| {slowest.Max().TotalMilliseconds:F0} |");
         return rate;
     }
 
@@ -125,6 +130,7 @@ internal static class BacklogBenchmark
             actorphysics {
               groups = [ { id = 1, name = config, machine = config, members = [1, 2, 3] } ]
               config.group = 1
+              persistence.journal = "actorphysics.wal"
               spaces = [ { name = entities, machine = entities, shards = 4, replicas = 3, storage = disk } ]
             }
             """,

@@ -45,6 +45,15 @@ public sealed class TemplateTests
         Assert.DoesNotContain(service.GetDiagnostics(), found => found.Severity == DiagnosticSeverity.Error);
     }
 
+    [Fact]
+    public void The_orders_of_the_benchmark_compile()
+    {
+        Compilation orders = ExampleTests.EmptyProject
+            .WithOptions(ExampleTests.EmptyProject.Options.WithOutputKind(OutputKind.DynamicallyLinkedLibrary))
+            .AddSyntaxTrees(ExampleTests.Parse(Pages.Read("tests/ActorPhysics.Peers/TemplateOrders/Orders.cs")));
+        Assert.DoesNotContain(orders.GetDiagnostics(), found => found.Severity == DiagnosticSeverity.Error);
+    }
+
     [Theory]
     [InlineData("/fail/TimedOut/true", 504, "\"mayHaveTakenEffect\":true")]
     [InlineData("/fail/Unavailable/false", 503, "\"mayHaveTakenEffect\":false")]

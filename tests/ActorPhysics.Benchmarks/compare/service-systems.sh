@@ -19,7 +19,15 @@ create_template() { # name, options of the template
 # As the template's Dockerfile says.
 publish_template() { dotnet publish "$builds/$1" --os linux --self-contained -o "$builds/$1/deploy/app" -p:RunAnalyzers=false -v quiet >&2; }
 
-build_entity() { create_template entity; publish_template entity; }
+build_orders() { # name, options of the template
+  create_template "$@"
+  cp "$sources"/TemplateOrders/*.cs "$builds/$1"
+  replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' 'AddEntity<Account>("account").AddEntity<Order>("order")'
+  replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); app.MapPost("/deposits"'
+  publish_template "$1"
+}
+build_entity() { build_orders entity; }
+build_entity-sqlite() { build_orders entity-sqlite --store sqlite; }
 build_machine() {
   create_template machine --machine
   cp "$sources"/TemplateBank/*.cs "$builds/machine"
@@ -53,12 +61,15 @@ start_template() {
 }
 start_machine() { start_template machine; }
 start_entity() { start_template entity; }
+start_entity-sqlite() { start_template entity-sqlite; }
 
 start_orleans() {
   local i
   start_postgres_servers
   for i in 1 2 3; do
-    launch n$i DOTNET_gcServer="${ORLEANS_SERVER_GC:-1}" "$(release tests/ActorPhysics.Peers ActorPhysics.Peers)" \
+    # The template's settings of the runtime. Variables give their numbers in hexadecimal.
+    launch n$i DOTNET_gcServer="${ORLEANS_SERVER_GC:-0}" DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_TC_CallCountThreshold=7d0 \
+      "$(release tests/ActorPhysics.Peers ActorPhysics.Peers)" \
       silo $i http://127.0.0.1:510$i "Host=$PGHOST;Port=$PGPORT;Username=$PGUSER"
     await_http http://127.0.0.1:510$i/accounts/probe
   done

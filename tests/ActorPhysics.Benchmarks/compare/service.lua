@@ -1,4 +1,4 @@
--- The load of service.sh: wrk --threads 1 --script service.lua URL -- SYSTEM OPERATION ACCOUNTS SEED. Each write moves one cent.
+-- The load of service.sh: wrk --threads 1 --script service.lua URL -- SYSTEM OPERATION ACCOUNTS SEED. Each write moves one cent or adds one item.
 local json = { ["Content-Type"] = "application/json" }
 local operations = {}
 local is_restate, accounts, chosen, worker
@@ -18,6 +18,17 @@ function operations.transfers(id)
   repeat other = math.random(accounts) until other ~= id
   return wrk.format("POST", is_restate and "/transfers/run" or "/transfers", json, '{"from":"t' .. id .. '","to":"t' .. other .. '","cents":1}')
 end
+
+-- All of them pay into the first account.
+operations["hot-transfers"] = function()
+  return wrk.format("POST", is_restate and "/transfers/run" or "/transfers", json, '{"from":"t' .. math.random(2, accounts) .. '","to":"t1","cents":1}')
+end
+
+for _, lines in ipairs({ 1, 50, 500 }) do
+  operations["changes-" .. lines] = function(id) return wrk.format("POST", "/orders/" .. lines .. "/" .. id, nil, "") end
+  operations["totals-" .. lines] = function(id) return wrk.format("GET", "/orders/" .. lines .. "/" .. id) end
+end
+operations["watched-1"] = operations["changes-1"]
 
 function setup(thread) worker = thread end
 

@@ -1,28 +1,32 @@
 #!/usr/bin/env bash
-# compare.sh service: a bank behind HTTP on three nodes of each system, in turn. Prints a Markdown table. Variables, with their defaults:
-#   SYSTEMS="machine machine-fastest entity orleans restate"    There is also entity-fastest.
-#   LOADS="deposits:64 deposits:1 balances:64 transfers:64"     Operations and their numbers of clients
-#   ROUNDS=3 SECS=6 ACCOUNTS=10000
-#   WARMUP=30              Seconds with 64 clients for each operation
+# compare.sh service: a bank and orders behind HTTP on three nodes of each system, in turn. Prints Markdown tables. Variables, with their defaults:
+#   SYSTEMS="entity entity-sqlite machine machine-fastest orleans restate"    There is also entity-fastest.
+#   LOADS                  Operations and their numbers of clients, such as "deposits:1 changes-50:64". By default all that a system has:
+#                          deposits, balances, transfers, hot-transfers; changes-N and totals-N for orders of 1, 50 or 500 lines; last, watched-1.
+#   ROUNDS=3 SECS=6 ACCOUNTS=10000 ORDERS=1000 WATCHES=20000
+#   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that.
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
-#   ORLEANS_SERVER_GC=1    As Orleans advises; 0 is the workstation collector.
+#   ORLEANS_SERVER_GC=0    The workstation collector; 1 is the server collector.
 # Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, and Node.js 22 for Restate. The data lies in TMPDIR, and is kept after a failure.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/cluster.sh"
 . "$here/postgres.sh"
 . "$here/service-systems.sh"
-: "${SYSTEMS:=machine machine-fastest entity orleans restate}" "${LOADS:=deposits:64 deposits:1 balances:64 transfers:64}"
-: "${ROUNDS:=3}" "${SECS:=6}" "${ACCOUNTS:=10000}" "${WARMUP:=30}" "${BUILD:=yes}"
+: "${SYSTEMS:=entity entity-sqlite machine machine-fastest orleans restate}"
+: "${LOADS:=deposits:1 $(echo {deposits,balances,transfers,hot-transfers,{changes,totals}-{1,50,500},watched-1}:64)}"
+: "${ROUNDS:=3}" "${SECS:=6}" "${ACCOUNTS:=10000}" "${ORDERS:=1000}" "${WATCHES:=20000}" "${WARMUP:=30}" "${BUILD:=yes}"
 builds=$repository/artifacts/service url=http://127.0.0.1:5101 opening_cents=1000000
 results=$builds/results.jsonl
 
-refuse() { tell "$*"; sed -n '2,9s/^# //p' "$0" >&2; exit 2; }
+refuse() { tell "$*"; sed -n '2,10s/^# //p' "$0" >&2; exit 2; }
 check_input() {
   local word tools=(wrk jq curl ip unshare)
-  for word in $SYSTEMS; do [[ $word =~ ^((machine|entity)(-fastest)?|orleans|restate)$ ]] || refuse "unknown system: $word"; done
-  for word in $LOADS; do [[ $word =~ ^(deposits|balances|transfers):[1-9][0-9]*$ ]] || refuse "unknown load: $word"; done
-  for word in ROUNDS SECS ACCOUNTS WARMUP; do [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"; done
+  for word in $SYSTEMS; do [[ $word =~ ^((machine|entity)(-fastest)?|entity-sqlite|orleans|restate)$ ]] || refuse "unknown system: $word"; done
+  for word in $LOADS; do
+    [[ $word =~ ^(deposits|balances|(hot-)?transfers|(changes|totals)-(1|50|500)|watched-1):[1-9][0-9]*$ ]] || refuse "unknown load: $word"
+  done
+  for word in ROUNDS SECS ACCOUNTS ORDERS WATCHES WARMUP; do [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"; done
   [ "$ACCOUNTS" -gt 1 ] || refuse "a transfer needs two accounts"
   [[ $BUILD =~ ^(yes|no|only)$ ]] || refuse "BUILD must be yes, no or only"
   [ "$(id -u)" = 0 ] || refuse "a network namespace needs root"
@@ -42,10 +46,34 @@ await_http() {
   done
 }
 
+# Of the whole machine: busy CPU time in microseconds, changes of thread, and bytes written to disk.
+counters() {
+  awk -v tick=$((1000000 / $(getconf CLK_TCK))) '
+    $1 == "cpu" { cpu = ($2 + $3 + $4 + $7 + $8) * tick }
+    $1 == "ctxt" { switches = $2 }
+    $1 == "pgpgout" { written = $2 * 1024 }
+    END { printf "[%.0f, %.0f, %.0f]", cpu, switches, written }' /proc/stat /proc/vmstat
+}
+
 # Appends a line to the cluster's list of loads, which the audit reads.
 load() { # operation clients seconds
-  wrk --threads 1 --connections "$2" --duration "$3" --timeout 60 --script "$here/service.lua" $url -- "$system" "$1" "$ACCOUNTS" $RANDOM | tail -n 1 |
-    jq -c "{system: \"$system\", round: $round, operation: \"$1\", clients: $2, perSecond: (.acknowledged / .seconds)} + ." >> "$data/loads.jsonl"
+  local before result keys=$ACCOUNTS
+  [[ $1 != *-[0-9]* ]] || keys=$ORDERS
+  before=$(counters)
+  result=$(wrk --threads 1 --connections "$2" --duration "$3" --timeout 60 --script "$here/service.lua" $url -- "$system" "$1" "$keys" $RANDOM | tail -n 1)
+  jq -c --argjson before "$before" --argjson after "$(counters)" "
+    def each(i): (\$after[i] - \$before[i]) / ([.acknowledged, 1] | max);
+    {system: \"$system\", round: $round, operation: \"$1\", clients: $2, perSecond: (.acknowledged / .seconds),
+     cpuUs: each(0), switches: each(1), diskBytes: each(2)} + ." <<< "$result" >> "$data/loads.jsonl"
+}
+
+# Only entities and Orleans have orders, and only entities have watches.
+loads_of_system() {
+  local one
+  for one in $LOADS; do
+    case $system/$one in entity*) ;; */watched*) continue ;; orleans/*) ;; */*-[0-9]*) continue ;; esac
+    echo "$one"
+  done
 }
 
 # Deposits go to the accounts a1, a2 and so on. Transfers have t1, t2 and so on, whose total never changes.
@@ -62,7 +90,7 @@ balances() { # prefix
   [ "$system" != restate ] || path+=/read
   http --parallel --fail-early "$url/$path" | jq -s 'map(.cents)'
 }
-count() { jq -s "map(select(.operation == \"$1\").$2) | add // 0" "$data/loads.jsonl"; } # operation field
+count() { jq -s "map(select(.operation | test(\"$1\")).$2) | add // 0" "$data/loads.jsonl"; } # pattern of operations, field
 
 # A deposit that failed, or was in flight when its load ended, may have taken effect.
 audit_deposits() {
@@ -71,6 +99,14 @@ audit_deposits() {
   least=$(count deposits acknowledged) most=$(count deposits sent)
   tell "$system: the accounts hold $total cents; $least deposits were acknowledged and $most sent"
   ((least <= total && total <= most)) || { tell "the deposits do not add up"; exit 1; }
+}
+# Each order got its first item when it was created. An item costs 250 cents.
+audit_orders() { # lines
+  local items cents least most
+  read -r items cents < <(http --parallel --fail-early "$url/orders/$1/[1-$ORDERS]" | jq -rs '"\(map(.items) | add) \(map(.cents) | add)"')
+  least=$((ORDERS + $(count "(changes|watched)-$1\$" acknowledged))) most=$((ORDERS + $(count "(changes|watched)-$1\$" sent)))
+  tell "$system: the orders of $1 lines hold $items items; $least were acknowledged and $most sent"
+  ((least <= items && items <= most && cents == 250 * items)) || { tell "the orders do not add up"; exit 1; }
 }
 # The accounts are not read at one moment, so a transfer that is still in flight can spoil a pass.
 audit_transfers() {
@@ -88,21 +124,30 @@ audit_transfers() {
 
 stop_all() { stop; [ ! -d "$work/pg" ] || stop_postgres; }
 run() {
-  local one operation
+  local one operation lines loads sizes seconds=$WARMUP
+  loads=$(loads_of_system)
+  [ -n "$loads" ] || return 0
+  sizes=$(sed -nE 's/^[a-z]+-([0-9]+):.*/\1/p' <<< "$loads" | sort -un)
   mkdir "$data"
   "start_${system%-fastest}"
   tell "$system, round $round: processes ${pids[*]}"
-  [[ $LOADS != *transfers* ]] || fund_transfers
-  # All warm-ups come first, or the first load would be measured on colder code than the others.
-  for operation in deposits balances transfers; do [[ $LOADS != *$operation* ]] || load $operation 64 "$WARMUP"; done
-  for one in $LOADS; do
+  [[ $loads != *transfers* ]] || fund_transfers
+  for lines in $sizes; do http --parallel --fail-early --request POST "$url/orders/$lines/[1-$ORDERS]" > /dev/null; done
+  # All warm-ups come first, or the first load would be measured on colder code than the others. Orders of all sizes run the same code.
+  for operation in $(sed -E 's/:.*//; s/watched/changes/' <<< "$loads" | awk -F - '!seen[$1]++'); do
+    load "$operation" 64 "$seconds"
+    seconds=$(((WARMUP + 2) / 3))
+  done
+  for one in $loads; do
     operation=${one%:*}
+    [ "$operation" != watched-1 ] || http --max-time 300 --request POST "$url/watches/$WATCHES"
     sleep 1 # for the requests that the last load left in flight
     load "$operation" "${one#*:}" "$SECS"
     tail -n 1 "$data/loads.jsonl" | tee -a "$data/measured.jsonl" >&2
   done
-  [[ $LOADS != *deposits* ]] || audit_deposits
-  [[ $LOADS != *transfers* ]] || audit_transfers
+  [[ $loads != *deposits* ]] || audit_deposits
+  [[ $loads != *transfers* ]] || audit_transfers
+  for lines in $sizes; do audit_orders "$lines"; done
   cat "$data/measured.jsonl" >> "$results"
   stop_all
   rm -rf "$data"

@@ -35,6 +35,9 @@ internal static class BankSilo
         app.MapPost("/deposits", DepositAsync);
         app.MapGet("/accounts/{id}", ReadAsync);
         app.MapPost("/transfers", TransferAsync);
+        app.MapPost("/orders/{lines}/{id}", (int lines, string id, IGrainFactory grains) =>
+            grains.GetGrain<IOrder>($"{lines}-{id}").AddOneAsync(lines));
+        app.MapGet("/orders/{lines}/{id}", (int lines, string id, IGrainFactory grains) => grains.GetGrain<IOrder>($"{lines}-{id}").SummarizeAsync());
         await app.RunAsync(url);
     }
 
