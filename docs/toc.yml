@@ -7,6 +7,7 @@
 - name: Build
 - { name: Entities, href: entities.md }
 - { name: Async code and time limits, href: entities-handlers.md }
+- { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
 - { name: Change an entity's code, href: entities-changes.md }
 - { name: Entities behind HTTP, href: entities-http.md }

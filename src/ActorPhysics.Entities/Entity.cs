@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
 
 namespace ActorPhysics.Entities;
@@ -17,8 +18,24 @@ public abstract class Entity
     /// <summary>When this handler began.</summary>
     protected DateTimeOffset Now => Context.Now;
 
-    /// <summary>Whether the entity was stored before this call. It is stored once a handler changes its state or sets a timer.</summary>
+    /// <summary>
+    /// Whether the entity was stored before this call. It is stored once a handler changes its state or a collection, or sets a timer.
+    /// </summary>
     protected bool Exists => Context.Exists;
+
+    internal WorkingCollection Open(IDurableCollection handle) => Context.Collections.Open(handle, enter: () => _ = Context);
+
+    /// <summary>
+    /// Declares a map, in a property of its own: <c>DurableMap&lt;Follower&gt; Followers => MapOf&lt;Follower&gt;("followers");</c>
+    /// </summary>
+    /// <param name="name">It is stored with the items, so it never changes.</param>
+    protected DurableMap<TValue> MapOf<TValue>(string name)
+        where TValue : notnull => new(this, Names.Require(name, "collection's name"));
+
+    /// <summary>Declares a list, in a property of its own: <c>DurableList&lt;Line&gt; Ledger => ListOf&lt;Line&gt;("ledger");</c></summary>
+    /// <inheritdoc cref="MapOf"/>
+    protected DurableList<TItem> ListOf<TItem>(string name)
+        where TItem : notnull => new(this, Names.Require(name, "collection's name"));
 
     /// <summary>Sets a durable timer, in place of any other of that name.</summary>
     /// <param name="message">This entity handles it when the timer fires.</param>
@@ -66,7 +83,7 @@ public abstract class Entity
         }
     }
 
-    /// <summary>Deletes the state and all timers when this handler returns. Its messages and calls are still sent.</summary>
+    /// <summary>Deletes the state, the collections and all timers when this handler returns. Its messages and calls are still sent.</summary>
     protected void Delete() => Context.Delete();
 
     /// <summary>Sends a message once this call is committed. It takes effect once, in order with this entity's other messages to that one.</summary>

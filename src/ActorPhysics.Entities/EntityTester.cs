@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
@@ -22,6 +23,7 @@ public sealed class EntityTester<TEntity, TState>
     private readonly HandlerServices _services;
     private readonly string _id;
     private ByteString _stored = ByteString.Empty;
+    private EntityItems? _items;
 
     /// <param name="services">For the entity's constructor. A <see cref="TimeProvider"/> there reads the virtual time.</param>
     /// <param name="start">Midnight UTC on 1 January 2030 by default.</param>
@@ -54,6 +56,13 @@ public sealed class EntityTester<TEntity, TState>
 
     /// <summary>The names of all calls that were cancelled so far.</summary>
     public IReadOnlyList<string> CancelledCalls => [.. _cancelled];
+
+    /// <summary>Copies of the values in one of the entity's maps, in the order of their keys.</summary>
+    public IReadOnlyDictionary<string, TValue> MapOf<TValue>(string name) => new OrderedDictionary<string, TValue>(
+        ItemsOf<TValue>(name, isList: false).Select(item => KeyValuePair.Create(item.Key.ToStringUtf8(), item.Value)), StringComparer.Ordinal);
+
+    /// <summary>Copies of the items in one of the entity's lists.</summary>
+    public IReadOnlyList<TItem> ListOf<TItem>(string name) => [.. ItemsOf<TItem>(name, isList: true).Select(item => item.Value)];
 
     public async Task<TReply> AskAsync<TReply>(IRequest<TReply> request)
     {
@@ -95,11 +104,20 @@ public sealed class EntityTester<TEntity, TState>
         IsUnordered = call.IsUnordered,
     };
 
+    /// <summary>Nothing is stored here, so the edits are all that a collection has.</summary>
+    private IEnumerable<(ByteString Key, T Value)> ItemsOf<T>(string name, bool isList) =>
+        _type.Collections.GetValueOrDefault(name) is { } declared && declared.IsList == isList && declared.Codec.Type == typeof(T)
+            ? (_items?.Find(name)?.Edits ?? [])
+                .Where(item => !item.Value.IsEmpty)
+                .Select(item => (item.Key, (T)declared.Codec.Decode(item.Value.Span)!))
+            : throw new ArgumentException(
+                $"{typeof(TEntity).Name} declares no {(isList ? "list" : "map")} '{name}' of {typeof(T).Name}.", nameof(name));
+
     private async Task<CallReply> RunAsync(Message message, TimerRow? fired)
     {
         List<(Type?, string, object)> sent = [];
-        (Outcome outcome, _) = await _type.RunAsync(_id, new StoredState(_stored), message, _services, sent).ConfigureAwait(false);
-        _stored = outcome.StateAfter(_stored);
+        var stored = new StoredState(_stored, Items: _items);
+        (Outcome outcome, (_stored, _, _items)) = await _type.RunAsync(_id, stored, message, _services, sent).ConfigureAwait(false);
         _sent.AddRange(sent);
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));
         _cancelled.AddRange(outcome.Sends.Where(send => send.HasCancel).Select(send => send.Cancel));

@@ -156,7 +156,7 @@ public sealed class EntityTransaction
             }
         }
 
-        await copy.LoadAsync(_entities.Caller, _hold, _deadline.Remaining, _cancellation).ConfigureAwait(false);
+        await copy.LoadAsync(_entities.Caller, _hold, _deadline, _cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have changed it.</summary>

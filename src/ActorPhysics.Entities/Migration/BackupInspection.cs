@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Actors.StateMachines.Handoffs;
 using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Outbox;
@@ -46,6 +47,20 @@ internal sealed class BackupInspection(EntityTypes types)
 
     private static FileStream CreateScratch() =>
         new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
+
+    private static IEnumerable<Item> ReadItems(EntityTables tables, ByteString entity, CollectionRow collection)
+    {
+        var read = new ReadItems { Collection = collection.Id, Limit = EntityRequests.MaxPageRows };
+        while (ItemRows.Read(tables, entity.Span, read).Items is [.., var last] items)
+        {
+            foreach (Item item in items)
+            {
+                yield return item;
+            }
+
+            read.From = ByteString.CopyFrom([.. last.Key.Span, 0]);
+        }
+    }
 
     private void ReadGroup(BackupReader reader)
     {
@@ -92,7 +107,13 @@ internal sealed class BackupInspection(EntityTypes types)
     {
         for (StoreCursor row = machine.Tables.Scan(EntityTable.Entities); row.MoveNext();)
         {
-            CheckState(ByteString.CopyFrom(EntityKeys.EntityOf(row.Key)), machine.Tables.Rows.ReadAt(row).State);
+            var key = ByteString.CopyFrom(EntityKeys.EntityOf(row.Key));
+            EntityRow entity = machine.Tables.Rows.ReadAt(row);
+            CheckState(key, entity.State);
+            foreach (CollectionRow collection in entity.Collections)
+            {
+                CheckItems(key, collection.Name, collection.IsList, ReadItems(machine.Tables, key, collection));
+            }
         }
 
         for (StoreCursor row = machine.Tables.Scan(EntityTable.Timers); row.MoveNext();)
@@ -125,6 +146,11 @@ internal sealed class BackupInspection(EntityTypes types)
         foreach (Outcome outcome in request.Commit?.Outcomes ?? [])
         {
             CheckState(request.Key, outcome.State);
+            foreach (CollectionEdits edits in outcome.Collections)
+            {
+                CheckItems(request.Key, edits.Name, edits.IsList, edits.Items.Where(item => !item.Value.IsEmpty));
+            }
+
             foreach (TimerRow timer in outcome.Timers)
             {
                 CheckTimer(request.Key, timer);
@@ -143,6 +169,23 @@ internal sealed class BackupInspection(EntityTypes types)
         {
             States++;
             Check(key, "state", state, type => type.Rewrite(type.IdOf(key), state, mayKeepNested: false));
+        }
+    }
+
+    /// <summary>One item stands for its collection, which may have a million like it.</summary>
+    private void CheckItems(ByteString key, string name, bool isList, IEnumerable<Item> items)
+    {
+        string part = $"{(isList ? "list" : "map")} '{name}'";
+        int known = Unreadable.Count;
+        foreach (Item item in items.TakeWhile(_ => Unreadable.Count == known))
+        {
+            Check(key, part, item.Value, type =>
+            {
+                CollectionType declared = type.Collections.GetValueOrDefault(name) is { } found && found.IsList == isList
+                    ? found
+                    : throw new EntityException(EntityFailure.IncompatibleState, $"{type.Class.Name} declares no {part}.");
+                declared.RequireChangeable(item.Value);
+            });
         }
     }
 

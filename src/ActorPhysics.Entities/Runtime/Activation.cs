@@ -3,7 +3,9 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -205,6 +207,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
             row = tables.Rows.ReadHead(key.Span);
             bool isCrowded = row.CalculateSize() > MaxRowBytes;
             state = runtime.States.Find(key, row.Version) ?? new StoredState(tables.Rows.WithState(key.Span, row).State);
+            state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(replica.Group, row) };
             while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Group == replica.Group && next.Call.Message is not null && MayFollow(batch, next))
             {
                 if (TryAnswerAtOnce(next, tables, row, isCrowded))
@@ -236,6 +239,8 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
         return batch.Count > 0;
     }
+
+    private EntityItems ItemsOf(GroupId group, EntityRow row) => EntityItems.Of(row, read => runtime.ReadItemsAsync(group, key, read));
 
     /// <summary>The machine checks all calls of a batch before it applies the first, so none may depend on the timers or receipts of another.</summary>
     private bool MayFollow(List<PendingCall> batch, PendingCall next) => batch.Count == 0

@@ -32,7 +32,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
     public StoredState State { get; private set; } = stored;
 
     /// <summary>Of <see cref="State"/>, once the shard has taken the commit.</summary>
-    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) ? version : Commit.Version;
+    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? version : Commit.Version;
 
     /// <summary>Of the shard's machine.</summary>
     public int MachineVersion { get; init; }

@@ -40,6 +40,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
     private readonly NodeRequests _shards;
     private readonly ReplySender _replies;
     private readonly LoopQueue<Batch> _ended;
+    private readonly LoopQueue<Action> _reads;
     private MonotonicTime _hasClientsUntil;
 
     /// <param name="caller">Delivers timers, messages and answers.</param>
@@ -54,6 +55,7 @@ internal sealed partial class EntityRuntime : IEntityRuntime
         Deliverer = new EntityDeliverer(caller);
         (_shards, _replies) = (new NodeRequests(node), new ReplySender(node));
         _ended = new LoopQueue<Batch>(node.Loop, static batch => batch.Owner.OnBatchEnded(batch));
+        _reads = new LoopQueue<Action>(node.Loop, static read => read());
         var host = new OutboxHost(node.Id, node.Requests, new EntityEffects(node, caller)) { Failures = node.Failures };
         Outboxes = new OutboxDesk(node.Loop, new Supervisor(node), node.Policies, host, node.Random);
         new StateSweep(node, this).Start();
@@ -142,6 +144,20 @@ internal sealed partial class EntityRuntime : IEntityRuntime
             replica!.Break(storeFailed);
             return null;
         }
+    }
+
+    /// <summary>
+    /// Reads the local replica's items for a handler. The page has no version if this node no longer leads. Callable from any thread.
+    /// </summary>
+    public Task<ItemPage> ReadItemsAsync(GroupId group, ByteString entity, ReadItems read)
+    {
+        var page = new TaskCompletionSource<ItemPage>();
+        _reads.Add(() =>
+        {
+            ItemPage found = ReadShard(group, tables => ItemRows.Read(tables, entity.Span, read)) ?? new ItemPage();
+            RunHandlers(() => page.SetResult(found));
+        });
+        return page.Task;
     }
 
     /// <summary>Sends a commit or a linearizable query to the local replica. A commit needs no session, because its calls have receipts.</summary>

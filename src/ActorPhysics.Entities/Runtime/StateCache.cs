@@ -39,7 +39,7 @@ internal sealed class StateCache(long maxBytes)
 
         node ??= _entries[key] = new LinkedListNode<Entry>(new Entry { Key = key });
         long bytes = OverheadBytes + key.Length + ((long)BytesPerStoredByte * state.Bytes.Length);
-        node.Value = node.Value with { Version = version, State = state, Bytes = bytes };
+        node.Value = node.Value with { Version = version, State = state with { Items = null }, Bytes = bytes };
         _order.AddLast(node);
         _bytes += bytes;
         while (_bytes > maxBytes && _order.First is { } oldest && oldest != node)

@@ -1,6 +1,7 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -19,21 +20,21 @@ internal sealed class EntityCopy(ByteString key)
     public EntityRow? Row { get; private set; }
 
     /// <summary>The state on which the first handler ran. In a round, earlier transactions may have changed it since it was read.</summary>
-    public ByteString FirstState { get; private set; } = ByteString.Empty;
+    public StoredState FirstState { get; private set; }
 
     public StoredState State { get; set; }
 
     /// <summary>Null until a handler has seen the state.</summary>
     public Commit? Commit { get; set; }
 
-    public async Task LoadAsync(EntityCaller caller, Hold hold, TimeSpan timeout, CancellationToken cancellation)
+    public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
         try
         {
             var load = new EntityCall { Key = key, Load = hold };
-            Reply<ReadOnlyMemory<byte>> loaded = await caller.SendAsync(load, timeout, cancellation).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> loaded = await caller.SendAsync(load, limit.Remaining, cancellation).ConfigureAwait(false);
             EntityRow row = EntityRow.Parser.ParseFrom(loaded.Result.Span);
-            Begin(row, new StoredState(row.State));
+            Begin(row, new StoredState(row.State, Items: row.Collections.Count == 0 ? null : EntityItems.Of(row, read => ReadAsync(caller, read))));
         }
         catch (OutcomeUnknownException)
         {
@@ -44,7 +45,7 @@ internal sealed class EntityCopy(ByteString key)
 
     public void Begin(EntityRow row, StoredState state)
     {
-        FirstState = state.Bytes;
+        FirstState = state;
         State = state;
         Row = row;
     }
@@ -79,7 +80,7 @@ internal sealed class EntityCopy(ByteString key)
     public EntityCopy WithoutChanges()
     {
         var read = new EntityCopy(key) { Commit = new Commit { ExpectedVersion = Commit!.ExpectedVersion, Indexes = { Commit.Indexes } } };
-        read.Begin(Row!, new StoredState(FirstState));
+        read.Begin(Row!, FirstState);
         return read;
     }
 
@@ -101,5 +102,13 @@ internal sealed class EntityCopy(ByteString key)
 
         Commit.Version = runtime.NextId() | 1;
         return TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
+    }
+
+    /// <summary>The transaction's own time limit ends its body, and so this wait.</summary>
+    private async Task<ItemPage> ReadAsync(EntityCaller caller, ReadItems read)
+    {
+        var query = new EntityRequest { Key = key, Items = read };
+        Reply<ReadOnlyMemory<byte>> page = await caller.AskShardAsync(query, HandlerRun.Limit, CancellationToken.None).ConfigureAwait(false);
+        return ItemPage.Parser.ParseFrom(page.Result.Span);
     }
 }

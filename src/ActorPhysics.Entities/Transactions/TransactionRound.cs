@@ -92,7 +92,7 @@ internal sealed class TransactionRound(EntityCaller caller)
 
     private async Task HoldAsync(EntityCopy copy, TimeLimit limit)
     {
-        await copy.LoadAsync(caller, _hold, limit.Remaining, CancellationToken.None).ConfigureAwait(false);
+        await copy.LoadAsync(caller, _hold, limit, CancellationToken.None).ConfigureAwait(false);
         lock (_copies)
         {
             _copies.Add(copy.Key, copy);
@@ -112,7 +112,8 @@ internal sealed class TransactionRound(EntityCaller caller)
     }
 
     private bool IsOutdated(EntityCopy copy) => _copies.TryGetValue(copy.Key, out EntityCopy? own)
-        ? own.Row!.Version != copy.Row!.Version || own.State.Bytes != copy.FirstState
+        ? own.Row!.Version != copy.Row!.Version || own.State.Bytes != copy.FirstState.Bytes
+            || (own.State.Items is { HasEdits: true } edited && edited != copy.FirstState.Items)
         : _versions.TryGetValue(copy.Key, out ulong version) && version != copy.Row!.Version;
 
     private void Merge(EntityCopy copy)

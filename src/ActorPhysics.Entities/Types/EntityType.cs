@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Storage;
@@ -46,6 +47,7 @@ internal sealed class EntityType
         StateCodec = ValueCodec.Of(State, JsonRole.State);
         Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(StateCodec);
         Graph = StateCodec.Graph;
+        Collections = CollectionType.DeclaredBy(entity);
         Prefix = ByteString.CopyFromUtf8($"{name}/");
         int[] steps = [.. StateCodec.Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
         _hasSteps = steps.Length > 0;
@@ -75,6 +77,7 @@ internal sealed class EntityType
     /// <inheritdoc cref="ValueCodec.Graph"/>
     public StateGraph? Graph { get; }
 
+    public IReadOnlyDictionary<string, CollectionType> Collections { get; }
     public StateIndex[] Indexes { get; }
     public TypeSchema Schema { get; }
 
@@ -173,26 +176,45 @@ internal sealed class EntityType
         object request = handler.Decode(message);
         var state = new WorkingState(this, id, stored);
         bool exists = !stored.Bytes.IsEmpty;
-        var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value) { Sent = sent };
+        var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value)
+        {
+            Sent = sent,
+            Items = stored.Items ?? EntityItems.None,
+        };
         Outcome outcome = context.Outcome;
         var run = new HandlerRun(_create, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
-        StoredState after = state.Before;
+        var after = new StoredState(ByteString.Empty);
         if (outcome.Deleted)
         {
             context.RequireNoChangeAfterDelete();
-            after = new StoredState(ByteString.Empty);
         }
-        else if (state.Save(context.State, evenIfUnchanged: !exists && outcome.Timers.Any(timer => timer.Message is not null)) is { } changed)
+        else
         {
-            outcome.State = changed.Bytes;
-            after = changed;
+            EntityItems items = context.FinishCollections();
+            bool begins = !exists && (outcome.Timers.Any(timer => timer.Message is not null) || outcome.Collections.Any(HasValues));
+            StoredState? changed = state.Save(context.State, evenIfUnchanged: begins);
+            after = (changed ?? state.Before) with { Items = items };
+            if (changed is not null)
+            {
+                outcome.State = after.Bytes;
+            }
+            else if (!exists)
+            {
+                // There was nothing to remove.
+                outcome.Collections.Clear();
+                after = after with { Items = null };
+            }
         }
 
         return outcome.CalculateSize() is var bytes and > MaxOutcomeBytes
-            ? throw new EntityException(EntityFailure.TooLarge, $"The state, reply, timers and messages of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
+            ? throw new EntityException(
+                EntityFailure.TooLarge,
+                $"The state, items, reply, timers and messages of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
             : (outcome, after);
     }
+
+    private static bool HasValues(CollectionEdits edits) => edits.Items.Any(item => !item.Value.IsEmpty);
 
     private EntityException NoHandler(string message) =>
         new(EntityFailure.UnknownRequest, $"Entity '{Name}' has no handler for {message} in this build. It handles: {string.Join(", ", _byName.Keys.Order(StringComparer.Ordinal))}.");

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -15,12 +16,21 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     // The state when the handler called Delete; null if it has not.
     private ByteString? _deleted;
+    private WorkingCollections? _collections;
 
     public string Id => id;
     public DateTimeOffset Now => now;
     public bool Exists => exists;
     public object State { get; set; } = state;
     public Outcome Outcome { get; } = new();
+
+    /// <summary>As the handler finds them.</summary>
+    public EntityItems Items { get; init; } = EntityItems.None;
+
+    /// <exception cref="InvalidOperationException">The handler has called <see cref="Delete"/>.</exception>
+    public WorkingCollections Collections => Outcome.Deleted
+        ? throw new InvalidOperationException("The collections are gone after Delete. Read them before it.")
+        : _collections ??= new WorkingCollections(type, Items);
 
     /// <summary>Gets a copy of each message or call with its target, in a unit test.</summary>
     public List<(Type? Entity, string Target, object Message)>? Sent { get; init; }
@@ -89,6 +99,9 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Outcome.Deleted = true;
         Outcome.Timers.Clear();
     }
+
+    /// <inheritdoc cref="WorkingCollections.Finish"/>
+    public EntityItems FinishCollections() => _collections?.Finish(Outcome) ?? Items;
 
     public void RequireNoChangeAfterDelete()
     {

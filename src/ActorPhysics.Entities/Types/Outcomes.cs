@@ -16,7 +16,8 @@ internal static class Outcomes
 
     public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
 
-    public static bool HasEffect(this Outcome outcome) => outcome.ChangeCase != Outcome.ChangeOneofCase.None || outcome.Timers.Count + outcome.Sends.Count > 0;
+    public static bool HasEffect(this Outcome outcome) =>
+        outcome.ChangeCase != Outcome.ChangeOneofCase.None || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
 

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
@@ -6,7 +7,8 @@ namespace ActorPhysics.Entities.Types;
 
 /// <summary>A state as it is stored, and in its kept form if that is known. See <see cref="Graph{T}"/>.</summary>
 /// <param name="Bytes">Empty for an entity that does not exist.</param>
-internal readonly record struct StoredState(ByteString Bytes, object? Kept = null);
+/// <param name="Items">Null if it has no collections.</param>
+internal readonly record struct StoredState(ByteString Bytes, object? Kept = null, EntityItems? Items = null);
 
 /// <summary>The state that one handler works on. It takes the quick way of <see cref="StateGraph"/> where it can.</summary>
 internal sealed class WorkingState

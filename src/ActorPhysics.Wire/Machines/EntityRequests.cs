@@ -33,7 +33,7 @@ internal static class EntityRequests
     /// <summary>The version of the machine that keeps what it owes in its store.</summary>
     public const int SchedulerVersion = 3;
 
-    /// <summary>The version of the machine that takes a patch in place of a state.</summary>
+    /// <summary>The version of the machine that takes patches of states, and collections.</summary>
     public const int PatchVersion = 4;
 
     private const int MaxKeyBytes = 2 * MaxNameBytes;
@@ -68,6 +68,7 @@ internal static class EntityRequests
             Operation.Close => hasKey && request.Close is { Caller: 0, Receipt.IsEmpty: false } && IsValid(request.Close),
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
+            Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
             Operation.Load or Operation.Receipt => hasKey,
             Operation.Scan => request is { Key.IsEmpty: true, Scan: { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } } && IsKey(request.Scan.Prefix.Span),
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
@@ -83,7 +84,7 @@ internal static class EntityRequests
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            int needed = outcome.HasPatch ? PatchVersion
+            int needed = outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
@@ -127,7 +128,8 @@ internal static class EntityRequests
         {
             // A timer is checked before the commit, so no outcome that could cancel it may precede its own.
             Outcome outcome = commit.Outcomes[i];
-            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || ((outcome.HasState || outcome.HasPatch) && commit.Version == 0))
+            bool changesState = outcome.HasState || outcome.HasPatch || outcome.Collections.Count > 0;
+            if (!IsValid(outcome) || (i > 0 && outcome.Origin?.TimerToken > 0) || (commit.Version == 0 && changesState))
             {
                 return false;
             }
@@ -139,6 +141,7 @@ internal static class EntityRequests
     private static bool IsValid(Outcome outcome) =>
         IsValid(outcome.Origin)
             && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
+        && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
 
@@ -146,6 +149,9 @@ internal static class EntityRequests
     private static bool IsValid(TimerRow timer) =>
         timer is { Name.Length: <= MaxNameBytes, Due: <= MaxTime, PeriodMs: <= MaxTime, SetAt: <= MaxTime }
         and { Cause.IsEmpty: true, DeadLetter.IsEmpty: true, IsDead: false, HeadStartMs: 0, FirstDue: 0, FormerSetAt: 0 };
+
+    private static bool IsValid(CollectionEdits edits) => edits.Name.Length is > 0 and <= MaxNameBytes
+        && edits.Items.All(static item => item.Key is { Length: > 0 and <= MaxNameBytes, Span: not [byte.MaxValue, ..] });
 
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes

@@ -72,6 +72,12 @@ internal static class EntityCommands
             Apply(tables, context, key, row, commit, i, patches?[i]);
         }
 
+        // Only a faulty client gives items to an entity that it does not store.
+        if (row.State.IsEmpty)
+        {
+            ItemRows.DropAll(tables, entity, row);
+        }
+
         if (before.IsEmpty != row.State.IsEmpty)
         {
             tables.ChangeType(entity).Entities += before.IsEmpty ? 1 : -1;
@@ -178,6 +184,13 @@ internal static class EntityCommands
         if (outcome.Deleted)
         {
             TimerRows.CancelAll(tables, entity);
+            ItemRows.DropAll(tables, entity, row);
+        }
+
+        for (int i = 0; i < outcome.Collections.Count; i++)
+        {
+            ItemRows.Apply(tables, context, entity, row, outcome.Collections[i]);
+            row.Version = row.Version == 0 ? 0 : commit.Version;
         }
 
         for (int i = 0; i < outcome.Timers.Count; i++)

@@ -13,9 +13,11 @@ internal enum EntityTable : byte
     // From here on, each key names an entity and moves with it.
     AwaitedAnswers = (byte)'a',
     Bases = (byte)'b',
+    Items = (byte)'c',
     DueTimers = (byte)'d',
     Entities = (byte)'e',
     Feed = (byte)'f',
+    DroppedCollections = (byte)'g',
     Indexes = (byte)'i',
     Lanes = (byte)'l',
     NamedCalls = (byte)'n',
@@ -74,7 +76,7 @@ internal static class EntityKeys
     {
         ReadOnlySpan<byte> rest = (EntityTable)key[0] switch
         {
-            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines => key[TimedBytes..],
+            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines or EntityTable.DroppedCollections => key[TimedBytes..],
             EntityTable.QueueIndex => key[OwedKeys.RankedBytes..],
             EntityTable.DeadLetters => key[(1 + EffectIds.Bytes)..],
             EntityTable.Feed => key[(TimedBytes + sizeof(ulong))..],

@@ -33,6 +33,7 @@ internal sealed class EntityMachine(StateStore store)
     public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
 
     public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(Tables)
+        && Tables.DroppedCollections.Earliest == ulong.MaxValue
         ? new LogTime(Math.Min(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest), ClockReturn.CheckTime(Tables.Catalog)))
         : default;
 
@@ -95,6 +96,11 @@ internal sealed class EntityMachine(StateStore store)
             if (HeadStart.AwaitsTime(Tables))
             {
                 Tables.ChangeCatalog().RestoredAt = context.Time.UnixMilliseconds;
+            }
+
+            if (Tables.DroppedCollections.Earliest != ulong.MaxValue)
+            {
+                ItemRows.SweepStep(Tables);
             }
 
             TimerFirings.FireDue(Tables, context, TimersPerEntry);

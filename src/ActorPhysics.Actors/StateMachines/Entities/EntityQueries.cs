@@ -18,6 +18,7 @@ internal static class EntityQueries
     public static IMessage Answer(EntityTables tables, EntityRequest request) => request.OperationCase switch
     {
         Operation.Load => WithoutCallers(tables.RowOf(request.Key.Span), key: []),
+        Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => tables.Find(EntityKeys.Owned(EntityTable.Receipts, request.Key.Span, request.Receipt.Span), Receipt.Parser) ?? new Receipt(),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.CountAt => Count(tables, request.CountAt),
@@ -25,8 +26,14 @@ internal static class EntityQueries
         _ => new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock },
     };
 
-    private static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) =>
-        new() { Version = row.Version, State = row.State, ChangedAt = row.ChangedAt, Key = ByteString.CopyFrom(key) };
+    private static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) => new()
+    {
+        Version = row.Version,
+        State = row.State,
+        ChangedAt = row.ChangedAt,
+        Key = ByteString.CopyFrom(key),
+        Collections = { row.Collections },
+    };
 
     public static ScanPage Scan(EntityTables tables, Scan scan)
     {

@@ -26,6 +26,7 @@ internal sealed class EntityTables
         Sweeps = new TimedTable(store, EntityTable.Sweeps, origin?.Sweeps);
         Feed = new TimedTable(store, EntityTable.Feed, origin?.Feed);
         Deadlines = new TimedTable(store, EntityTable.Deadlines, origin?.Deadlines);
+        DroppedCollections = new TimedTable(store, EntityTable.DroppedCollections, origin?.DroppedCollections);
         Lanes = new Lanes(this);
         Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
@@ -42,6 +43,9 @@ internal sealed class EntityTables
     public TimedTable Feed { get; }
 
     public TimedTable Deadlines { get; }
+
+    /// <summary>By their ids. Their items are still in the store.</summary>
+    public TimedTable DroppedCollections { get; }
 
     public Lanes Lanes { get; }
 

@@ -23,6 +23,12 @@ internal class ProbeState
 
     /// <summary>In some seeds it is long enough for changes to be logged as patches, or for the state to lie apart from its row.</summary>
     public string Padding { get; set; } = "";
+
+    /// <summary>How long the entity's list must be.</summary>
+    public int Listed { get; set; }
+
+    /// <summary>What that list must end with.</summary>
+    public int LastListed { get; set; }
 }
 
 /// <summary>The state of the next build. Its new index has the nodes rewrite all older states, once they all run that build.</summary>
@@ -66,9 +72,32 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
 {
     private static readonly string[] TimerNames = ["x", "x", "y"];
 
+    /// <summary>The runs that have written since the entity began, if the seed uses collections.</summary>
+    private DurableList<int> Writers => ListOf<int>("writers");
+
     private SeededRandom Random => history.Random;
 
-    public int Handle(ProbeCall call)
+    /// <summary>A run that finds its list at odds with its state fails the seed, whether or not it takes effect.</summary>
+    public async ValueTask<int> HandleAsync(ProbeCall call)
+    {
+        if (Writers.Count != State.Listed
+            || (State.Listed > 0 && Random.OneIn(2) && await Writers.GetAsync(State.Listed - 1).ConfigureAwait(true) != State.LastListed))
+        {
+            history.TornReads.Add($"the list of '{Id}' does not belong to its state {State.Writer}");
+        }
+
+        return Run(call);
+    }
+
+    public void Handle(ProbeTimer timer) => Receive(timer);
+
+    public void Handle(ProbeMessage message) => Receive(message);
+
+    public void Handle(Answer<ProbeRequest, int> answer) => Receive(answer.Request).Answer = answer.Failure ?? $"{answer.Reply}";
+
+    protected abstract void SendToPeer(string id, ProbeMessage message);
+
+    private int Run(ProbeCall call)
     {
         HandlerRun run = history.BeginRun(Id, call, State.Writer, Now);
         switch (call.Action)
@@ -87,14 +116,6 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
                 return run.Number;
         }
     }
-
-    public void Handle(ProbeTimer timer) => Receive(timer);
-
-    public void Handle(ProbeMessage message) => Receive(message);
-
-    public void Handle(Answer<ProbeRequest, int> answer) => Receive(answer.Request).Answer = answer.Failure ?? $"{answer.Reply}";
-
-    protected abstract void SendToPeer(string id, ProbeMessage message);
 
     private HandlerRun Receive(object cause)
     {
@@ -121,6 +142,12 @@ internal abstract class ProbeOf<TState>(ProbeHistory history) : Entity<TState>
     {
         (State.Writer, State.Color) = (run.Number, run.Color);
         State.Padding = run.Number % 8 == 0 ? "" : history.Padding;
+        if (history.UsesCollections)
+        {
+            Writers.Add(run.Number);
+            (State.Listed, State.LastListed) = (State.Listed + 1, run.Number);
+        }
+
         (string name, TimeSpan delay) = (Random.Pick(TimerNames), TimeSpan.FromMilliseconds(Random.Below(400)));
         switch (Random.Below(run.Cause is ProbeCall ? 9 : 27))
         {

@@ -108,6 +108,11 @@ internal sealed class ProbeHistory(SeededRandom random, ITraceWriter? trace) : I
     /// <inheritdoc cref="ProbeState.Padding"/>
     public string Padding => new('x', Ids.Length switch { 2 => 2048, 4 => 512, _ => 0 });
 
+    public bool UsesCollections => Ids[0][^1] % 2 == 0;
+
+    /// <summary>Runs that saw items of another version than their state.</summary>
+    public List<string> TornReads { get; } = [];
+
     public SortedDictionary<int, HandlerRun> Runs { get; } = [];
 
     public int Last { get; private set; }

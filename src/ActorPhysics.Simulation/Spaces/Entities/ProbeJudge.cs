@@ -35,7 +35,9 @@ internal sealed class ProbeJudge
 
     /// <summary>Each rule may rely on those before it.</summary>
     public (Symptom Symptom, string What)? FirstFault() =>
-        _seen.Faults.Concat(ChainFaults()).Concat(OperationFaults()).Concat(_states.Keys.SelectMany(TimerFaults)).Concat(MessageFaults()).Concat(AnswerFaults())
+        _seen.Faults.Concat(_history.TornReads.Select(what => (Symptom.WrongRead, what)))
+            .Concat(ChainFaults()).Concat(OperationFaults()).Concat(_states.Keys.SelectMany(TimerFaults))
+            .Concat(MessageFaults()).Concat(AnswerFaults())
             .Concat(ReadFaults()).Concat(MomentFaults()).Concat(WatchFaults()).Cast<(Symptom, string)?>().FirstOrDefault();
 
     /// <summary>Checks strict serializability, with each entity as the list of its states. Needs a history without a <see cref="FirstFault"/>.</summary>

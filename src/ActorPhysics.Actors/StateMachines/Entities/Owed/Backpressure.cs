@@ -15,7 +15,8 @@ internal static class Backpressure
     public static bool MayGrow(Outcome outcome, int stateBytes)
     {
         int sends = outcome.Sends.Count(send => !send.HasCancel);
-        bool growsState = (outcome.HasPatch ? StatePatch.LengthOf(outcome.Patch.Span) : outcome.State.Length) > stateBytes;
+        bool growsState = (outcome.HasPatch ? StatePatch.LengthOf(outcome.Patch.Span) : outcome.State.Length) > stateBytes
+            || outcome.Collections.Any(edits => edits.Items.Any(item => !item.Value.IsEmpty));
         if (IsMessage(outcome))
         {
             return sends > 1 || (sends == 1 && growsState);

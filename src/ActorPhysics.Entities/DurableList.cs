@@ -1,0 +1,74 @@
+using System.Buffers.Binary;
+using ActorPhysics.Entities.Collections;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>
+/// An entity's list, of any length. A handler loads only the items that it asks for, and its changes are committed with the state, also those made
+/// in place. Use it only in a handler. See docs/entities-collections.md.
+/// </summary>
+public sealed class DurableList<TItem> : IDurableCollection
+    where TItem : notnull
+{
+    private readonly Entity _owner;
+    private readonly string _name;
+
+    internal DurableList(Entity owner, string name)
+    {
+        _owner = owner;
+        _name = name;
+    }
+
+    public long Count => Items.View.Length;
+
+    (string Name, bool IsList, Type Item) IDurableCollection.Declaration => (_name, true, typeof(TItem));
+
+    private WorkingCollection Items => _owner.Open(this);
+
+    /// <summary>Appends an item, without reading anything.</summary>
+    public void Add(TItem item)
+    {
+        ArgumentNullException.ThrowIfNull(item);
+        Items.Append(KeyOf(Count), item);
+    }
+
+    /// <summary>Replaces an item.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The list has no such index.</exception>
+    public void Set(long index, TItem item)
+    {
+        ArgumentNullException.ThrowIfNull(item);
+        Items.Set(KeyOfItem(index), item);
+    }
+
+    /// <summary>Removes all items, at the same cost for any number.</summary>
+    public void Clear() => Items.Clear();
+
+    /// <exception cref="ArgumentOutOfRangeException">The list has no such index.</exception>
+    public async ValueTask<TItem> GetAsync(long index) => await Items.FindAsync(KeyOfItem(index)).ConfigureAwait(true) is TItem item
+        ? item
+        : throw new InvalidOperationException("The list was cleared while the item was read.");
+
+    /// <summary>Yields the items from an index on, and loads them a page at a time.</summary>
+    public async IAsyncEnumerable<TItem> ReadAsync(long from = 0)
+    {
+        await foreach ((_, object item) in Items.ReadAsync(KeyOf(from)).ConfigureAwait(true))
+        {
+            yield return (TItem)item;
+        }
+    }
+
+    private static ByteString KeyOf(long index)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(index);
+        Span<byte> key = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(key, index);
+        return ByteString.CopyFrom(key);
+    }
+
+    private ByteString KeyOfItem(long index)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(index, Count);
+        return KeyOf(index);
+    }
+}
