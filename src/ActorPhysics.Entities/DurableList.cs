@@ -24,7 +24,7 @@ public sealed class DurableList<TItem> : IDurableCollection
 
     (string Name, bool IsList, Type Item) IDurableCollection.Declaration => (_name, true, typeof(TItem));
 
-    private WorkingCollection Items => _owner.Open(this);
+    private WorkingCollection Items => _owner.Open(this).OfDeclaredKind();
 
     /// <summary>Appends an item, without reading anything.</summary>
     public void Add(TItem item)
@@ -42,7 +42,7 @@ public sealed class DurableList<TItem> : IDurableCollection
     }
 
     /// <summary>Removes all items, at the same cost for any number.</summary>
-    public void Clear() => Items.Clear();
+    public void Clear() => _owner.Open(this).Clear();
 
     /// <exception cref="ArgumentOutOfRangeException">The list has no such index.</exception>
     public async ValueTask<TItem> GetAsync(long index) => await Items.FindAsync(KeyOfItem(index)).ConfigureAwait(true) is TItem item

@@ -22,7 +22,7 @@ public sealed class DurableMap<TValue> : IDurableCollection
 
     (string Name, bool IsList, Type Item) IDurableCollection.Declaration => (_name, false, typeof(TValue));
 
-    private WorkingCollection Items => _owner.Open(this);
+    private WorkingCollection Items => _owner.Open(this).OfDeclaredKind();
 
     /// <summary>Adds or replaces a value, without reading anything.</summary>
     public void Set(string key, TValue value)
@@ -35,14 +35,14 @@ public sealed class DurableMap<TValue> : IDurableCollection
     public void Remove(string key) => Items.Set(KeyOf(key), value: null);
 
     /// <summary>Removes all values, at the same cost for any number.</summary>
-    public void Clear() => Items.Clear();
+    public void Clear() => _owner.Open(this).Clear();
 
     /// <summary>Returns the default value of the type if the key is absent.</summary>
     public async ValueTask<TValue?> GetAsync(string key) => await Items.FindAsync(KeyOf(key)).ConfigureAwait(true) is TValue value ? value : default;
 
     public async ValueTask<bool> ContainsKeyAsync(string key) => await Items.FindAsync(KeyOf(key)).ConfigureAwait(true) is not null;
 
-    /// <summary>It reads only the keys that this call has set or removed.</summary>
+    /// <summary>It reads only the keys that were just set or removed without a read.</summary>
     public ValueTask<long> CountAsync() => Items.CountAsync();
 
     /// <summary>Yields the values in the order of their keys' UTF-8 bytes, and loads them a page at a time.</summary>

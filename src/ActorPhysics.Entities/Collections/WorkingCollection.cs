@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Storage;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -9,7 +10,13 @@ namespace ActorPhysics.Entities.Collections;
 /// as a change of the state is. Used in the handler's turn.
 /// </summary>
 /// <param name="enter">Admits the thread to the entity again after a wait.</param>
-internal sealed class WorkingCollection(CollectionType type, EntityItems items, CollectionView view, Action enter)
+/// <param name="incomplete">The loaded objects of all collections that lack a stored member, which this build does not know.</param>
+internal sealed class WorkingCollection(
+    CollectionType type,
+    EntityItems items,
+    CollectionView view,
+    Action enter,
+    Dictionary<object, UnknownMember> incomplete)
 {
     private const int PageItems = 256;
 
@@ -23,18 +30,20 @@ internal sealed class WorkingCollection(CollectionType type, EntityItems items, 
 
     public static CollectionView EmptyView(CollectionType type) => CollectionView.Of(new CollectionRow { Name = type.Name, IsList = type.IsList });
 
+    /// <exception cref="EntityException">A list is stored under the name of this map, or a map under the name of this list.</exception>
+    public WorkingCollection OfDeclaredKind() => View.Stored.IsList == type.IsList
+        ? this
+        : throw new EntityException(EntityFailure.IncompatibleState, $"'{type.Name}' is stored as a {(type.IsList ? "map" : "list")}.");
+
     /// <param name="value">Null removes the item.</param>
     public void Set(ByteString key, object? value)
     {
-        _tracked[key] = new Tracked(value, AsLoaded: null, _tracked.GetValueOrDefault(key)?.Unknown);
-        View = View.With(new Item { Key = key, Value = value is null ? ByteString.Empty : Pending });
+        Tracked? known = _tracked.GetValueOrDefault(key);
+        bool? wasPresent = View.FindEdit(key) is { } earlier ? !earlier.Value.IsEmpty : known is null ? null : true;
+        Set(key, value, type.IsList ? true : wasPresent);
     }
 
-    public void Append(ByteString key, object value)
-    {
-        Set(key, value);
-        View = View with { Length = View.Length + 1 };
-    }
+    public void Append(ByteString key, object value) => Set(key, value, wasPresent: false);
 
     public void Clear()
     {
@@ -52,23 +61,28 @@ internal sealed class WorkingCollection(CollectionType type, EntityItems items, 
 
     public async ValueTask<long> CountAsync()
     {
-        CollectionView counted = View;
-        long count = counted.Stored.Count;
-        foreach (Item edit in counted.Edits)
+        while (View.Unchecked.Min is { } edit)
         {
-            count += (edit.Value.IsEmpty ? 0 : 1) - (await items.ReadAsync(counted.Stored, edit.Key, limit: 0).ConfigureAwait(true)).Items.Count;
+            ItemPage stored = await ReadStoredAsync(edit.Key, limit: 0).ConfigureAwait(true);
+
+            // Another count of the same handler may have been quicker.
+            if (View.Unchecked.Contains(edit))
+            {
+                View = View with { Length = View.Length - stored.Items.Count, Unchecked = View.Unchecked.Remove(edit) };
+            }
         }
 
-        return count;
+        return View.Length;
     }
 
-    /// <summary>The items from a key on, in order. The handler may change the collection meanwhile.</summary>
+    /// <summary>The items from a key on, in order. Keys that the handler adds meanwhile are left out.</summary>
     public async IAsyncEnumerable<(ByteString Key, object Value)> ReadAsync(ByteString from)
     {
+        CollectionView atStart = View;
         for (ByteString? next = from; next is not null;)
         {
             ItemPage stored = await ReadStoredAsync(next, PageItems).ConfigureAwait(true);
-            Item[] edits = [.. View.EditsFrom(next, PageItems)];
+            Item[] edits = [.. atStart.EditsFrom(next, PageItems)];
 
             // Past the end of a full page, either side may have keys that it has not shown.
             ByteString? last = Earlier(stored.HasMore ? stored.Items[^1].Key : null, edits.Length == PageItems ? edits[^1].Key : null);
@@ -95,14 +109,24 @@ internal sealed class WorkingCollection(CollectionType type, EntityItems items, 
         var edits = new CollectionEdits { Name = type.Name, IsList = type.IsList, Clears = _isCleared };
         foreach ((ByteString key, Tracked tracked) in _tracked)
         {
-            if (tracked.AsLoaded is { } before && (IsImmutable(tracked.Value) || type.Codec.Write(tracked.Value).Json == before))
+            if (tracked.AsLoaded is not null && IsImmutable(tracked.Value))
             {
                 continue;
             }
 
-            ByteString json = tracked.Value is null ? ByteString.Empty
-                : tracked.Unknown is { } unknown ? throw CollectionType.WouldDrop(unknown)
-                : type.Codec.Encode(tracked.Value);
+            // Finishing also finds a change that the JSON does not show.
+            StoredDocument? written = tracked.Value is null ? null : type.Codec.Write(tracked.Value);
+            ByteString json = written is null ? ByteString.Empty : type.Codec.Finish(written, EntityRequests.MaxValueBytes);
+            if (written is not null && written.Json == tracked.AsLoaded)
+            {
+                continue;
+            }
+
+            if (tracked.Value is not null && (tracked.Unknown ?? incomplete.GetValueOrDefault(tracked.Value)) is { } unknown)
+            {
+                throw CollectionType.WouldDrop(unknown);
+            }
+
             edits.Items.Add(new Item { Key = key, Value = json });
             View = View.With(edits.Items[^1]);
         }
@@ -114,6 +138,18 @@ internal sealed class WorkingCollection(CollectionType type, EntityItems items, 
 
     private static ByteString? Earlier(ByteString? one, ByteString? other) =>
         one is null || (other is not null && other.Span.SequenceCompareTo(one.Span) < 0) ? other : one;
+
+    /// <param name="wasPresent">Null if only the store knows.</param>
+    private void Set(ByteString key, object? value, bool? wasPresent)
+    {
+        var edit = new Item { Key = key, Value = value is null ? ByteString.Empty : Pending };
+        _tracked[key] = new Tracked(value, AsLoaded: null, _tracked.GetValueOrDefault(key)?.Unknown);
+        View = View.With(edit) with
+        {
+            Length = View.Length + (value is null ? 0 : 1) - (wasPresent == true ? 1 : 0),
+            Unchecked = wasPresent is null && View.Stored.Id != 0 ? View.Unchecked.Add(edit) : View.Unchecked,
+        };
+    }
 
     /// <summary>Empty if the collection was cleared during the wait.</summary>
     private async ValueTask<ItemPage> ReadStoredAsync(ByteString from, int limit)
@@ -138,12 +174,24 @@ internal sealed class WorkingCollection(CollectionType type, EntityItems items, 
         }
 
         object value = type.Codec.Decode(json.Span, out ReadContext reading)!;
-        _tracked.Add(key, new Tracked(value, IsImmutable(value) ? json : type.Codec.Write(value).Json, reading.Unknown.FirstOrDefault()));
+        ByteString? asLoaded = IsImmutable(value) ? json : type.Codec.Write(value).Json;
+        UnknownMember? unknown = reading.Unknown.FirstOrDefault();
+        if (unknown is not null)
+        {
+            incomplete[value] = unknown;
+        }
+        else if (asLoaded != json && type.Codec.Write(type.Codec.Decode(json.Span)).Json != asLoaded)
+        {
+            // A new member starts with a value such as Guid.NewGuid(). Only storing it makes the next read agree.
+            asLoaded = null;
+        }
+
+        _tracked.Add(key, new Tracked(value, asLoaded, unknown));
         return value;
     }
 
     /// <param name="Value">Null if it was removed.</param>
-    /// <param name="AsLoaded">This build's JSON of it; null if the handler has set or removed it.</param>
+    /// <param name="AsLoaded">This build's JSON of it; null if it is to be stored in any case.</param>
     /// <param name="Unknown">A member of the stored item that this build would drop.</param>
     private sealed record Tracked(object? Value, ByteString? AsLoaded, UnknownMember? Unknown);
 }

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Storage;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -7,6 +8,7 @@ namespace ActorPhysics.Entities.Collections;
 internal sealed class WorkingCollections(EntityType type, EntityItems items)
 {
     private readonly OrderedDictionary<string, WorkingCollection> _used = new(StringComparer.Ordinal);
+    private readonly Dictionary<object, UnknownMember> _incomplete = new(ReferenceEqualityComparer.Instance);
 
     /// <inheritdoc cref="WorkingCollection"/>
     public WorkingCollection Open(IDurableCollection handle, Action enter)
@@ -19,10 +21,7 @@ internal sealed class WorkingCollections(EntityType type, EntityItems items)
 
         if (!_used.TryGetValue(name, out WorkingCollection? working))
         {
-            CollectionView view = items.Find(name) ?? WorkingCollection.EmptyView(declared);
-            working = view.Stored.IsList == isList
-                ? new WorkingCollection(declared, items, view, enter)
-                : throw new EntityException(EntityFailure.IncompatibleState, $"'{name}' is stored as a {(isList ? "map" : "list")}.");
+            working = new WorkingCollection(declared, items, items.Find(name) ?? WorkingCollection.EmptyView(declared), enter, _incomplete);
             _used.Add(name, working);
         }
 

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
@@ -84,6 +85,12 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
         _running = null;
         runtime.Loop.CancelTimer(_timeout);
+        if (batch.HasFailedRead)
+        {
+            Continue();
+            return;
+        }
+
         ReplicaActor? replica = runtime.ReplicaOf(_calls[0].Group);
         bool mustStore = false;
         bool clientSends = false;
@@ -111,10 +118,15 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
     private static bool LacksRoom(PeerAnswer answer) => answer.Outcome == ResponseOutcome.Overloaded || QuotaRefusal.Is(answer.Detail);
 
+    private static bool MayBeCausedByOne(Batch batch, PeerAnswer answer) =>
+        answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest or ResponseOutcome.Overloaded
+        || (answer.Outcome == ResponseOutcome.Unavailable
+            && EntityRequests.VersionOf(new EntityRequest { Commit = batch.Commit }) > batch.MachineVersion);
+
     private void OnAnswered(Batch batch, PeerAnswer answer)
     {
         int count = batch.Results.Count;
-        if (count > 1 && answer.Outcome is ResponseOutcome.TooLarge or ResponseOutcome.BadRequest or ResponseOutcome.Overloaded)
+        if (count > 1 && MayBeCausedByOne(batch, answer))
         {
             _calls.GetRange(0, count).ForEach(call => call.RunsAlone = true);
         }

@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
@@ -17,6 +18,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
     private static readonly TimeSpan FullTime = TimeSpan.FromMilliseconds(20);
 
     private readonly ByteString _bytesBefore = stored.Bytes;
+    private readonly EntityItems? _items = stored.Items;
     private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
 
     public Activation Owner => owner;
@@ -33,6 +35,8 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
 
     /// <summary>Of <see cref="State"/>, once the shard has taken the commit.</summary>
     public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? version : Commit.Version;
+
+    public bool HasFailedRead => _items?.HasFailedRead == true;
 
     /// <summary>Of the shard's machine.</summary>
     public int MachineVersion { get; init; }

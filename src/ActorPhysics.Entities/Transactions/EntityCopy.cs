@@ -108,7 +108,14 @@ internal sealed class EntityCopy(ByteString key)
     private async Task<ItemPage> ReadAsync(EntityCaller caller, ReadItems read)
     {
         var query = new EntityRequest { Key = key, Items = read };
-        Reply<ReadOnlyMemory<byte>> page = await caller.AskShardAsync(query, HandlerRun.Limit, CancellationToken.None).ConfigureAwait(false);
-        return ItemPage.Parser.ParseFrom(page.Result.Span);
+        try
+        {
+            Reply<ReadOnlyMemory<byte>> page = await caller.AskShardAsync(query, HandlerRun.Limit, CancellationToken.None).ConfigureAwait(false);
+            return ItemPage.Parser.ParseFrom(page.Result.Span);
+        }
+        catch (OutcomeUnknownException)
+        {
+            throw new RequestTimedOutException($"The transaction could not read the items of '{key.ToStringUtf8()}'.");
+        }
     }
 }

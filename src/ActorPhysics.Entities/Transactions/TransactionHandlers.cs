@@ -53,6 +53,9 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
             {
                 _running.Remove((flow, message));
             }
+
+            // Whatever the handler has made of it, the transaction fails as for any other read.
+            state.Items?.ThrowIfReadFailed();
         }
     }
 

@@ -85,6 +85,7 @@ public sealed class CollectionModelTests
         _state = outdated;
 
         await Assert.ThrowsAsync<EntityException>(() => RunAsync(async club => await club.Ledger.GetAsync(0)));
+        Assert.True(outdated.Items!.HasFailedRead);
     }
 
     [Fact]
@@ -98,7 +99,56 @@ public sealed class CollectionModelTests
         EntityException refusal =
             await Assert.ThrowsAsync<EntityException>(() => RunAsync(async club => (await club.Members.GetAsync("anna"))!.Visits++));
         Assert.Contains("'title'", refusal.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<EntityException>(() => RunAsync(async club => club.Members.Set("ann", (await club.Members.GetAsync("anna"))!)));
         await RunAsync(club => Do(() => club.Members.Remove("anna")));
+    }
+
+    [Fact]
+    public async Task A_new_member_with_a_random_first_value_keeps_the_value_that_was_read()
+    {
+        await RunAsync(club => Do(() => club.Guests.Add(new Guest())));
+        _outcomes[0].Collections[0].Items[0].Value = ByteString.CopyFromUtf8("{}");
+        Commit();
+
+        Guid first = default;
+        await RunAsync(async club => first = (await club.Guests.GetAsync(0)).Token);
+        Commit();
+        await RunAsync(async club => Assert.Equal(first, (await club.Guests.GetAsync(0)).Token));
+    }
+
+    [Fact]
+    public async Task An_enumeration_of_several_pages_leaves_out_what_the_handler_adds_meanwhile()
+    {
+        await RunAsync(club => Do(() => Enumerable.Range(0, 600).ToList().ForEach(each => club.Ledger.Add(each))));
+        Commit();
+
+        await RunAsync(async club =>
+        {
+            await foreach (long line in club.Ledger.ReadAsync().Take(5000))
+            {
+                club.Ledger.Add(-line);
+            }
+
+            Assert.Equal(1200, club.Ledger.Count);
+        });
+    }
+
+    [Fact]
+    public async Task Many_small_collections_are_freed_in_one_step()
+    {
+        for (int i = 0; i < 100; i++)
+        {
+            await RunAsync(club => Do(() =>
+            {
+                club.Ledger.Clear();
+                club.Ledger.Add(1);
+            }));
+        }
+
+        Commit();
+        _shard.Wait(0);
+        Assert.Equal(LogTime.Never, _shard.Machine.NextDue);
+        Assert.Equal(1, _shard.Machine.Tables.Store.Fork().DeleteRange("c"u8, "d"u8));
     }
 
     [Fact]
@@ -222,11 +272,18 @@ public sealed class CollectionModelTests
         public int Visits { get; set; }
     }
 
+    public sealed class Guest
+    {
+        public Guid Token { get; set; } = Guid.NewGuid();
+    }
+
     public sealed class Club : Entity<ClubState>
     {
         public DurableMap<Member> Members => MapOf<Member>("members");
 
         public DurableList<long> Ledger => ListOf<long>("ledger");
+
+        public DurableList<Guest> Guests => ListOf<Guest>("guests");
 
         public void End() => Delete();
 

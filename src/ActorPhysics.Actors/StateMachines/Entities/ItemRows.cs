@@ -46,6 +46,11 @@ internal static class ItemRows
                 collection.Count += tables.Store.PutOwned(key, item.Value.ToByteArray()) ? 1 : 0;
             }
         }
+
+        if (collection.Count == 0)
+        {
+            row.Collections.Remove(collection);
+        }
     }
 
     public static void DropAll(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row)
@@ -86,28 +91,37 @@ internal static class ItemRows
         return page;
     }
 
-    /// <summary>Deletes a page of one dropped collection. Its row says where to go on, so that no scan passes the deleted keys.</summary>
+    /// <summary>Deletes a page of the items of dropped collections. A row says where to go on, so that no scan passes the deleted keys.</summary>
     public static void SweepStep(EntityTables tables)
+    {
+        int rowsLeft = SweptRows;
+        int bytesLeft = SweptBytes;
+        while (rowsLeft > 0 && bytesLeft > 0 && TakeDropped(tables) is ({ } dropped, { } from))
+        {
+            StoreCursor cursor = tables.Store.Scan(from, EndOf(EntityKeys.EntityOf(dropped), EntityKeys.TimeOf(dropped)));
+            List<(byte[] Key, int Bytes)> rows = [];
+            bool hasMore;
+            while ((hasMore = cursor.MoveNext()) && rowsLeft > 0 && bytesLeft > 0)
+            {
+                rows.Add((cursor.Key.ToArray(), cursor.Value.Length));
+                rowsLeft--;
+                bytesLeft -= cursor.Value.Length;
+            }
+
+            rows.ForEach(row => tables.Store.Remove(row.Key, row.Bytes));
+            rowsLeft--;
+            if (hasMore)
+            {
+                tables.DroppedCollections.Add(dropped, rows[^1].Key);
+            }
+        }
+    }
+
+    private static (byte[]? Row, byte[]? From) TakeDropped(EntityTables tables)
     {
         byte[]? from = null;
         List<byte[]> first = tables.DroppedCollections.TakeWhile(row => from is null && (from = row.Value.ToArray()) is not null);
-        if (first is not [var dropped])
-        {
-            return;
-        }
-
-        StoreCursor cursor = tables.Store.Scan(from, EndOf(EntityKeys.EntityOf(dropped), EntityKeys.TimeOf(dropped)));
-        List<(byte[] Key, int Bytes)> rows = [];
-        for (int bytes = 0; rows.Count < SweptRows && bytes < SweptBytes && cursor.MoveNext(); bytes += cursor.Value.Length)
-        {
-            rows.Add((cursor.Key.ToArray(), cursor.Value.Length));
-        }
-
-        rows.ForEach(row => tables.Store.Remove(row.Key, row.Bytes));
-        if (rows is [.., var last])
-        {
-            tables.DroppedCollections.Add(dropped, last.Key);
-        }
+        return (first.FirstOrDefault(), from);
     }
 
     private static void Drop(EntityTables tables, ReadOnlySpan<byte> entity, CollectionRow collection) =>
