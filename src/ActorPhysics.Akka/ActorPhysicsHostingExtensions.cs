@@ -62,7 +62,11 @@ public static class ActorPhysicsHostingExtensions
 
         builder.AddSetup(new PhysicsSetup(StateMachineRegistry.WithBuiltIns())
         {
-            Complete = (setup, system) => options.Registrations.ForEach(register => register(setup, ServicesOf(system))),
+            Complete = (setup, system) =>
+            {
+                options.Registrations.ForEach(register => register(setup, ServicesOf(system)));
+                setup.Effects.AddRegistered(ServicesOf(system));
+            },
         });
         if (replaced is not null)
         {

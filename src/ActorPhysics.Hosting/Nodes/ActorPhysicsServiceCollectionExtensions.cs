@@ -32,21 +32,7 @@ public static class ActorPhysicsServiceCollectionExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.AddSingleton(options);
         services.AddSingleton(registry);
-        services.TryAddSingleton(provider =>
-        {
-            var deliverers = new EffectDeliverers();
-            foreach (RegisteredDeliverer registered in provider.GetServices<RegisteredDeliverer>())
-            {
-                deliverers.Add(registered.Destination, registered.Make(provider));
-            }
-
-            foreach (RegisteredPolicy registered in provider.GetServices<RegisteredPolicy>())
-            {
-                deliverers.SetPolicy(registered.Destination, registered.Policy);
-            }
-
-            return deliverers;
-        });
+        services.TryAddSingleton(provider => new EffectDeliverers().AddRegistered(provider));
         services.AddSingleton<NodeHostedService>();
         services.AddSingleton(provider => provider.GetRequiredService<NodeHostedService>().Node);
         services.AddSingleton(provider => provider.GetRequiredService<Node>().Entities);
@@ -68,6 +54,24 @@ public static class ActorPhysicsServiceCollectionExtensions
     /// <summary>Sets the policy of a destination; see <see cref="EffectDeliverers.SetPolicy"/>. A wrong value stops the host's start.</summary>
     public static IServiceCollection AddDestinationPolicy(this IServiceCollection services, string destination, DestinationPolicy policy) =>
         services.AddSingleton(new RegisteredPolicy(destination, policy));
+
+    /// <summary>Adds the deliverers and policies among the services, except for the destinations that have one already.</summary>
+    internal static EffectDeliverers AddRegistered(this EffectDeliverers deliverers, IServiceProvider services)
+    {
+        string[] withDeliverer = [.. deliverers.Names];
+        foreach (RegisteredDeliverer added in services.GetServices<RegisteredDeliverer>().Where(each => !withDeliverer.Contains(each.Destination)))
+        {
+            deliverers.Add(added.Destination, added.Make(services));
+        }
+
+        string[] withPolicy = [.. deliverers.Policies.Keys];
+        foreach (RegisteredPolicy added in services.GetServices<RegisteredPolicy>().Where(each => !withPolicy.Contains(each.Destination)))
+        {
+            deliverers.SetPolicy(added.Destination, added.Policy);
+        }
+
+        return deliverers;
+    }
 
     private sealed record RegisteredPolicy(string Destination, DestinationPolicy Policy);
 

@@ -5,9 +5,13 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Effects;
+using ActorPhysics.Protocol.Outbox;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using static ActorPhysics.Akka.Tests.Configuration.HostedNodes;
@@ -35,6 +39,28 @@ public sealed class AkkaHostingSpecs
 
         await host.StopAsync();
         Assert.Equal(new Total(5, 1), await AskAsync<Counter>(await nodes.StartAsync(options.UseJsonContext<Counter>(CounterJson.Default)), new AskTotal()));
+    }
+
+    [Fact]
+    public async Task A_deliverer_and_a_policy_among_the_services_are_used_as_in_the_standalone_host()
+    {
+        var attempts = new TaskCompletionSource<uint>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var nodes = new HostedNodes
+        {
+            // The first attempt hangs. Only the policy ends it within the test's patience.
+            AddServices = services => services
+                .AddDestinationPolicy("bank", new DestinationPolicy { Timeout = TimeSpan.FromMilliseconds(200) })
+                .AddEffectDeliverer("bank", async (delivery, cancellation) =>
+                {
+                    await Task.Delay(delivery.Attempt == 1 ? Timeout.Infinite : 0, cancellation);
+                    attempts.TrySetResult(delivery.Attempt);
+                    return DeliveryResult.Delivered;
+                }),
+        };
+        IHost host = await nodes.StartAsync(new ActorPhysicsOptions().AddGroup<Payouts>("payouts"), "actorphysics.effects.timeout = 10 m");
+
+        await host.Services.GetRequiredService<IRequiredActor<Payouts>>().ActorRef.Ask<int>("anna", Patience);
+        Assert.InRange(await attempts.Task.WaitAsync(Patience), 2u, 50u);
     }
 
     [Fact]

@@ -19,6 +19,9 @@ internal sealed class HostedNodes : IAsyncDisposable
 
     public string[] Addresses { get; } = [.. LoopbackPorts.Find(4).Select(port => $"127.0.0.1:{port}")];
 
+    /// <summary>Adds services to each host that starts later.</summary>
+    public Action<IServiceCollection>? AddServices { get; set; }
+
     public static ActorSystem SystemOf(IHost host) => host.Services.GetRequiredService<ActorSystem>();
 
     public static Task<Total> AskAsync<TMachine>(IHost host, object message) => host.Services.GetRequiredService<IRequiredActor<TMachine>>().ActorRef.Ask<Total>(message, Patience);
@@ -42,6 +45,7 @@ internal sealed class HostedNodes : IAsyncDisposable
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
         builder.Services.AddSingleton(new Add(100)).AddHealthChecks();
+        AddServices?.Invoke(builder.Services);
         builder.Services.AddAkka("hosted", akka => configure(akka
             .AddHocon($"akka {{ loglevel = WARNING, cluster.seed-node-timeout = 1 s, coordinated-shutdown.run-by-actor-system-terminate = off }}\n{hocon}", HoconAddMode.Prepend)));
         IHost host = builder.Build();
