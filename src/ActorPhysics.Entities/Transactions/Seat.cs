@@ -29,6 +29,9 @@ internal sealed class Seat(ByteString hotKey, ByteString[] readKeys, TimeLimit d
     /// <summary>Of the round's commit; null if that has certainly not taken the offer.</summary>
     public TaskCompletionSource<TransactionOutcome?> Outcome { get; } = new();
 
-    /// <summary>Whether its body, or the commit of its round, has kept the others waiting for too long.</summary>
+    /// <summary>Whether its body has kept the others waiting for too long, or the commit of its round was refused.</summary>
     public bool MustRunAlone { get; set; }
+
+    /// <summary>Whether the commit of its round has timed out.</summary>
+    public bool HasTimedOut { get; set; }
 }

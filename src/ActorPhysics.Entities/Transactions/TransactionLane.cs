@@ -109,7 +109,8 @@ internal sealed class TransactionLane(EntityCaller caller)
             TransactionOutcome? outcome = seats is [] || round.ToSteps() is not [_, ..] steps
                 ? null
                 : await ExecuteAsync(steps, seats).ConfigureAwait(false);
-            seats.ForEach(seat => seat.MustRunAlone = outcome is { Reason: AbortReason.TimedOut or AbortReason.Refused });
+            seats.ForEach(seat => seat.MustRunAlone = outcome is { Reason: AbortReason.Refused });
+            seats.ForEach(seat => seat.HasTimedOut = outcome is { Reason: AbortReason.TimedOut });
             seats.ForEach(seat => caller.Runtime.Post(() => seat.Outcome.SetResult(outcome?.Fate == TransactionFate.Aborted ? null : outcome)));
         }
         catch (RequestException refusal) when (!refusal.MayHaveTakenEffect)

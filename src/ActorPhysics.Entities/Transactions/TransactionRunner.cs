@@ -21,7 +21,8 @@ namespace ActorPhysics.Entities.Transactions;
 internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTransaction, Task<T>> body, Origin? keyed, CancellationToken cancellation)
 {
     private const double ShortestHoldMs = 500;
-    private const int MaxAttemptsInLane = 4;
+    private const int MaxAttemptsInLane = 8;
+    private const int MaxTimeoutsInLane = 2;
 
     private readonly TimeLimit _deadline = new(entities.Caller.Clock, entities.Timeout);
 
@@ -38,6 +39,7 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
     {
         EntityTransaction attempt = BeginAttempt(holdMs: 0);
         ByteString[] held = [];
+        int timeouts = 0;
         KeyOwner.Claim(keyed);
         for (int number = 1; ; number++)
         {
@@ -69,7 +71,10 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
                 attempt.Release();
             }
 
-            bool usesLane = number < MaxAttemptsInLane && attempt is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
+            // Transactions with holds of their own pass one by one. If one slow round sent all that way, the lane would starve behind them.
+            timeouts += attempt.Seat is { HasTimedOut: true } ? 1 : 0;
+            bool usesLane = number < MaxAttemptsInLane && timeouts < MaxTimeoutsInLane
+                && attempt is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
                 && Array.Exists(attempt.Keys, Caller.Lane.HotKeys.Contains);
             held = usesLane ? [] : attempt.Keys;
             attempt = BeginAttempt(usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds)));

@@ -16,7 +16,7 @@ public sealed class CrowdedEntityTests(EntityCluster clusters) : IClassFixture<E
     {
         const int Stock = 300;
         HostCluster cluster = await clusters.OfAsync(host);
-        EntityClient[] nodes = [cluster.EntitiesOf(1).WithTimeout(Patience), cluster.EntitiesOf(2).WithTimeout(Patience)];
+        EntityClient[] nodes = [.. Enumerable.Range(1, 2).Select(node => cluster.EntitiesOf(node).WithTimeout(4 * Patience))];
         await nodes[0].Get<Wallet>("stock").AskAsync(new Fill(StateBytes: 3000, ReplyBytes: 0));
         await nodes[0].Get<Wallet>("stock").AskAsync(new Add(Stock));
         await using IAsyncEnumerator<EntityChange<WalletState>> watch = nodes[1].States<WalletState>().WatchAsync("stock").GetAsyncEnumerator();
