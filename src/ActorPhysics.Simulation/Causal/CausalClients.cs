@@ -24,6 +24,7 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
 {
     public const string SpaceName = "causal";
     private const int Registers = 3;
+    private const int MaxRefusalsInRow = 3;
 
     private readonly TransactionHistoryBuilder _history = new();
     private readonly CrdtWorkload _workload = new(random.Fork());
@@ -33,6 +34,9 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
 
     // Only an update counts as service, so after the healing no two calls go by without an attempt at one.
     private bool _wasUpdated;
+
+    // The workload may keep drawing the wrong type for a key, which is rightly refused. A register always takes a write.
+    private int _refusalsInRow;
 
     public required Func<bool> MayBegin { get; init; }
 
@@ -91,7 +95,8 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
     private async Task CallAsync(ClientProcess process, int number, CausalSession session, NodeId node)
     {
         (int begun, WorldTime invoked) = (++_time, network.Events.Now);
-        int? register = random.Below(100) < _registersPercent ? random.Below(Registers) : null;
+        bool needsRegister = _refusalsInRow >= MaxRefusalsInRow && !IsTroubled;
+        int? register = random.Below(100) < _registersPercent || needsRegister ? random.Below(Registers) : null;
         bool isRead = random.OneIn(register is null ? 3 : 2) && (IsTroubled || _wasUpdated);
         CrdtUpdate? update = isRead ? null : register is null ? _workload.DrawUpdate() : CrdtUpdate.Put($"r{register}", $"{begun}");
         CrdtQuery? query = update is not null ? null : register is null ? _workload.DrawQuery() : new CrdtQuery($"r{register}");
@@ -122,6 +127,7 @@ internal sealed class CausalClients(ClientNetwork network, ClientPlan plan, Seed
 
         Pending--;
         _wasUpdated = update is not null && outcome == TransactionOutcome.Committed;
+        _refusalsInRow = outcome == TransactionOutcome.Aborted ? _refusalsInRow + 1 : 0;
         _ = outcome == TransactionOutcome.Committed ? Ok++ : outcome == TransactionOutcome.Aborted ? Failed++ : Unknown++;
         if (register is { } key && (update is not null || read is not null))
         {
