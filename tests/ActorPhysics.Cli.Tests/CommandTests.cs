@@ -189,8 +189,7 @@ public sealed class CommandTests(RunningNodes running) : IClassFixture<RunningNo
     private async Task<(CliResult Result, int WindowMs)> BenchAsync(int windowMs, params string[] arguments)
     {
         CliResult bench = await Cluster.RunAsync(["bench", .. arguments, "--seconds", $"{windowMs}ms"]);
-        bool isEmpty = bench.Output.StartsWith('{') && JsonDocument.Parse(bench.Output).RootElement is var report
-            && report.GetProperty("operations").GetInt64() == 0 && report.GetProperty("errors").GetInt64() == 0;
+        bool isEmpty = bench.Output.StartsWith('{') && JsonDocument.Parse(bench.Output).RootElement.GetProperty("operations").GetInt64() == 0;
         return isEmpty && windowMs < Cli.Patience.TotalMilliseconds / 4 ? await BenchAsync(windowMs * 2, arguments) : (bench, windowMs);
     }
 }

@@ -18,6 +18,8 @@ public sealed record Pay(string Card, string Destination = "card");
 public sealed record Charge(string Card) : IRequest<Receipt>;
 public sealed record Receipt(string Code);
 public sealed record Fill(int StateBytes, int ReplyBytes) : IRequest<string>;
+
+public sealed record Scramble(int StateBytes);
 public sealed record Tangle;
 public sealed record Repeat(string Text, int Times) : IRequest<string>;
 
@@ -93,6 +95,8 @@ public sealed class Wallet : Entity<WalletState>
             CancelTimer(ring.Name);
         }
     }
+
+    public void Handle(Scramble scramble) => State.Notes = [Random.Shared.GetHexString(scramble.StateBytes)];
 
     public string Handle(Fill fill)
     {
