@@ -69,7 +69,7 @@ internal sealed class JournalReader(IActorRef journal, string persistenceId, Tim
                 _trouble = failure.Cause.Message;
                 break;
             case Beat last when _isLooking && (_trouble is not null || ReferenceEquals(last.Then, _look)):
-                Context.Parent.Tell(new StreamUnreadable(_trouble ?? "it does not answer"));
+                Context.Parent.Tell(new StreamUnreadable(_trouble ?? "the journal does not answer"));
                 Context.Stop(Self);
                 break;
             case Beat when _isLooking:

@@ -70,7 +70,7 @@ internal static class OutboxCommand
         Console.WriteLine($"{page.PendingCount} to be delivered, {page.DeadCount} given up");
         if (page.IsHeld)
         {
-            Console.WriteLine("held: timers, calls and effects are paused until 'actorphysics outbox resume --all'");
+            Console.WriteLine("held: timers, calls and effects are paused, unless resumed by name, until 'actorphysics outbox resume --all'");
         }
 
         foreach (QueueStatus queue in page.Queues)

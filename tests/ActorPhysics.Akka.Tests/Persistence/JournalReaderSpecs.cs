@@ -51,7 +51,7 @@ public sealed class JournalReaderSpecs : TestKit
     }
 
     [Theory]
-    [InlineData(null, "it does not answer")]
+    [InlineData(null, "the journal does not answer")]
     [InlineData("busy", "busy")]
     public void A_look_that_fails_or_is_never_answered_is_told_and_is_the_readers_last(string? failure, string reason)
     {

@@ -45,6 +45,11 @@ spec:
             - name: Physics__NodeId
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+#if (postgres)
+            - name: Physics__ConnectionString
+              valueFrom:
+                secretKeyRef: { name: bank-database, key: connection-string }
+#endif
             - { name: Physics__ClusterId, value: bank }
             - { name: Physics__Nodes__0, value: "bank-1.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__1, value: "bank-2.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
