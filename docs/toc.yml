@@ -3,6 +3,7 @@
 - name: Begin
 - { name: Getting started, href: start.md }
 - { name: Choices, href: choices.md }
+- { name: Coming from another system, href: coming-from.md }
 - { name: Concepts, href: concepts.md }
 - name: Build
 - { name: Entities, href: entities.md }
