@@ -308,7 +308,7 @@ public sealed class EntityTests(EntityCluster clusters) : IClassFixture<EntityCl
         Assert.Equal([2, 3, 23, null], await states.WatchAsync("watched", first.Token).Take(4).Select(change => change.State?.Cents).ToListAsync());
 
         // The feed keeps only what differs between two states, so each of these is new throughout.
-        await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => wallet.AskAsync(new Scramble(250_000))));
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(seed => wallet.AskAsync(new Scramble(250_000, seed))));
         await FailsAsync(EntityFailure.Cliff, async () => await states.WatchAsync("watched", first.Token).FirstAsync());
     }
 

@@ -19,7 +19,7 @@ public sealed record Charge(string Card) : IRequest<Receipt>;
 public sealed record Receipt(string Code);
 public sealed record Fill(int StateBytes, int ReplyBytes) : IRequest<string>;
 
-public sealed record Scramble(int StateBytes);
+public sealed record Scramble(int StateBytes, int Seed);
 public sealed record Tangle;
 public sealed record Repeat(string Text, int Times) : IRequest<string>;
 
@@ -96,7 +96,7 @@ public sealed class Wallet : Entity<WalletState>
         }
     }
 
-    public void Handle(Scramble scramble) => State.Notes = [Random.Shared.GetHexString(scramble.StateBytes)];
+    public void Handle(Scramble scramble) => State.Notes = [new Random(scramble.Seed).GetHexString(scramble.StateBytes)];
 
     public string Handle(Fill fill)
     {
