@@ -90,7 +90,7 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         await UntilHealthyAsync(All);
         await AssertKeptAsync(3, beforeBackup);
         Assert.Contains("It is held", await UntilSucceedsAsync("health", "--strict"), StringComparison.Ordinal);
-        await UntilSucceedsAsync("outbox", "resume");
+        await UntilSucceedsAsync("outbox", "resume", "--all");
         await UntilAlertsAreAsync();
     }
 
