@@ -145,6 +145,49 @@ public sealed class RetentionTests
     }
 
     [Fact]
+    [Trait("Pitfall", "22")]
+    public void The_trim_waits_for_the_entries_that_were_written_during_a_reseed()
+    {
+        Cluster cluster = BehindTheCliff();
+        LogIndex streamed = cluster[1].Line!.Boundaries.SnapshotThrough;
+        cluster[3].HoldsStorage = true;
+        cluster.Connect(new(1), new(3), up: true);
+        cluster.Settle();
+        WriteSnapshotsWorth();
+
+        // The member installs the snapshot, and the entries after it are slow to arrive.
+        cluster.AfterStep = (_, _) =>
+        {
+            if (cluster[1].Line!.Status.Peers[1].Mode != ReplicationMode.Snapshot)
+            {
+                cluster.Isolate(3);
+            }
+        };
+        cluster[3].HoldsStorage = false;
+        cluster[3].Resume();
+        cluster.Run(TimeSpan.FromMilliseconds(200));
+        Assert.Equal(streamed, cluster[3].Line!.Boundaries.Appended);
+        WriteSnapshotsWorth();
+        Assert.True(cluster[1].Line!.Boundaries.TrimmedThrough.Index <= streamed);
+
+        cluster.AfterStep = null;
+        cluster.Heal();
+        cluster.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(cluster[1].State.Applied, cluster[3].State.Applied);
+        WriteSnapshotsWorth();
+        Assert.True(cluster[1].Line!.Boundaries.TrimmedThrough.Index > streamed);
+
+        void WriteSnapshotsWorth()
+        {
+            for (int i = 0; i < 5; i++)
+            {
+                cluster.Write(1, $"{cluster[1].Line!.Boundaries.Appended}".PadLeft(100));
+                cluster.Settle();
+            }
+        }
+    }
+
+    [Fact]
     [Trait("Pitfall", "19")]
     [Trait("Pitfall", "22")]
     public void The_trim_does_not_wait_for_ever_for_a_member_that_died_while_being_reseeded()

@@ -36,16 +36,19 @@ internal static class PeerList
         return best;
     }
 
-    /// <summary>The lowest position of a snapshot that some peer is taking in, unless it has not moved for longer than <paramref name="patience"/>.</summary>
+    /// <summary>
+    /// The lowest index after which some peer needs the log, because it is taking in a snapshot or the entries that were written meanwhile.
+    /// A peer that has not moved for longer than <paramref name="patience"/> does not count.
+    /// </summary>
     public static LogIndex? LowestReseed(this List<PeerProgress> peers, MonotonicTime now, TimeSpan patience)
     {
         LogIndex? lowest = null;
         foreach (PeerProgress peer in peers)
         {
             bool moves = now.Since(peer.SnapshotMovedAt) < patience;
-            if (peer.Snapshot is { } snapshot && moves && (lowest is null || snapshot.Position.Index < lowest))
+            if ((peer.Snapshot?.Position.Index ?? peer.Missed?.After) is { } needed && moves && (lowest is null || needed < lowest))
             {
-                lowest = snapshot.Position.Index;
+                lowest = needed;
             }
         }
 

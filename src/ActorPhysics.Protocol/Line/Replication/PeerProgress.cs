@@ -76,7 +76,10 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
     public SnapshotDescription? Snapshot { get; private set; }
     public bool ChunkUnderWay { get; set; }
 
-    /// <summary>When the snapshot was last asked for, and when the peer last took a piece of it.</summary>
+    /// <summary>The entries that were written while the peer took its snapshot, as far as it still lacks them.</summary>
+    public (LogIndex After, LogIndex Through)? Missed { get; private set; }
+
+    /// <summary>When the snapshot was last asked for, and when the peer last took a piece of it or of <see cref="Missed"/>.</summary>
     public MonotonicTime SnapshotAskedAt { get; set; }
     public MonotonicTime SnapshotMovedAt { get; set; }
 
@@ -125,6 +128,12 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
             InFlightSince = OwesSince;
         }
 
+        if (Missed is { } missed && matched > missed.After)
+        {
+            Missed = matched < missed.Through ? (matched, missed.Through) : null;
+            SnapshotMovedAt = now;
+        }
+
         if (Mode == ReplicationMode.Probe)
         {
             Mode = ReplicationMode.Replicate;
@@ -152,9 +161,18 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
         SnapshotMovedAt = now;
         Mode = ReplicationMode.Snapshot;
         Snapshot = snapshot;
+        Missed = null;
         ChunkUnderWay = false;
         OwesSince = null;
         Forget();
+    }
+
+    /// <param name="end">Of the leader's log. Later entries do not count, or a slow peer would hold the log back for ever.</param>
+    public void InstalledSnapshot(LogIndex snapshot, LogIndex end, MonotonicTime now)
+    {
+        Probe(snapshot.Next);
+        Missed = snapshot < end ? (snapshot, end) : null;
+        SnapshotMovedAt = now;
     }
 
     /// <summary>
@@ -202,6 +220,7 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
             CommitHeard = CommitHeard,
             Sleeps = Sleeps,
             Snapshot = Snapshot,
+            Missed = Missed,
             ChunkUnderWay = ChunkUnderWay,
             SnapshotAskedAt = SnapshotAskedAt,
             SnapshotMovedAt = SnapshotMovedAt,
@@ -243,6 +262,13 @@ internal sealed class PeerProgress(ReplicaId peer, int position, LogIndex next)
         digest.Add(Sleeps);
         digest.Add(Snapshot);
         digest.Add(ChunkUnderWay);
+        if (Missed is { } missed)
+        {
+            digest.Add(missed.After);
+            digest.Add(missed.Through);
+            digest.AddAge(SnapshotMovedAt, snapshotLimit);
+        }
+
         if (Mode == ReplicationMode.Snapshot)
         {
             digest.AddAge(SnapshotAskedAt, snapshotLimit);

@@ -125,7 +125,7 @@ internal sealed class Replicator(ReplicaState state)
     {
         if (peer.Mode == ReplicationMode.Snapshot && peer.Snapshot?.Position == installed.Snapshot)
         {
-            peer.Probe(installed.Snapshot.Index.Next);
+            peer.InstalledSnapshot(installed.Snapshot.Index, state.Log.End, state.Now);
             Feed(peer);
         }
     }
