@@ -76,7 +76,11 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         select new Cursor(shared.Value, position, position, End: null));
 
     /// <summary>The entry that <see cref="ReadAsync"/> returns next; null at the end of a pass.</summary>
-    public async ValueTask<FeedEntry?> PeekAsync(CancellationToken cancellation) => (await NextCursorAsync(cancellation).ConfigureAwait(false))?.Page.Peek();
+    public async ValueTask<FeedEntry?> PeekAsync(CancellationToken cancellation)
+    {
+        Cursor? next = await NextCursorAsync(cancellation).ConfigureAwait(false);
+        return next?.Page.Peek();
+    }
 
     public async Task BeginPassAsync(CancellationToken cancellation)
     {

@@ -52,7 +52,11 @@ public sealed class AkkaHostingSpecs
                 .AddDestinationPolicy("bank", new DestinationPolicy { Timeout = TimeSpan.FromMilliseconds(200) })
                 .AddEffectDeliverer("bank", async (delivery, cancellation) =>
                 {
-                    await Task.Delay(delivery.Attempt == 1 ? Timeout.Infinite : 0, cancellation);
+                    if (delivery.Attempt == 1)
+                    {
+                        await Task.Delay(Timeout.Infinite, cancellation);
+                    }
+
                     attempts.TrySetResult(delivery.Attempt);
                     return DeliveryResult.Delivered;
                 }),
