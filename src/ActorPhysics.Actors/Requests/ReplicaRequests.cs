@@ -48,7 +48,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         {
             RequestKind.Quarantine when QuarantineOrder.Decode(request.Operation) is { } order =>
                 Answer(replica, replica.TryTell(new QuarantineMail(token, order), MailClass.Request)),
-            _ when replica.IsHalted => new RequestRefusal(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica waits for the decision on a quarantine"),
+            _ when replica.IsHalted => Halted(replica),
             RequestKind.Command => OfferCommand(replica, request.Operation, token, isNode),
             RequestKind.Read => OfferRead(replica, request.Operation, token),
             RequestKind.AwaitChange when AwaitChangeOperation.TryRead(request.Operation, out AwaitChangeOperation? wait) => Answer(replica, replica.Waiters.TryAdd(token, wait)),
@@ -81,6 +81,19 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         return page is not null;
     }
 
+    /// <summary>Offers a command that this node has made itself. Null when the replica took it.</summary>
+    internal RequestRefusal? OfferOwnCommand(ReplicaActor replica, in CommandView command, RequestToken token) =>
+        replica.IsHalted ? Halted(replica) : command.EncodedBytes > maxCommandBytes ? TooLarge() : OfferDecoded(replica, command, token);
+
+    /// <summary>Offers a linearizable query that this node has made itself. Null when the replica took it.</summary>
+    internal static RequestRefusal? OfferOwnQuery(ReplicaActor replica, ReadOnlySpan<byte> query, RequestToken token) =>
+        replica.IsHalted ? Halted(replica) : Answer(replica, replica.TryOfferRead(token, query, ReadLevel.Strong, ConsistencyLevel.StrongRead));
+
+    private static RequestRefusal Halted(ReplicaActor replica) =>
+        new(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica waits for the decision on a quarantine");
+
+    private RequestRefusal TooLarge() => new(ResponseOutcome.TooLarge, $"a command may have {maxCommandBytes} bytes");
+
     private static RequestRefusal Bad(string detail) => new(ResponseOutcome.BadRequest, detail);
 
     private static RequestRefusal? Answer(ReplicaActor replica, bool isTaken) =>
@@ -92,7 +105,7 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
     {
         if (operation.Length > maxCommandBytes)
         {
-            return new RequestRefusal(ResponseOutcome.TooLarge, $"a command may have {maxCommandBytes} bytes");
+            return TooLarge();
         }
 
         // What enters the log must be readable by every replica, so it is read here first.
@@ -111,6 +124,11 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
             return new RequestRefusal(ResponseOutcome.NotAuthorized, "only nodes order that");
         }
 
+        return OfferDecoded(replica, command, token);
+    }
+
+    private static RequestRefusal? OfferDecoded(ReplicaActor replica, in CommandView command, RequestToken token)
+    {
         // Only the leader refuses: it may run a newer machine than this replica does.
         bool isTaken = replica.TryOfferCommand(token, command, out Rejection? rejection);
         return rejection is null ? Answer(replica, isTaken)

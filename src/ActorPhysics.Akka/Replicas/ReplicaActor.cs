@@ -47,16 +47,16 @@ internal sealed class ReplicaActor : FencedStreamActor
     {
         if (_hosted.GroupLoop is { } loop)
         {
-            loop.RunOnNode(() => Attach(recovered, journal, snapshots, new QueuedReplies(_hosted.Node.Router, loop)));
+            loop.RunOnNode(() => Attach(recovered, journal, snapshots));
         }
         else
         {
-            Attach(recovered, journal, snapshots, _hosted.Node.Router);
+            Attach(recovered, journal, snapshots);
         }
     }
 
     /// <summary>On the node's thread, and so perhaps outside this actor's context.</summary>
-    private void Attach(RecoveredState recovered, IJournal journal, ISnapshotStore snapshots, IRequestReplies replies)
+    private void Attach(RecoveredState recovered, IJournal journal, ISnapshotStore snapshots)
     {
         if (IsOver)
         {
@@ -66,7 +66,8 @@ internal sealed class ReplicaActor : FencedStreamActor
 
         try
         {
-            _replica = _hosted.Attach(recovered, Loop, journal, snapshots, new ReplicaTransport(_hosted, _node.Roster, _node.Outbox, Fence), new FencedReplies(replies, Fence));
+            var transport = new ReplicaTransport(_hosted, _node.Roster, _node.Outbox, Fence);
+            _replica = _hosted.Attach(recovered, Loop, journal, snapshots, transport, new FencedReplies(_hosted.Local, Fence));
         }
         catch (Exception fault)
         {

@@ -6,6 +6,7 @@ using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -108,7 +109,8 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
             var any = new Scan { Prefix = type.Prefix, Limit = 1 };
             if (runtime.ReadShard(group, tables => EntityQueries.Scan(tables, any))?.Rows is [var first])
             {
-                runtime.AskShard(group, new EntityRequest { Key = first.Key, Commit = type.NewCommit(expectedVersion: 0) }, static _ => { });
+                var empty = new EntityRequest { Key = first.Key, Commit = type.NewCommit(expectedVersion: 0) };
+                runtime.TellShard(group, CommandKind.User, EntityRequests.Encode(empty), static _ => { });
             }
         }
         else if (StampRows.AreComplete(stored))

@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Commands;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -53,7 +54,7 @@ internal sealed partial class SweepPass(StateSweep sweep, GroupId group, EntityT
             Commit commit = type.NewCommit(row.Version);
             commit.Version = Runtime.NewVersion();
             commit.Outcomes.Add(new Outcome { State = state, IsRewrite = true });
-            Runtime.AskShard(group, new EntityRequest { Key = row.Key, Commit = commit }, OnCommitted);
+            Runtime.TellShard(group, CommandKind.User, EntityRequests.Encode(new EntityRequest { Key = row.Key, Commit = commit }), OnCommitted);
         }
 
         if (_page.Count == 0)

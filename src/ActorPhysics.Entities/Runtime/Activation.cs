@@ -3,7 +3,6 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Replicas.Capacity;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
@@ -16,9 +15,10 @@ namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// The calls that wait for one entity on this node. It reads the local replica's state, runs a batch of handlers, and has the shard commit or confirm their
-/// outcomes. Invariant: no handler's reply leaves before that, so the local state may be stale and another node may have an activation too. Used on the loop.
+/// outcomes. Invariant: no handler's reply leaves before that, so the local state may be stale and another node may have an activation too.
+/// Used on the replica's loop.
 /// </summary>
-internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimerTarget
+internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarget
 {
     private const int MaxWaitingCalls = 256;
     private const int MaxRowBytes = 4 * 1024 * 1024;
@@ -34,6 +34,10 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     private TimerHandle _timeout;
 
     public ByteString Key => key;
+
+    public EntityShard Shard => shard;
+
+    private EntityRuntime Runtime => shard.Runtime;
 
     public bool TryAdd(PendingCall call)
     {
@@ -65,7 +69,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         _calls.FindAll(each => each.Call.Load?.Transaction == transaction).ForEach(copy => copy.Call.Load.DurationMs = 0);
         if (_heldFor != 0 && _heldFor == transaction)
         {
-            runtime.Loop.CancelTimer(_timeout);
+            shard.Loop.CancelTimer(_timeout);
             Continue();
         }
     }
@@ -84,14 +88,14 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         }
 
         _running = null;
-        runtime.Loop.CancelTimer(_timeout);
+        shard.Loop.CancelTimer(_timeout);
         if (batch.HasFailedRead)
         {
             Continue();
             return;
         }
 
-        ReplicaActor? replica = runtime.ReplicaOf(_calls[0].Group);
+        ReplicaActor? replica = shard.Leader;
         bool mustStore = false;
         bool clientSends = false;
         for (int i = 0; i < batch.Results.Count; i++)
@@ -111,9 +115,9 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
             return;
         }
 
-        batch.Commit.Version = runtime.NewVersion();
+        batch.Commit.Version = Runtime.NewVersion();
         EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
-        runtime.AskShard(_calls[0].Group, request, answer => OnAnswered(batch, answer));
+        shard.Ask(request, answer => OnAnswered(batch, answer));
     }
 
     private static bool LacksRoom(PeerAnswer answer) => answer.Outcome == ResponseOutcome.Overloaded || QuotaRefusal.Is(answer.Detail);
@@ -133,7 +137,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         else if (!answer.IsDone && count == 1 && _calls[0].IsDelivery && LacksRoom(answer))
         {
             // Its client would run the handler again and again, and hold a slot meanwhile.
-            runtime.Respond(_calls[0], new CallReply { Kind = ReplyKind.NoRoom, Reason = answer.Detail }, isRecorded: false);
+            Runtime.Replies.Respond(_calls[0], new CallReply { Kind = ReplyKind.NoRoom, Reason = answer.Detail }, isRecorded: false);
             _calls.RemoveAt(0);
         }
         else if (!answer.IsDone)
@@ -143,17 +147,17 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         }
         else if (answer.Result.Span is [(byte)Verdict.TimerGone])
         {
-            runtime.Respond(_calls[0], new CallReply(), isRecorded: true);
+            Runtime.Replies.Respond(_calls[0], new CallReply(), isRecorded: true);
             _calls.RemoveAt(0);
         }
         else if (answer.Result.Span is [(byte)Verdict.Done])
         {
-            runtime.LogDistrust(batch.Type);
-            runtime.States.Put(key, batch.Version, batch.State);
+            Runtime.Log.Distrust(batch.Type);
+            Runtime.States.Put(key, batch.Version, batch.State);
             for (int i = 0; i < count; i++)
             {
-                runtime.LogFailure(_calls[i], batch.Results[i].Fault);
-                runtime.Respond(_calls[i], batch.Results[i].Reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
+                Runtime.Log.Failure(_calls[i], batch.Results[i].Fault);
+                Runtime.Replies.Respond(_calls[i], batch.Results[i].Reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
             }
 
             _calls.RemoveRange(0, count);
@@ -167,17 +171,17 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         (_isBusy, _running, _heldFor) = (true, null, 0);
         while (_calls.Count > 0)
         {
-            if (_calls[0].Deadline <= runtime.Loop.Now)
+            if (_calls[0].Deadline <= shard.Loop.Now)
             {
                 EndFirst(1, PeerAnswer.Failed(ResponseOutcome.TimedOut, "the entity was busy with other calls"));
             }
-            else if (runtime.ReplicaOf(_calls[0].Group) is not { } replica)
+            else if (shard.Leader is not { } replica)
             {
                 EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, "this replica no longer leads"));
             }
             else if (_calls[0].Call.Load is not null)
             {
-                runtime.AskShard(_calls[0].Group, new EntityRequest { Key = key, Load = true }, OnLoaded);
+                shard.Ask(new EntityRequest { Key = key, Load = true }, OnLoaded);
                 return;
             }
             else if (TryStartBatch(replica))
@@ -186,7 +190,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
             }
         }
 
-        runtime.Passivate(this);
+        shard.Passivate(this);
     }
 
     private void OnLoaded(PeerAnswer answer)
@@ -194,12 +198,12 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         Hold hold = _calls[0].Call.Load;
 
         // Two encoded messages in a row read as one with the fields of both.
-        var version = new EntityRow { MachineVersion = runtime.ReplicaOf(_calls[0].Group)?.Engine.State.MachineVersion ?? 0 };
+        var version = new EntityRow { MachineVersion = shard.Leader?.Engine.State.MachineVersion ?? 0 };
         EndFirst(1, answer.IsDone ? answer with { Result = (byte[])[.. answer.Result.Span, .. version.ToByteArray()] } : answer);
         if (answer.IsDone && hold.DurationMs > 0)
         {
             _heldFor = hold.Transaction;
-            _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + TimeSpan.FromMilliseconds(Math.Min(hold.DurationMs, LongestHoldMs)), this, tag: 0);
+            _timeout = shard.Loop.SetTimer(shard.Loop.Now + TimeSpan.FromMilliseconds(Math.Min(hold.DurationMs, LongestHoldMs)), this, tag: 0);
         }
         else
         {
@@ -218,9 +222,9 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
             EntityTables tables = replica.Machine<EntityMachine>().Tables;
             row = tables.Rows.ReadHead(key.Span);
             bool isCrowded = row.CalculateSize() > MaxRowBytes;
-            state = runtime.States.Find(key, row.Version) ?? new StoredState(tables.Rows.WithState(key.Span, row).State);
-            state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(replica.Group, row) };
-            while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Group == replica.Group && next.Call.Message is not null && MayFollow(batch, next))
+            state = Runtime.States.Find(key, row.Version) ?? new StoredState(tables.Rows.WithState(key.Span, row).State);
+            state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
+            while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
             {
                 if (TryAnswerAtOnce(next, tables, row, isCrowded))
                 {
@@ -241,22 +245,22 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
 
         if (batch.Count > 0)
         {
-            _running = new Batch(runtime, this, runtime.Types.Find(key.Span), row.Version, state, batch)
+            _running = new Batch(Runtime, this, Runtime.Types.Find(key.Span), row.Version, state, batch)
             {
                 MachineVersion = replica.Engine.State.MachineVersion,
             };
-            _timeout = runtime.Loop.SetTimer(runtime.Loop.Now + HandlerRun.Limit, this, tag: 0);
-            runtime.RunHandlers(_running.Start);
+            _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
+            Runtime.RunHandlers(_running.Start);
         }
 
         return batch.Count > 0;
     }
 
-    private EntityItems ItemsOf(GroupId group, EntityRow row) => EntityItems.Of(row, read => runtime.ReadItemsAsync(group, key, read));
+    private EntityItems ItemsOf(EntityRow row) => EntityItems.Of(row, read => shard.ReadItemsAsync(key, read));
 
     /// <summary>The machine checks all calls of a batch before it applies the first, so none may depend on the timers or receipts of another.</summary>
     private bool MayFollow(List<PendingCall> batch, PendingCall next) => batch.Count == 0
-        || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Deadline > runtime.Loop.Now
+        || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Deadline > shard.Loop.Now
             && (next.Origin.Receipt.IsEmpty || !batch.Exists(each => each.Origin.Receipt == next.Origin.Receipt)));
 
     /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>
@@ -265,11 +269,11 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
         if (Receipts.FirstReply(tables, key.Span, row, call.Origin, out bool isOtherRequest) is { } first)
         {
             isOtherRequest |= KeyOwner.IsAnothers(first, call.Origin);
-            runtime.Respond(call, isOtherRequest ? Outcomes.KeyReused : first, isRecorded: true);
+            Runtime.Replies.Respond(call, isOtherRequest ? Outcomes.KeyReused : first, isRecorded: true);
         }
         else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)
         {
-            runtime.Respond(call, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many large replies of the entity are on their way"));
+            Runtime.Replies.Respond(call, PeerAnswer.Failed(ResponseOutcome.Overloaded, "too many large replies of the entity are on their way"));
         }
         else
         {
@@ -283,7 +287,7 @@ internal sealed class Activation(EntityRuntime runtime, ByteString key) : ITimer
     {
         for (int i = 0; i < count; i++)
         {
-            runtime.Respond(_calls[i], answer);
+            Runtime.Replies.Respond(_calls[i], answer);
         }
 
         _calls.RemoveRange(0, count);

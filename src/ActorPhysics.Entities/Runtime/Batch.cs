@@ -78,7 +78,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
                 || time.GetElapsedTime(began) >= FullTime;
         }
 
-        runtime.OnBatchEnded(this);
+        owner.Shard.OnBatchEnded(this);
     }
 
     private async ValueTask<(Outcome, Exception?)> RunAsync(PendingCall call)

@@ -1,4 +1,3 @@
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Protos.Entities;
@@ -6,11 +5,10 @@ using ActorPhysics.Wire.Protos.Entities;
 namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>A call that an activation has yet to answer.</summary>
-internal sealed class PendingCall(EntityCall call, GroupId group, RequestToken token, MonotonicTime deadline)
+internal sealed class PendingCall(EntityCall call, RequestToken token, MonotonicTime deadline)
 {
     public EntityCall Call => call;
     public Origin Origin { get; } = call.Origin ?? new Origin();
-    public GroupId Group => group;
     public RequestToken Token => token;
     public MonotonicTime Deadline { get; private set; } = deadline;
 
@@ -29,7 +27,7 @@ internal sealed class PendingCall(EntityCall call, GroupId group, RequestToken t
     public bool TryJoin(PendingCall other)
     {
         bool isSame = call.Load is { } hold ? hold.Transaction == other.Call.Load?.Transaction : other.Origin.Sequence == Origin.Sequence && other.Origin.Equals(Origin);
-        if (!isSame || other.Group != group)
+        if (!isSame)
         {
             return false;
         }

@@ -1,12 +1,18 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Sends replies. A large one waits for room in its client's window, since a burst of them would overflow the connection. Used on the loop.</summary>
+/// <summary>
+/// Answers calls, from any of the node's loops. A large reply waits on the node loop for room in its client's window, since a burst of them
+/// would overflow the connection.
+/// </summary>
 internal sealed class ReplySender(NodeCore node) : ITimerTarget
 {
     private const long MaxWaitingBytes = 256 * 1024 * 1024;
@@ -15,7 +21,39 @@ internal sealed class ReplySender(NodeCore node) : ITimerTarget
     private List<(RequestToken Token, ReadOnlyMemory<byte> Reply, MonotonicTime Deadline)> _waiting = [];
     private long _waitingBytes;
 
-    public void Send(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline)
+    public void Respond(PendingCall call, CallReply reply, bool isRecorded)
+    {
+        reply.IsRecorded = isRecorded;
+        Respond(call, EntityRequests.Encode(reply));
+    }
+
+    public void Respond(PendingCall call, PeerAnswer answer)
+    {
+        if (answer.IsDone)
+        {
+            Respond(call, answer.Result);
+            return;
+        }
+
+        foreach (RequestToken token in call.Copies.Prepend(call.Token))
+        {
+            node.Router.Respond(token, answer.Outcome, answer.Detail, answer.Leader, (uint)answer.RetryAfter.TotalMilliseconds, answer.Result.Span);
+        }
+    }
+
+    private void Respond(PendingCall call, ReadOnlyMemory<byte> result)
+    {
+        SendFromAnyLoop(call.Token, result, call.Deadline);
+        foreach (RequestToken copy in call.Copies)
+        {
+            SendFromAnyLoop(copy, result, call.Deadline);
+        }
+    }
+
+    private void SendFromAnyLoop(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline) =>
+        GroupLoop.TellNode((Sender: this, token, reply, deadline), static each => each.Sender.Send(each.token, each.reply, each.deadline));
+
+    private void Send(RequestToken token, ReadOnlyMemory<byte> reply, MonotonicTime deadline)
     {
         if (reply.Length < FlowControl.LargeBytes || node.Router.HasRoomForLargeAnswer(token))
         {

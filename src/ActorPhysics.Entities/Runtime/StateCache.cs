@@ -5,7 +5,7 @@ namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>
 /// The states that this node has used last, with their kept forms. An entry counts only for the version that it names, so nothing has to clear it
-/// when a leader changes, keys move or a transaction commits. Used on the loop.
+/// when a leader changes, keys move or a transaction commits. Thread-safe.
 /// </summary>
 /// <param name="maxBytes">The newest entry stays even if it is larger, unless this is 0.</param>
 internal sealed class StateCache(long maxBytes)
@@ -21,10 +21,23 @@ internal sealed class StateCache(long maxBytes)
     private readonly LinkedList<Entry> _order = [];
     private long _bytes;
 
-    public StoredState? Find(ByteString key, ulong version) =>
-        _entries.TryGetValue(key, out LinkedListNode<Entry>? node) && node.ValueRef.Version == version ? node.ValueRef.State : null;
+    public StoredState? Find(ByteString key, ulong version)
+    {
+        lock (_entries)
+        {
+            return _entries.TryGetValue(key, out LinkedListNode<Entry>? node) && node.ValueRef.Version == version ? node.ValueRef.State : null;
+        }
+    }
 
     public void Put(ByteString key, ulong version, StoredState state)
+    {
+        lock (_entries)
+        {
+            Replace(key, version, state);
+        }
+    }
+
+    private void Replace(ByteString key, ulong version, StoredState state)
     {
         if (_entries.TryGetValue(key, out LinkedListNode<Entry>? node))
         {

@@ -102,11 +102,11 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         {
             if (AssignLoop() is { } loop)
             {
-                Attach(_recovered!, loop, host._storage.Journal, host._storage.Snapshots, host._transport.TransportOf(loop), new QueuedReplies(Node.Router, loop));
+                Attach(_recovered!, loop, host._storage.Journal, host._storage.Snapshots, host._transport.TransportOf(loop), Local);
             }
             else
             {
-                Attach(_recovered!, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Node.Router);
+                Attach(_recovered!, Node.Loop, host._storage.Journal, host._storage.Snapshots, host._transport, Local);
             }
 
             _recovered = null;

@@ -57,6 +57,21 @@ internal sealed class GroupLoop : IEventLoop, ILoopWork, ITimerTarget
     /// <summary>The groups that run here. Changed during pauses.</summary>
     public HashSet<GroupId> Groups { get; } = [];
 
+    /// <summary>Has the node loop run a call that touches no replica, and so needs no pause. On the node loop itself it runs at once.</summary>
+    public static void TellNode<TState>(TState state, Action<TState> call)
+    {
+        if (_current is { } loop)
+        {
+            Queue(loop, state, call);
+        }
+        else
+        {
+            call(state);
+        }
+
+        static void Queue(GroupLoop loop, TState state, Action<TState> call) => loop.Output.Add(_ => call(state));
+    }
+
     public void Start()
     {
         _isStarted = true;

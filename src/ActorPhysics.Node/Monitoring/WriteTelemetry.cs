@@ -56,6 +56,16 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
         }
     }
 
+    /// <summary>Counts a command that did not pass the router.</summary>
+    public void Record(TimeSpan took, GroupTraffic traffic)
+    {
+        commitDuration?.Record(took.TotalSeconds);
+        if (traffic.TrySample(NowMs))
+        {
+            traffic.Record(took, NowMs);
+        }
+    }
+
     public void Refused<TReason>(RequestToken token, TReason refusal)
         where TReason : struct, Enum
     {

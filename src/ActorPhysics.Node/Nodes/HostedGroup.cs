@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Outbox;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
@@ -36,6 +37,14 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     /// <summary>Null if the replica runs on the node's own thread.</summary>
     public GroupLoop? GroupLoop { get; private set; }
+
+    /// <summary>The loop of the replica, and of what runs beside it. It outlasts the replica's actor.</summary>
+    public IEventLoop Loop => GroupLoop ?? Node.Loop;
+
+    /// <summary>A host gives it to the replica as the end of its replies. Not to be used before the <see cref="GroupLoop"/> is chosen.</summary>
+    public LocalRequests Local => field ??= new LocalRequests(this);
+
+    public RequestRefusal RefusalWhileStopped => new(ResponseOutcome.Unavailable, StoppedBecause ?? "the replica is stopped");
 
     /// <summary>Commands applied since the node started.</summary>
     public long Commands { get; set; }

@@ -100,7 +100,7 @@ internal interface IEntityRuntime
     /// <summary>The answer to <see cref="RequestKind.EntitySchemas"/>.</summary>
     byte[] EncodeSchemas();
 
-    /// <inheritdoc cref="ReplicaHandler"/>
+    /// <summary>Takes a call, or returns why not. Called on the replica's loop.</summary>
     RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token);
 }
 

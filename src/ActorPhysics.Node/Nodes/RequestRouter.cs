@@ -25,10 +25,6 @@ namespace ActorPhysics.Hosting.Nodes;
 /// </summary>
 internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestReplies, IRequestRunner
 {
-    public const uint OverloadedRetryMs = 25;
-
-    private const uint NoLeaderRetryMs = 50;
-
     private readonly Dictionary<ulong, Requester> _requesters = [];
     private readonly ReplicaRequests _requests = new(node.Options.Limits.MaxCommandBytes, node.Directory.Knows);
     private readonly int _maxPending = node.Options.Limits.MaxPendingRequestsPerConnection;
@@ -130,12 +126,14 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             : null;
 
     private static bool NeedsOnlyReplica(in ClientRequest request) =>
-        request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.AwaitChange && LevelRequests.Ignores(request);
+        request.Kind is RequestKind.Command or RequestKind.Read or RequestKind.AwaitChange or RequestKind.Entity && LevelRequests.Ignores(request);
 
     /// <summary>Has the replica's own loop offer it the request.</summary>
     private void Forward(HostedGroup group, GroupLoop loop, in ClientRequest request, RequestToken token, bool isNode)
     {
         RequestKind kind = request.Kind;
+        uint patienceMs = request.PatienceMs;
+        IEntityRuntime? entities = kind == RequestKind.Entity ? node.Entities : null;
         if (kind == RequestKind.Command)
         {
             node.Writes.Begin(token, request, group.Traffic);
@@ -149,9 +147,10 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
         void OfferOnLoop(ReadOnlySpan<byte> operation)
         {
-            RequestRefusal? refusal = group.Actor is { IsStopped: false } replica
-                ? _requests.Offer(replica, new ClientRequest { Group = group.Id, Kind = kind, Operation = operation }, token, isNode)
-                : new RequestRefusal(ResponseOutcome.Unavailable, group.StoppedBecause ?? "the replica is stopped");
+            var offered = new ClientRequest { Group = group.Id, Kind = kind, Operation = operation, PatienceMs = patienceMs };
+            RequestRefusal? refusal = group.Actor is not { IsStopped: false } replica ? group.RefusalWhileStopped
+                : entities is not null ? entities.Accept(group, offered, token)
+                : _requests.Offer(replica, offered, token, isNode);
             if (refusal is not null)
             {
                 RefuseForwarded(loop, token, refusal);
@@ -218,17 +217,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     {
         node.Metrics.RequestRefused(refusal);
         node.Writes.Refused(request, refusal);
-        (uint retryAfterMs, string reason) = refusal switch
-        {
-            Refusal.NotLeader => (leader.Node == default ? NoLeaderRetryMs : 0, "this replica does not lead"),
-            Refusal.Overloaded => (OverloadedRetryMs, "too much is uncommitted"),
-            Refusal.OutcomeUnknown => (NoLeaderRetryMs, "the leader was deposed before the command was committed; it may commit still"),
-            Refusal.NoLease => (NoLeaderRetryMs, "the leader holds no lease"),
-            Refusal.TransferFailed => (0u, $"leadership was not handed over: {detail ?? "the target is no voter, or it did not take over in time"}"),
-            Refusal.ConfigurationConflict => (0u, detail ?? "the group's configuration is another one"),
-            Refusal.BadMembership => (0u, detail ?? "the group cannot be configured like that"),
-            _ => (NoLeaderRetryMs, detail ?? "leadership could not be confirmed, or the replica is not in service"),
-        };
+        (uint retryAfterMs, string reason) = RefusalTerms.Of(refusal, leader, detail);
         Send(request, ResponseOutcomes.Of(refusal), reason, leader, retryAfterMs);
     }
 
@@ -399,14 +388,6 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         return null;
     };
 
-    private void Refuse(RequestToken request, RequestRefusal refusal)
-    {
-        uint retryAfterMs = refusal.Outcome == ResponseOutcome.Unavailable ? NoLeaderRetryMs : 0;
-        if (refusal.Outcome == ResponseOutcome.Overloaded)
-        {
-            retryAfterMs = OverloadedRetryMs;
-        }
-
-        Respond(request, refusal.Outcome, refusal.Detail, refusal.Leader, retryAfterMs, refusal.Result.Span);
-    }
+    private void Refuse(RequestToken request, RequestRefusal refusal) =>
+        Respond(request, refusal.Outcome, refusal.Detail, refusal.Leader, RefusalTerms.RetryAfterMs(refusal), refusal.Result.Span);
 }

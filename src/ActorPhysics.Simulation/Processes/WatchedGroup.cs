@@ -134,26 +134,26 @@ internal sealed class WatchedGroup(NodeProcess process, GroupOrigin origin, Repl
             Cluster.Results[(outcome.Place.Coordinate.Group, outcome.Place.Coordinate.Index, outcome.Place.Ordinal)] = outcome.Result.ToArray();
         }
 
-        Node.Router.Applied(request, outcome, frontier, proof);
+        Local.Applied(request, outcome, frontier, proof);
     }
 
     void IRequestReplies.Served(
         RequestToken request, QueryOutcome outcome, ReadOnlySpan<byte> answer, ConsistencyLevel level, Coordinate frontier, ulong knownLagEntries, ReadOnlyMemory<byte> proof)
     {
         Observatory.Told(Subject, frontier, level);
-        Node.Router.Served(request, outcome, answer, level, frontier, knownLagEntries, proof);
+        Local.Served(request, outcome, answer, level, frontier, knownLagEntries, proof);
     }
 
     void IRequestReplies.Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail)
     {
         Observatory.Marks.Refused(refusal);
-        Node.Router.Refused(request, refusal, leader, detail);
+        Local.Refused(request, refusal, leader, detail);
     }
 
     void IRequestReplies.MembershipChanged(RequestToken request, Coordinate coordinate, GroupConfiguration configuration) =>
-        Node.Router.MembershipChanged(request, coordinate, configuration);
+        Local.MembershipChanged(request, coordinate, configuration);
 
-    void IRequestReplies.TransferCompleted(RequestToken request, LeaderHint leader) => Node.Router.TransferCompleted(request, leader);
+    void IRequestReplies.TransferCompleted(RequestToken request, LeaderHint leader) => Local.TransferCompleted(request, leader);
 
     private void NoteExecuted(AppliedBatch outcomes)
     {

@@ -6,7 +6,7 @@
 #   ROUNDS=3 SECS=6 ACCOUNTS=10000 ORDERS=1000 WATCHES=20000
 #   WARMUP=30              Seconds with 64 clients for the first operation. Each other one gets a third of that.
 #   BUILD=yes              "no" runs what is in artifacts/service; "only" measures nothing.
-#   ORLEANS_SERVER_GC=0    The workstation collector; 1 is the server collector.
+#   ORLEANS_SERVER_GC=1    The server collector, with which Orleans is faster; 0 is the workstation collector.
 # Needs root, wrk, jq, curl and iproute2; postgresql-15 for Orleans, and Node.js 22 for Restate. The data lies in TMPDIR, and is kept after a failure.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

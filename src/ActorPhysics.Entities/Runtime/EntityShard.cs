@@ -1,0 +1,110 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Requests;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Core;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Line;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>The activations beside one replica of a shard. An entity has one only while calls wait for it. Used on the replica's loop.</summary>
+internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
+{
+    private readonly Dictionary<ByteString, Activation> _activations = [];
+    private readonly LoopQueue<Batch> _ended = new(group.Loop, static batch => batch.Owner.OnBatchEnded(batch));
+    private readonly LoopQueue<Action> _reads = new(group.Loop, static read => read());
+
+    public EntityRuntime Runtime => runtime;
+
+    public IEventLoop Loop => group.Loop;
+
+    /// <summary>The replica, or null unless it believes that it leads.</summary>
+    public ReplicaActor? Leader => group.Actor is { Role: LineRole.Leader, KeepsState: true } replica ? replica : null;
+
+    public RequestRefusal? Accept(in ClientRequest request, RequestToken token)
+    {
+        ReplicaActor replica = group.Actor!;
+        if (replica.Engine.State.Machine is not EntityMachine || EntityRequests.ReadCall(request.Operation) is not { } call)
+        {
+            return new RequestRefusal(ResponseOutcome.BadRequest, "the call is malformed, or the group holds no entities");
+        }
+
+        if (replica.Role != LineRole.Leader)
+        {
+            return replica.IsHalted
+                ? new RequestRefusal(ResponseOutcome.Unavailable, replica.HaltReason ?? "the replica is halted")
+                : ReplicaRequests.LeaderKnownTo(replica);
+        }
+
+        Activation? activation = _activations.GetValueOrDefault(call.Key);
+        if (call.Release is { } hold)
+        {
+            activation?.Release(hold.Transaction);
+            group.Node.Router.Respond(token, ResponseOutcome.Ok, "");
+            return null;
+        }
+
+        if (call.Origin is not { Caller: 0 })
+        {
+            runtime.OnClientCall(Loop.Now);
+        }
+
+        activation ??= _activations[call.Key] = new Activation(this, call.Key);
+        return activation.TryAdd(new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs)))
+            ? null
+            : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
+    }
+
+    public void Passivate(Activation idle) => _activations.Remove(idle.Key);
+
+    /// <summary>Callable from any thread.</summary>
+    public void OnBatchEnded(Batch batch) => _ended.Add(batch);
+
+    /// <summary>Hands the replica a commit or a linearizable query. A commit needs no session, because its calls have receipts.</summary>
+    public void Ask(EntityRequest request, Action<PeerAnswer> answer)
+    {
+        if (request.Commit is not null)
+        {
+            group.Local.Command(CommandKind.User, EntityRequests.Encode(request), answer);
+        }
+        else
+        {
+            group.Local.Query(EntityRequests.Encode(request), answer);
+        }
+    }
+
+    /// <summary>Reads the replica's store. Null unless it leads and the store works.</summary>
+    public T? Read<T>(Func<EntityTables, T?> read)
+        where T : class
+    {
+        ReplicaActor? replica = Leader;
+        try
+        {
+            return replica is null ? null : read(replica.Machine<EntityMachine>().Tables);
+        }
+        catch (InvariantViolationException storeFailed)
+        {
+            replica!.Break(storeFailed);
+            return null;
+        }
+    }
+
+    /// <summary>Reads items for a handler. The page has no version if the replica no longer leads. Callable from any thread.</summary>
+    public Task<ItemPage> ReadItemsAsync(ByteString entity, ReadItems read)
+    {
+        var page = new TaskCompletionSource<ItemPage>();
+        _reads.Add(() =>
+        {
+            ItemPage found = Read(tables => ItemRows.Read(tables, entity.Span, read)) ?? new ItemPage();
+            runtime.RunHandlers(() => page.SetResult(found));
+        });
+        return page.Task;
+    }
+}

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using System.Text;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Machines;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Logs what went wrong in handlers. Callable on any of the node's loops.</summary>
+internal sealed partial class HandlerLog(NodeCore node)
+{
+    private readonly ConcurrentDictionary<EntityType, bool> _distrusted = [];
+
+    /// <summary>A refusal is news only if no caller hears it. Timers and messages are retried, so their failures are summarized.</summary>
+    public void Failure(PendingCall call, Exception? fault)
+    {
+        if (fault is not null && call.IsDelivery)
+        {
+            GroupLoop.TellNode((Log: this, Call: call, Fault: fault), static each => each.Log.Summarize(each.Call, each.Fault));
+        }
+        else if (fault is not (null or RefusedException))
+        {
+            HandlerFailed(node.Logger, fault, call.Call.Key.ToStringUtf8(), call.Call.Message.Name);
+        }
+    }
+
+    /// <summary>Logs once that a type has lost the quick way.</summary>
+    public void Distrust(EntityType? type)
+    {
+        if (type is { Graph.IsDistrusted: true } && _distrusted.TryAdd(type, true))
+        {
+            CopiesDiffer(node.Logger, type.Name);
+        }
+    }
+
+    private void Summarize(PendingCall call, Exception fault)
+    {
+        string type = Encoding.UTF8.GetString(EntityRequests.TypeOf(call.Call.Key.Span));
+        string detail = $"Entity {call.Call.Key.ToStringUtf8()} failed to handle {call.Call.Message.Name}, and nothing was changed";
+        node.Failures.Report($"The handler of {call.Call.Message.Name} in '{type}'", fault.GetType().Name, detail, fault);
+    }
+
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A copy of a state of '{Type}' differed from its stored form, so these states are now decoded for every call. Please report this")]
+    private static partial void CopiesDiffer(ILogger logger, string type);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "Entity {Entity} failed to handle {Request}, and nothing was changed")]
+    private static partial void HandlerFailed(ILogger logger, Exception fault, string entity, string request);
+}

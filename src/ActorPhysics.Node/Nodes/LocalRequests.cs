@@ -1,0 +1,166 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Requests;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Protocol.Line.Effects;
+using ActorPhysics.Protocol.Line.Inputs;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>
+/// Hands commands and queries straight to a replica, for code that runs beside it. The replica's replies pass through here: those to such requests
+/// stop, and all others go on to the router. Each request is answered once, in a later turn. Used on the replica's loop.
+/// </summary>
+internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunnable, ITimerTarget
+{
+    // The router numbers its requesters from 1, and the replica uses the two highest numbers.
+    private const ulong Source = ulong.MaxValue - 2;
+
+    // A replica that fails answers nothing more.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan TimeoutCheck = TimeSpan.FromSeconds(1);
+
+    private readonly IRequestReplies _others = group.GroupLoop is { } loop ? new QueuedReplies(group.Node.Router, loop) : group.Node.Router;
+    private readonly ReplicaRequests _door = new(group.Node.Options.Limits.MaxCommandBytes, group.Node.Directory.Knows);
+    private readonly Dictionary<ulong, Open> _open = [];
+    private readonly Queue<(Action<PeerAnswer> Target, PeerAnswer Answer)> _ended = [];
+    private ulong _last;
+    private bool _isScheduled;
+    private bool _hasTimer;
+
+    public void Command(CommandKind kind, ReadOnlySpan<byte> payload, Action<PeerAnswer> answer)
+    {
+        RequestToken token = Begin(answer);
+        var command = new CommandView { Kind = kind, Payload = payload };
+        EndIfRefused(token, group.Actor is { IsStopped: false } replica ? _door.OfferOwnCommand(replica, command, token) : group.RefusalWhileStopped);
+    }
+
+    /// <summary>The answer is linearizable.</summary>
+    public void Query(ReadOnlySpan<byte> query, Action<PeerAnswer> answer)
+    {
+        RequestToken token = Begin(answer);
+        GroupLoop.TellNode(group.Traffic, static traffic => traffic.Reads++);
+        EndIfRefused(token, group.Actor is { IsStopped: false } replica ? ReplicaRequests.OfferOwnQuery(replica, query, token) : group.RefusalWhileStopped);
+    }
+
+    public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
+    {
+        if (request.Source != Source)
+        {
+            _others.Applied(request, outcome, frontier, proof);
+        }
+        else if (End(request, new PeerAnswer(ResponseOutcomes.Of(outcome.Status), outcome.Result.ToArray(), "")) is { } since)
+        {
+            TimeSpan took = group.Loop.Now.Since(since);
+            GroupLoop.TellNode((group, took), static write => write.group.Node.Writes.Record(write.took, write.group.Traffic));
+        }
+    }
+
+    public void Served(
+        RequestToken request,
+        QueryOutcome outcome,
+        ReadOnlySpan<byte> answer,
+        ConsistencyLevel level,
+        Coordinate frontier,
+        ulong knownLagEntries,
+        ReadOnlyMemory<byte> proof)
+    {
+        if (request.Source != Source)
+        {
+            _others.Served(request, outcome, answer, level, frontier, knownLagEntries, proof);
+            return;
+        }
+
+        End(request, new PeerAnswer(ResponseOutcomes.Of(outcome), answer.ToArray(), ""));
+    }
+
+    public void Refused(RequestToken request, Refusal refusal, LeaderHint leader, string? detail)
+    {
+        if (request.Source != Source)
+        {
+            _others.Refused(request, refusal, leader, detail);
+            return;
+        }
+
+        (uint retryAfterMs, string reason) = RefusalTerms.Of(refusal, leader, detail);
+        End(request, PeerAnswer.Failed(ResponseOutcomes.Of(refusal), reason) with { Leader = leader, RetryAfter = TimeSpan.FromMilliseconds(retryAfterMs) });
+    }
+
+    public void MembershipChanged(RequestToken request, Coordinate coordinate, GroupConfiguration configuration) =>
+        _others.MembershipChanged(request, coordinate, configuration);
+
+    public void TransferCompleted(RequestToken request, LeaderHint leader) => _others.TransferCompleted(request, leader);
+
+    void IRunnable.Run()
+    {
+        _isScheduled = false;
+        for (int left = _ended.Count; left > 0; left--)
+        {
+            (Action<PeerAnswer> target, PeerAnswer answer) = _ended.Dequeue();
+            target(answer);
+        }
+    }
+
+    void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
+    {
+        _hasTimer = false;
+        MonotonicTime now = group.Loop.Now;
+        foreach (ulong overdue in _open.Where(each => now.Since(each.Value.Since) >= Timeout).Select(each => each.Key).Order().ToArray())
+        {
+            End(new RequestToken(Source, overdue), PeerAnswer.Failed(ResponseOutcome.Unknown, "the replica did not answer in time"));
+        }
+
+        WatchTimeouts();
+    }
+
+    private RequestToken Begin(Action<PeerAnswer> answer)
+    {
+        _open.Add(++_last, new Open(answer, group.Loop.Now));
+        WatchTimeouts();
+        return new RequestToken(Source, _last);
+    }
+
+    private void WatchTimeouts()
+    {
+        if (!_hasTimer && _open.Count > 0)
+        {
+            _hasTimer = true;
+            group.Loop.SetTimer(group.Loop.Now + TimeoutCheck, this, tag: 0);
+        }
+    }
+
+    private void EndIfRefused(RequestToken token, RequestRefusal? refusal)
+    {
+        if (refusal is not null)
+        {
+            var retryAfter = TimeSpan.FromMilliseconds(RefusalTerms.RetryAfterMs(refusal));
+            End(token, new PeerAnswer(refusal.Outcome, refusal.Result, refusal.Detail) { Leader = refusal.Leader, RetryAfter = retryAfter });
+        }
+    }
+
+    /// <returns>When the request began, or null if it had ended before.</returns>
+    private MonotonicTime? End(RequestToken token, PeerAnswer answer)
+    {
+        if (!_open.Remove(token.Request, out Open open))
+        {
+            return null;
+        }
+
+        _ended.Enqueue((open.Answer, answer));
+        if (!_isScheduled)
+        {
+            _isScheduled = true;
+            group.Loop.Schedule(this);
+        }
+
+        return open.Since;
+    }
+
+    private readonly record struct Open(Action<PeerAnswer> Answer, MonotonicTime Since);
+}
