@@ -10,6 +10,13 @@
 - { name: Async code and time limits, href: entities-handlers.md }
 - { name: Maps and lists, href: entities-collections.md }
 - { name: Calls to other systems, href: entities-calls.md }
+- { name: "Ask other entities", href: entities-asking.md }
+- { name: "Queries and unique values", href: entities-queries.md }
+- { name: "Events and reports", href: entities-events.md }
+- { name: "Erase a person's data", href: entities-erasure.md }
+- { name: "Tenants, filters and traces", href: entities-context.md }
+- { name: "Call a web service", href: entities-web-services.md }
+- { name: "A separate front end", href: entities-front-end.md }
 - { name: Change an entity's code, href: entities-changes.md }
 - { name: Entities behind HTTP, href: entities-http.md }
 - { name: Simulate entities, href: entities-simulation.md }
@@ -87,6 +94,7 @@
     - href: design/disk-storage.md
     - href: design/entities.md
     - href: design/escrow.md
+    - href: design/events.md
     - href: design/exploration.md
     - href: design/handlers.md
     - href: design/group-loops.md
@@ -105,6 +113,7 @@
     - href: design/persistence-plugins.md
     - href: design/postgresql.md
     - href: design/primary-backup.md
+    - href: design/queries.md
     - href: design/quiescence.md
     - href: design/recovery.md
     - href: design/simulation.md

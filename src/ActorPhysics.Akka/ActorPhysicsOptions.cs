@@ -57,6 +57,9 @@ public sealed class ActorPhysicsOptions
     /// <summary>How many threads run this node's replicas; 1 by default. With more, whatever the machines of different groups share must be thread-safe.</summary>
     public int? Loops { get; set; }
 
+    /// <summary>Refuses the transactions of clients that would run handlers in their own process. Off by default.</summary>
+    public bool? HandlersOnNodesOnly { get; set; }
+
     /// <summary>The <c>host:port</c> at which <c>AddActorPhysicsMonitoring</c> serves metrics and the dashboard.</summary>
     public string? HttpAddress { get; set; }
 

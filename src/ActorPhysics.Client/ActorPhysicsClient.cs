@@ -78,13 +78,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
     /// <exception cref="ClusterUnreachableException">None answered.</exception>
     public static async Task<ActorPhysicsClient> ConnectAsync(ClientOptions options, CancellationToken cancellation = default)
     {
-        ArgumentNullException.ThrowIfNull(options);
-        options = options.WithFiniteTimeouts();
-        options.Validate();
-
-        // Otherwise the first node to answer decides, and it may lie.
-        options = options is { Cluster.IsKnown: false, Credentials: [var first, ..] } ? options with { Cluster = first.PublicKeys.ClusterId } : options;
-        var core = new ClientCore(options);
+        ClientCore core = CreateCore(options);
         try
         {
             await ConnectToAnyAsync(core).WaitAsync(cancellation).ConfigureAwait(false);
@@ -95,6 +89,18 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
             await core.DisposeAsync().ConfigureAwait(false);
             throw;
         }
+    }
+
+    /// <summary>Checks the options. The core connects when it is first used.</summary>
+    internal static ClientCore CreateCore(ClientOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options = options.WithFiniteTimeouts();
+        options.Validate();
+
+        // Otherwise the first node to answer decides, and it may lie.
+        return new ClientCore(
+            options is { Cluster.IsKnown: false, Credentials: [var first, ..] } ? options with { Cluster = first.PublicKeys.ClusterId } : options);
     }
 
     /// <summary>Applies a command once, and replies with its result, its coordinate and the certificate of its commit.</summary>

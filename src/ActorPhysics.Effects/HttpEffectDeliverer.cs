@@ -18,9 +18,18 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
     public async Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(delivery);
-        using var request = new HttpRequestMessage(HttpMethod.Post, address);
-        request.Content = new ReadOnlyMemoryContent(delivery.Effect.Payload);
-        request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        using var request = new HttpRequestMessage(HttpMethod.Post, address) { Content = JsonOf(delivery.Effect.Payload) };
+        return await SendAsync(client, request, delivery, cancellation).ConfigureAwait(false);
+    }
+
+    internal static HttpContent JsonOf(ReadOnlyMemory<byte> json) =>
+        new ReadOnlyMemoryContent(json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
+
+    /// <summary>Adds the effect's headers to a request, sends it, and judges the response.</summary>
+    internal static async Task<DeliveryResult> SendAsync(
+        HttpClient client, HttpRequestMessage request, EffectDelivery delivery, CancellationToken cancellation)
+    {
+        HttpMethod method = request.Method;
         request.Headers.Add(EffectHeaders.IdempotencyKey, delivery.IdempotencyKey.ToString());
         request.Headers.Add(EffectHeaders.FencingToken, delivery.Token.ToString());
         request.Headers.Add(EffectHeaders.EmittedAt, delivery.Effect.EmittedAt.UnixMilliseconds.ToString(CultureInfo.InvariantCulture));
@@ -32,11 +41,11 @@ public sealed class HttpEffectDeliverer(HttpClient client, Uri address) : IEffec
                 await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
 
             // A client that follows a 301, 302 or 303 changes the method, even if the target is the same URL.
-            return response.RequestMessage is { } answered && answered.Method != HttpMethod.Post
+            return response.RequestMessage is { } answered && answered.Method != method
                 ? Redirected(delivery, answered.RequestUri)
                 : await HttpAnswers.ReadAsync(response, request.RequestUri, delivery, cancellation).ConfigureAwait(false);
         }
-        catch (HttpRequestException) when (request.Method != HttpMethod.Post)
+        catch (HttpRequestException) when (request.Method != method)
         {
             return Redirected(delivery, request.RequestUri);
         }

@@ -124,28 +124,6 @@ public abstract class Entity<TState> : Entity
     }
 }
 
-/// <summary>How a call to another system ended.</summary>
-/// <param name="Reply">The default value after a failure, or if the answer had no body.</param>
-/// <param name="Failure">Null on success.</param>
-/// <param name="IsInDoubt">Whether the request may have been carried out despite the failure. Otherwise it was certainly refused.</param>
-public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false)
-    where TRequest : IRequest<TReply>
-{
-    /// <summary>The HTTP status of a failure; null on success, and if the last attempt got no response.</summary>
-    public int? Status { get; init; }
-
-    /// <summary>The first 64 KiB of a failure's response; null on success, and if the last attempt got no response.</summary>
-    public string? Body { get; init; }
-
-    /// <summary>The call's <see cref="CallOptions.Name"/>; null if it had none.</summary>
-    public string? Name { get; init; }
-
-    /// <summary>
-    /// Whether the call failed because the entity cancelled it. <see cref="IsInDoubt"/> says whether it may have been carried out before.
-    /// </summary>
-    public bool IsCancelled { get; init; }
-}
-
 /// <summary>Lets <see cref="EntityStates{TState}.FindAsync"/> search by this member of a state: a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.</summary>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Field)]
 public sealed class IndexedAttribute : Attribute;

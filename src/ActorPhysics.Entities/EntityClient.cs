@@ -18,9 +18,9 @@ public sealed class EntityClient
     {
     }
 
-    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services)
+    internal EntityClient(ActorPhysicsClient client, EntityTypes types, IServiceProvider? services, bool isOfNode = false)
     {
-        Caller = new EntityCaller(client);
+        Caller = new EntityCaller(client) { IsOfNode = isOfNode, SaysRunsOnNodes = types.HasOnlyContracts };
         Types = types;
         Services = new HandlerServices(services, client.Options.Clock) { Flows = FlowHost.For(Caller.Runtime, types, FlowHost.LoggerOf(services)) };
         Timeout = client.Options.RequestTimeout;
@@ -30,6 +30,16 @@ public sealed class EntityClient
     internal EntityTypes Types { get; }
     internal HandlerServices Services { get; }
     internal TimeSpan Timeout { get; private set; }
+
+    /// <summary>
+    /// Creates a client that needs only the classes of requests, replies, states and events. It names entity types by strings, and all handlers
+    /// run on the nodes, also in a transaction. Keep it as long as the connection. See docs/entities-front-end.md.
+    /// </summary>
+    public static EntityClient Remote(ActorPhysicsClient client)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return new EntityClient(client, new EntityTypes { HasOnlyContracts = true }, services: null);
+    }
 
     /// <summary>Returns a view of this client with another timeout for each call, transaction or page. The default is 10 seconds.</summary>
     public EntityClient WithTimeout(TimeSpan timeout)
@@ -43,12 +53,23 @@ public sealed class EntityClient
     public EntityRef Get<TEntity>(string id)
         where TEntity : Entity => new(this, Types.Require(typeof(TEntity)), id);
 
+    /// <summary>Returns a handle by the name under which the nodes have registered the entity's class.</summary>
+    /// <inheritdoc cref="Get{TEntity}"/>
+    public EntityRef Get(string type, string id) => new(this, Types.Require(type), id);
+
+    /// <summary>Returns the events that the entities of one type have recorded.</summary>
+    /// <typeparam name="TEvent">The class of the wanted events, or their base type or interface. Their classes lie in its assembly.</typeparam>
+    /// <param name="type">The name under which the entity is registered.</param>
+    public EntityEvents<TEvent> Events<TEvent>(string type)
+        where TEvent : class => new(this, Types.Require(type));
+
     /// <summary>Returns the stored states of an entity type, to read, find and watch.</summary>
-    /// <param name="type">The registered name. Needed only if several entity types have this state.</param>
+    /// <param name="type">The registered name. Needed only by a <see cref="Remote"/> client, or if several entity types have this state.</param>
     public EntityStates<TState> States<TState>(string? type = null)
         where TState : class => Types.All.Where(each => each.State == typeof(TState) && (type ?? each.Name) == each.Name).ToArray() switch
         {
             [var only] => new EntityStates<TState>(this, only),
+            [] when Types.HasOnlyContracts && type is not null => new EntityStates<TState>(this, Types.Require(type, typeof(TState))),
             [] => throw Types.Unknown($"the state {typeof(TState).Name}"),
             var several => throw new ArgumentException($"Name one of the types with this state: {string.Join(", ", several.Select(each => each.Name))}.", nameof(type)),
         };

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -47,21 +49,33 @@ public sealed class EntityRef
     {
         Handler handler = _type.HandlerOf(request);
         Message message = handler.Encode(request);
-        ValueTask<CallReply> call;
-        if (_transaction is null)
+        using Activity? span = EntitySpans.StartCall(_type.Name, Id, message.Name);
+        message.Context = MessageContexts.Capture();
+        try
         {
-            RepeatableCode.RequireOutside();
-            call = idempotencyKey is null
-                ? _entities.Caller.CallAsync(_key, message, new Origin(), _entities.Timeout, cancellation)
-                : CallUnderKeyAsync(message, new RequestFingerprint(idempotencyKey, message.Name, request), cancellation);
+            return (TReply)(await BeginAsync(message, request, idempotencyKey, cancellation).ConfigureAwait(false)).Unwrap(handler.Reply)!;
         }
-        else
+        catch (Exception fault) when (span is not null)
+        {
+            span.Fail(fault);
+            throw;
+        }
+    }
+
+    private ValueTask<CallReply> BeginAsync(Message message, object request, string? idempotencyKey, CancellationToken cancellation)
+    {
+        if (_transaction is not null)
         {
             cancellation.ThrowIfCancellationRequested();
-            call = idempotencyKey is null ? _transaction.CallAsync(_type, _key, message) : throw new ArgumentException("Give the key to the whole transaction.", nameof(idempotencyKey));
+            return idempotencyKey is null
+                ? _transaction.CallAsync(_type, _key, message)
+                : throw new ArgumentException("Give the key to the whole transaction.", nameof(idempotencyKey));
         }
 
-        return (TReply)(await call.ConfigureAwait(false)).Unwrap(handler.Reply)!;
+        RepeatableCode.RequireOutside();
+        return idempotencyKey is null
+            ? _entities.Caller.CallAsync(_key, message, new Origin(), _entities.Timeout, cancellation)
+            : CallUnderKeyAsync(message, new RequestFingerprint(idempotencyKey, message.Name, request), cancellation);
     }
 
     private async ValueTask<CallReply> CallUnderKeyAsync(Message message, RequestFingerprint fingerprint, CancellationToken cancellation)

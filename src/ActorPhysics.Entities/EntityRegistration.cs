@@ -44,8 +44,18 @@ public static class EntityRegistration
     {
         ArgumentNullException.ThrowIfNull(effects);
         ArgumentNullException.ThrowIfNull(address);
-        var service = new HttpEffectDeliverer(client ?? EffectDeliverers.Client, address);
-        ServiceRoutes.Of(effects, destination).AddWebService<TRequest, TReply>(service, json);
+        var service = new HttpService<TRequest> { Client = () => client ?? EffectDeliverers.Client, Json = json, Address = address };
+        return effects.AddHttpService<TRequest, TReply>(destination, service);
+    }
+
+    /// <summary>Adds a web service with a method, path, headers or error body of its own, for one type of request.</summary>
+    /// <exception cref="ArgumentException">The destination takes this type already, or is a deliverer for all types.</exception>
+    public static EffectDeliverers AddHttpService<TRequest, TReply>(this EffectDeliverers effects, string destination, HttpService<TRequest> service)
+        where TRequest : IRequest<TReply>
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        ArgumentNullException.ThrowIfNull(service);
+        ServiceRoutes.Of(effects, destination).AddWebService<TRequest, TReply>(service);
         return effects;
     }
 }

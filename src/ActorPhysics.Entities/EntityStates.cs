@@ -6,6 +6,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
@@ -15,7 +16,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities;
 
 /// <summary>One page of entities.</summary>
-/// <param name="Items">The states by id, in the order of the ids' UTF-8 bytes.</param>
+/// <param name="Items">The states by id, in the order of the query, or else of the ids' UTF-8 bytes.</param>
 /// <param name="Next">The token of the next page; null on the last. A page before the last may be short.</param>
 public sealed record EntityPage<TState>(IReadOnlyDictionary<string, TState> Items, string? Next);
 
@@ -40,6 +41,11 @@ public sealed class EntityStates<TState>
         _onUnreadable = onUnreadable;
     }
 
+    internal EntityType Type => _type;
+
+    /// <summary>Whether the caller has asked to skip unreadable states.</summary>
+    internal bool SkipsUnreadable => _onUnreadable is not null;
+
     /// <summary>Returns a view whose lists, searches and watches go on past a state that this build cannot read, instead of throwing.</summary>
     /// <param name="onUnreadable">Is told of each state that is left out.</param>
     public EntityStates<TState> SkipUnreadable(Action<UnreadableEntity> onUnreadable) =>
@@ -56,8 +62,8 @@ public sealed class EntityStates<TState>
     /// <summary>A linearizable read. Returns null if the entity does not exist.</summary>
     public async Task<TState?> GetAsync(string id, CancellationToken cancellation = default)
     {
-        Reply<ReadOnlyMemory<byte>> row = await _entities.Caller.AskShardAsync(new EntityRequest { Key = _type.KeyOf(id), Load = true }, _entities.Timeout, cancellation).ConfigureAwait(false);
-        return EntityRow.Parser.ParseFrom(row.Result.Span).State is { IsEmpty: false } stored ? (TState)_type.Read(id, stored) : null;
+        EntityRow row = await _entities.Caller.LoadAsync(_type.KeyOf(id), _entities.Timeout, cancellation).ConfigureAwait(false);
+        return row.State.IsEmpty ? null : (TState)_type.Read(id, row.State);
     }
 
     /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>
@@ -82,6 +88,52 @@ public sealed class EntityStates<TState>
         return ReadAsync(search.ScanOf(_type.Prefix), search, page, limit, asOfOneMoment, cancellation);
     }
 
+    /// <summary>Begins a query that an <see cref="OrderedIndexAttribute"/> answers.</summary>
+    /// <param name="filter">Compares members with values by ==, &lt;, &lt;=, &gt; or &gt;=, joined by &amp;&amp;. The values are computed now.</param>
+    /// <exception cref="ArgumentException">The filter has another form.</exception>
+    public EntityQuery<TState> Where(Expression<Func<TState, bool>> filter) => new EntityQuery<TState>(this, []).Where(filter);
+
+    /// <summary>Orders by a member of an <see cref="OrderedIndexAttribute"/>. Null comes first.</summary>
+    public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new EntityQuery<TState>(this, []).OrderBy(member);
+
+    /// <summary>Orders by a member of an <see cref="OrderedIndexAttribute"/>, from the highest value down. Null comes last.</summary>
+    public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) => new EntityQuery<TState>(this, []).OrderByDescending(member);
+
+    /// <summary>
+    /// Has the shards remove the indexes of this type that this build does not declare, and returns their members. Call it once no other build runs,
+    /// since one that declares such an index brings it back.
+    /// </summary>
+    public async Task<IReadOnlyList<string>> DropUndeclaredIndexesAsync(CancellationToken cancellation = default) =>
+        await IndexNames.DropUndeclaredAsync(_entities.Caller, _type, _entities.Timeout, cancellation).ConfigureAwait(false);
+
+    /// <summary>
+    /// Waits until the entity exists and a committed state of it meets a condition, and returns that state. It outlasts failovers, and has no
+    /// time limit but the token.
+    /// </summary>
+    public async Task<TState> WaitUntilAsync(string id, Func<TState, bool> condition, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(condition);
+        RepeatableCode.RequireOutside();
+        while (true)
+        {
+            try
+            {
+                await foreach (EntityChange<TState> change in WatchAsync(id, after: null, cancellation).ConfigureAwait(false))
+                {
+                    if (change.State is { } state && condition(state))
+                    {
+                        return state;
+                    }
+                }
+            }
+            catch (RequestException fault) when (fault is RequestTimedOutException or EntityException { Failure: EntityFailure.Cliff })
+            {
+                // The next watch begins with the present state.
+                cancellation.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
     /// <summary>Yields the entity's present state, if it exists, and then each committed change. It outlasts failovers and splits.</summary>
     /// <param name="after">An <see cref="EntityChange{TState}.Token"/>, to go on from there.</param>
     /// <exception cref="EntityException"><see cref="EntityFailure.Cliff"/>: changes may have been missed.</exception>
@@ -92,6 +144,27 @@ public sealed class EntityStates<TState>
     /// <inheritdoc cref="WatchAsync"/>
     public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
         FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after), cancellation);
+
+    internal static void RequirePageSize(int limit)
+    {
+        if (limit is < 1 or > EntityRequests.MaxPageRows)
+        {
+            throw new EntityException(EntityFailure.InvalidRequest, $"A page has from 1 to {EntityRequests.MaxPageRows} entities, not {limit}.");
+        }
+    }
+
+    internal OrderedSearch NewSearch() => new(_entities.Caller, _type, _entities.Timeout, (row, fault) =>
+    {
+        (_onUnreadable ?? throw fault)(UnreadableEntity.Of(row.Key, "state", fault, row.State));
+        return null;
+    });
+
+    internal OrderedDictionary<string, TState> ReadAll(List<EntityRow> rows)
+    {
+        var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
+        Fill(items, rows, search: null, limit: int.MaxValue);
+        return items;
+    }
 
     private static byte[] ParseToken(string page, ByteString prefix)
     {
@@ -133,11 +206,7 @@ public sealed class EntityStates<TState>
     private async Task<EntityPage<TState>> ReadAsync(
         Scan first, IndexSearch? search, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
     {
-        if (limit is < 1 or > EntityRequests.MaxPageRows)
-        {
-            throw new EntityException(EntityFailure.InvalidRequest, $"A page has from 1 to {EntityRequests.MaxPageRows} entities, not {limit}.");
-        }
-
+        RequirePageSize(limit);
         byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)] : ParseToken(page, first.Prefix);
         first.Limit = limit;
         first.After = ByteString.CopyFrom(token.AsSpan(sizeof(ulong)));

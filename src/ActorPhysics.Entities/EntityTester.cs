@@ -1,4 +1,5 @@
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
@@ -18,6 +19,7 @@ public sealed class EntityTester<TEntity, TState>
     private readonly EntityType _type = new EntityTypes { AddsOnDemand = true }.Require(typeof(TEntity));
     private readonly SortedDictionary<string, TimerRow> _timers = new(StringComparer.Ordinal);
     private readonly List<(Type? Entity, string Target, object Message)> _sent = [];
+    private readonly List<object> _events = [];
     private readonly List<CallOptions> _callOptions = [];
     private readonly List<string> _cancelled = [];
     private readonly HandlerServices _services;
@@ -45,8 +47,11 @@ public sealed class EntityTester<TEntity, TState>
     /// <summary>When each pending timer is due. The expiry has an empty name.</summary>
     public IReadOnlyDictionary<string, DateTimeOffset> Timers => _timers.ToDictionary(each => each.Key, each => DueOf(each.Value), StringComparer.Ordinal);
 
-    /// <summary>All messages to entities so far. They are not delivered.</summary>
+    /// <summary>All messages and questions to entities so far. They are not delivered.</summary>
     public IReadOnlyList<(Type Entity, string Id, object Message)> Messages => [.. _sent.Where(each => each.Entity is not null).Select(each => (each.Entity!, each.Target, each.Message))];
+
+    /// <summary>All events that were recorded so far, and not erased.</summary>
+    public IReadOnlyList<object> Events => [.. _events];
 
     /// <summary>All calls to other systems so far.</summary>
     public IReadOnlyList<(string Destination, object Request)> Calls => [.. _sent.Where(each => each.Entity is null).Select(each => (each.Target, each.Message))];
@@ -67,18 +72,23 @@ public sealed class EntityTester<TEntity, TState>
     public async Task<TReply> AskAsync<TReply>(IRequest<TReply> request)
     {
         Handler handler = _type.HandlerOf(request);
-        return (TReply)(await RunAsync(handler.Encode(request), fired: null).ConfigureAwait(false)).Unwrap(handler.Reply)!;
+        return (TReply)(await RunAsync(MessageOf(request), fired: null).ConfigureAwait(false)).Unwrap(handler.Reply)!;
     }
 
-    public Task AskAsync(object request) => RunAsync(_type.HandlerOf(request).Encode(request), fired: null);
+    public Task AskAsync(object request) => RunAsync(MessageOf(request), fired: null);
 
-    /// <summary>Gives the entity the answer of another system.</summary>
+    /// <summary>Gives the entity the answer of another system or entity.</summary>
     public Task AnswerAsync<TRequest, TReply>(Answer<TRequest, TReply> answer)
+        where TRequest : IRequest<TReply> => RunAsync(MessageOf(_type.HandlerOf(answer).Name, answer), fired: null, HandlerCause.Message);
+
+    /// <summary>Gives the entity the answers to an <c>AskAll</c>.</summary>
+    public Task AnswerAllAsync<TRequest, TReply>(params IEnumerable<Answer<TRequest, TReply>> answers)
         where TRequest : IRequest<TReply>
     {
-        Message message = ServiceRequests.ToMessage(_type.HandlerOf(answer).Name, answer.Request);
-        message.Answer = ServiceAnswers.Encode(answer);
-        return RunAsync(message, fired: null);
+        var all = new Answers<TRequest, TReply>(answers);
+        var message = new Message { Name = _type.HandlerOf(all).Name, Context = MessageContexts.Capture() };
+        message.Parts.AddRange(all.Select(answer => MessageOf(name: "", answer)));
+        return RunAsync(message, fired: null, HandlerCause.Message);
     }
 
     /// <summary>Moves the time on, and fires the timers on the way. If a handler throws, the time stops there and the timer stays.</summary>
@@ -89,7 +99,7 @@ public sealed class EntityTester<TEntity, TState>
         while (_timers.Values.MinBy(each => (each.Due, IsExpiry: each.Name == HandlerContext.Expiry)) is { } next && DueOf(next) <= end)
         {
             Now = DueOf(next) > Now ? DueOf(next) : Now;
-            await RunAsync(next.Message, next).ConfigureAwait(false);
+            await RunAsync(next.Message, next, HandlerCause.Timer).ConfigureAwait(false);
         }
 
         Now = end;
@@ -104,6 +114,22 @@ public sealed class EntityTester<TEntity, TState>
         IsUnordered = call.IsUnordered,
     };
 
+    private static Message MessageOf<TRequest, TReply>(string name, Answer<TRequest, TReply> answer)
+        where TRequest : IRequest<TReply>
+    {
+        Message message = ServiceRequests.ToMessage(name, answer.Request);
+        message.Answer = ServiceAnswers.Encode(answer);
+        message.Context = MessageContexts.Capture();
+        return message;
+    }
+
+    private Message MessageOf(object request)
+    {
+        Message message = _type.HandlerOf(request).Encode(request);
+        message.Context = MessageContexts.Capture();
+        return message;
+    }
+
     /// <summary>Nothing is stored here, so the edits are all that a collection has.</summary>
     private IEnumerable<(ByteString Key, T Value)> ItemsOf<T>(string name, bool isList) =>
         _type.Collections.GetValueOrDefault(name) is { } declared && declared.IsList == isList && declared.Codec.Type == typeof(T)
@@ -113,12 +139,18 @@ public sealed class EntityTester<TEntity, TState>
             : throw new ArgumentException(
                 $"{typeof(TEntity).Name} declares no {(isList ? "list" : "map")} '{name}' of {typeof(T).Name}.", nameof(name));
 
-    private async Task<CallReply> RunAsync(Message message, TimerRow? fired)
+    private async Task<CallReply> RunAsync(Message message, TimerRow? fired, HandlerCause cause = HandlerCause.Client)
     {
-        List<(Type?, string, object)> sent = [];
+        var copies = new HandlerRecord();
         var stored = new StoredState(_stored, Items: _items);
-        (Outcome outcome, (_stored, _, _items)) = await _type.RunAsync(_id, stored, message, _services, sent).ConfigureAwait(false);
-        _sent.AddRange(sent);
+        (Outcome outcome, (_stored, _, _items)) = await _type.RunAsync(_id, stored, message, _services with { Cause = cause }, copies).ConfigureAwait(false);
+        if (outcome.Erases)
+        {
+            _events.Clear();
+        }
+
+        _events.AddRange(copies.Events);
+        _sent.AddRange(copies.Sent);
         _callOptions.AddRange(outcome.Sends.Where(send => send.HasDestination).Select(OptionsOf));
         _cancelled.AddRange(outcome.Sends.Where(send => send.HasCancel).Select(send => send.Cancel));
         if (fired is not null)

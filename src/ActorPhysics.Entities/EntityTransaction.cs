@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -7,7 +8,7 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>One attempt of a transaction. Its calls run in this process, on copies of the entities, and see each other's changes. They may be awaited together.</summary>
+/// <summary>One attempt of a transaction. Its calls run on copies of the entities, and see each other's changes. They may be awaited together.</summary>
 public sealed class EntityTransaction
 {
     private readonly SortedDictionary<string, EntityCopy> _copies = new(StringComparer.Ordinal);
@@ -47,6 +48,9 @@ public sealed class EntityTransaction
     public EntityRef Get<TEntity>(string id)
         where TEntity : Entity => new(_entities, _entities.Types.Require(typeof(TEntity)), id, this);
 
+    /// <summary>Returns a handle by the name under which the nodes have registered the entity's class.</summary>
+    public EntityRef Get(string type, string id) => new(_entities, _entities.Types.Require(type), id, this);
+
     internal async Task LoadAllAsync(ByteString[] keys)
     {
         foreach (ByteString key in keys)
@@ -73,8 +77,20 @@ public sealed class EntityTransaction
                 await _entities.Services.Flows.SwitchThread();
             }
 
-            copy.Commit ??= type.NewCommit(copy.Row!.Version);
-            (Outcome outcome, copy.State) = await _handlers.RunAsync(type, key, copy.State, message).ConfigureAwait(false);
+            copy.Commit ??= type.NewCommit(copy.Row!.Version, copy.Row.MachineVersion);
+            (Outcome outcome, StoredState after, UniqueClaim[] claims) = await (type.HasCode
+                ? RunHereAsync(type, copy, message)
+                : RemoteHandlers.RunAsync(_entities.Caller, copy, message, _deadline, _cancellation)).ConfigureAwait(false);
+            lock (_copies)
+            {
+                if (claims is not [])
+                {
+                    new TransactionClaims(_entities.Caller, _hasEnded ? throw TransactionHandlers.Ended() : _copies).Take(copy, claims);
+                }
+
+                copy.State = after;
+            }
+
             CallReply reply = outcome.Reply;
             outcome.Reply = null;
             if (outcome.HasEffect())
@@ -119,6 +135,13 @@ public sealed class EntityTransaction
         {
             _ = copy.TryReleaseAsync(_entities.Caller, _hold);
         }
+    }
+
+    private async Task<(Outcome, StoredState, UniqueClaim[])> RunHereAsync(EntityType type, EntityCopy copy, Message message)
+    {
+        (Outcome outcome, StoredState after) = await _handlers.RunAsync(type, copy.Key, copy.State, message).ConfigureAwait(false);
+        (OrderedIndex, byte[])[] gained = UniqueValues.GainedBy(type, copy.State.Bytes, after.Bytes);
+        return (outcome, after, await UniqueValues.ClaimAsync(_entities.Caller, type, copy.Key, gained, _deadline.Remaining).ConfigureAwait(false));
     }
 
     private (EntityCopy Copy, Task Earlier) Enqueue(ByteString key, Task call)

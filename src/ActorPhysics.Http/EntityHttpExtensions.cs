@@ -54,12 +54,12 @@ public static partial class EntityHttpExtensions
     /// <summary>Serves <see cref="EntityStates{TState}.WatchAsync"/> as server-sent events, resumed by <c>Last-Event-ID</c>.</summary>
     /// <param name="view">What to show of a state; all of it by default.</param>
     public static IResult WatchAsEvents<TState>(this EntityStates<TState> states, string id, Func<TState, object>? view = null)
-        where TState : class => new WatchResult<TState>((after, cancellation) => states.WatchAsync(id, after, cancellation), view);
+        where TState : class => new WatchResult<TState>(states, (each, after, cancellation) => each.WatchAsync(id, after, cancellation), view);
 
     /// <summary>Serves <see cref="EntityStates{TState}.WatchAllAsync"/> as server-sent events, resumed by <c>Last-Event-ID</c>.</summary>
     /// <inheritdoc cref="WatchAsEvents"/>
     public static IResult WatchAllAsEvents<TState>(this EntityStates<TState> states, string prefix = "", Func<TState, object>? view = null)
-        where TState : class => new WatchResult<TState>((after, cancellation) => states.WatchAllAsync(prefix, after, cancellation), view);
+        where TState : class => new WatchResult<TState>(states, (each, after, cancellation) => each.WatchAllAsync(prefix, after, cancellation), view);
 
     /// <summary>Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.</summary>
     public static IApplicationBuilder UseEntityProblemDetails(this IApplicationBuilder app) => app.Use(async (http, next) =>

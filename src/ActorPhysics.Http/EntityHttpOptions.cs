@@ -10,4 +10,17 @@ public sealed class EntityHttpOptions
     /// an empty text, the key of a signed-in caller is refused, and any other caller is anonymous. By default the user's claims decide.
     /// </summary>
     public Func<HttpContext, string?>? CallerOf { get; set; }
+
+    /// <summary>A quiet stream of events gets a comment after this time, so that no proxy cuts it. 15 seconds by default.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">It is below a millisecond, or above a day.</exception>
+    public TimeSpan KeepAliveInterval
+    {
+        get;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(value, TimeSpan.FromMilliseconds(1));
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromDays(1));
+            field = value;
+        }
+    } = TimeSpan.FromSeconds(15);
 }

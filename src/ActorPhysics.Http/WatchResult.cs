@@ -1,56 +1,76 @@
-using System.Net.ServerSentEvents;
-using System.Runtime.CompilerServices;
+using System.Text.Json;
 using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace ActorPhysics.Http;
 
 /// <summary>A watch as server-sent events. A browser reconnects by itself when they end, with the id of the last one.</summary>
-internal sealed class WatchResult<TState>(Func<string?, CancellationToken, IAsyncEnumerable<EntityChange<TState>>> watch, Func<TState, object>? view) : IResult
+internal sealed partial class WatchResult<TState>(
+    EntityStates<TState> states,
+    Func<EntityStates<TState>, string?, CancellationToken, IAsyncEnumerable<EntityChange<TState>>> watch,
+    Func<TState, object>? view) : IResult
     where TState : class
 {
     public async Task ExecuteAsync(HttpContext httpContext)
     {
         // An open response would hold up the shutdown.
-        CancellationToken stopping = httpContext.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        IServiceProvider services = httpContext.RequestServices;
+        CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(httpContext.RequestAborted, stopping);
+        ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("ActorPhysics.Http");
+        EntityStates<TState> readable = states.SkipsUnreadable ? states : states.SkipUnreadable(each => LeftOut(logger, fault: null, $"{each}"));
+
         string? after = httpContext.Request.Headers["Last-Event-ID"];
-        await TypedResults.ServerSentEvents(EventsAsync(watch(after, ending.Token), after, ending.Token)).ExecuteAsync(httpContext).ConfigureAwait(false);
+        IAsyncEnumerator<EntityChange<TState>> changes = watch(readable, after, ending.Token).GetAsyncEnumerator(ending.Token);
+        var output = new EventStream(httpContext, services.GetService<IOptions<EntityHttpOptions>>()?.Value ?? new EntityHttpOptions());
+        JsonSerializerOptions json = services.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions;
+        Task<bool> next = Task.FromResult(false);
+        try
+        {
+            // The first event also sends the headers: a browser gives up for good on any other status.
+            await output.BeginAsync(string.IsNullOrEmpty(after) ? "reset" : "resumed", after).ConfigureAwait(false);
+            while (await output.KeepAliveUntilAsync(next = changes.MoveNextAsync().AsTask()).ConfigureAwait(false))
+            {
+                (string? name, string data) = Describe(changes.Current, json, logger);
+                await output.WriteAsync(name, data, changes.Current.Token).ConfigureAwait(false);
+            }
+        }
+        catch (EntityException fault) when (fault.Failure == EntityFailure.Cliff)
+        {
+            await output.WriteAsync("cliff", "{}", id: "").ConfigureAwait(false);
+        }
+        catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException)
+        {
+            // The client has left, or the node stops.
+        }
+        finally
+        {
+            // An enumerator cannot be disposed of while it is moving.
+            await ending.CancelAsync().ConfigureAwait(false);
+            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await changes.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
-    /// <summary>Returns null at a cliff.</summary>
-    private static async ValueTask<bool?> TryMoveNextAsync(IAsyncEnumerator<EntityChange<TState>> changes)
+    [LoggerMessage(Level = LogLevel.Warning, Message = "A state was left out of a stream of events: {State}")]
+    private static partial void LeftOut(ILogger logger, Exception? fault, string state);
+
+    private (string? Name, string Data) Describe(EntityChange<TState> change, JsonSerializerOptions json, ILogger logger)
     {
         try
         {
-            return await changes.MoveNextAsync().ConfigureAwait(false);
+            object? state = change.State is null || view is null ? change.State : view(change.State);
+            return (null, JsonSerializer.Serialize(new { id = change.Id, state }, json));
         }
-        catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException or EntityException { Failure: EntityFailure.Cliff })
+        catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            return end is EntityException ? null : false;
-        }
-    }
-
-    private async IAsyncEnumerable<SseItem<object>> EventsAsync(IAsyncEnumerable<EntityChange<TState>> source, string? after, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        // The first event also sends the headers: a browser gives up for good on any other status.
-        yield return new SseItem<object>(new object(), string.IsNullOrEmpty(after) ? "reset" : "resumed") { EventId = after, ReconnectionInterval = TimeSpan.FromSeconds(1) };
-        IAsyncEnumerator<EntityChange<TState>> changes = source.GetAsyncEnumerator(cancellation);
-        await using (changes.ConfigureAwait(false))
-        {
-            bool? hasNext;
-            while ((hasNext = await TryMoveNextAsync(changes).ConfigureAwait(false)) == true)
-            {
-                (string id, TState? state, string token) = changes.Current;
-                yield return new SseItem<object>(new { id, state = state is null || view is null ? state : view(state) }) { EventId = token };
-            }
-
-            if (hasNext is null)
-            {
-                yield return new SseItem<object>(new object(), "cliff") { EventId = "" };
-            }
+            LeftOut(logger, fault, change.Id);
+            return ("unwritable", JsonSerializer.Serialize(new { id = change.Id }, json));
         }
     }
 }

@@ -27,6 +27,9 @@ public sealed record EffectDelivery(OutboundEffect Effect, uint Attempt, Externa
     /// <summary>Shared by this process's attempts at a call whose entity waits for the answer; null for any other effect.</summary>
     internal AttemptHistory? History { get; init; }
 
+    /// <summary>The span of the handler that made the call; <c>default</c> if there is none.</summary>
+    internal System.Diagnostics.ActivityContext Trace { get; init; }
+
     /// <summary>How long this attempt may take; null leaves it to the destination's policy.</summary>
     internal TimeSpan? Timeout { get; init; }
 

@@ -43,6 +43,7 @@ internal static class TypedOptions
             ("node.client-address", Text(options.ClientAddress)),
             ("node.direct-link", Switch(options.DirectLink)),
             ("node.loops", options.Loops?.ToString(System.Globalization.CultureInfo.InvariantCulture)),
+            ("entities.handlers-on-nodes-only", Switch(options.HandlersOnNodesOnly)),
             ("http.address", Text(options.HttpAddress)),
             ("http.always-tls", options is { Tls: not null, HttpAddress: not null } ? "on" : null),
             ("transport.tls.enabled", options.Tls is null ? null : "on"),

@@ -6,6 +6,7 @@ using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
@@ -37,6 +38,12 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public TransactionLane Lane => LazyInitializer.EnsureInitialized(ref field, () => new TransactionLane(this));
 
+    /// <summary>Whether this is a node's own client, so that its transactions run the nodes' code.</summary>
+    public bool IsOfNode { get; init; }
+
+    /// <summary>Whether its loads say that the handlers run on a node. A node of an earlier release refuses such a load.</summary>
+    public bool SaysRunsOnNodes { get; set; }
+
     public TimeProvider Clock => client.Options.Clock;
 
     public ClientRuntime Runtime => client.Options.Runtime;
@@ -54,7 +61,17 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         {
             while (true)
             {
-                Reply<ReadOnlyMemory<byte>> response = await SendAsync(call, deadline.Remaining, cancellation).ConfigureAwait(false);
+                Reply<ReadOnlyMemory<byte>> response;
+                try
+                {
+                    response = await SendAsync(call, deadline.Remaining, cancellation).ConfigureAwait(false);
+                }
+                catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.BadRequest && message.DropMereTrace())
+                {
+                    // A node leads that does not know contexts yet.
+                    continue;
+                }
+
                 CallReply reply = CallReply.Parser.ParseFrom(response.Result.Span);
 
                 // A copy that is still on its way could succeed after this one was refused, unless the refusal is stored.
@@ -95,6 +112,13 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     {
         RequestKind kind = request is { Commit: null, Answer: null, Close: null } ? RequestKind.Read : RequestKind.Command;
         return Submit(kind, request.Key, request, timeout, cancellation);
+    }
+
+    /// <summary>A linearizable read of an entity's row, past its activation.</summary>
+    public async Task<EntityRow> LoadAsync(ByteString key, TimeSpan timeout, CancellationToken cancellation)
+    {
+        Reply<ReadOnlyMemory<byte>> row = await AskShardAsync(new EntityRequest { Key = key, Load = true }, timeout, cancellation).ConfigureAwait(false);
+        return EntityRow.Parser.ParseFrom(row.Result.Span);
     }
 
     /// <summary>Asks one of the shards' nodes what its build expects of stored states. Release 0.3.0 refuses that.</summary>

@@ -1,17 +1,18 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Calls;
 
-/// <summary>Reads one page of stored entities from all shards, in the order of their keys.</summary>
+/// <summary>Reads one page of stored entities from all shards, in the order of their keys or of an ordered index.</summary>
 internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
 {
     private static readonly TimeSpan IndexPause = TimeSpan.FromMilliseconds(100);
-    private static readonly Comparer<ByteString> KeyOrder = Comparer<ByteString>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span));
+    public static readonly Comparer<ByteString> KeyOrder = Comparer<ByteString>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span));
 
     private readonly TimeLimit _deadline = new(caller.Clock, timeout);
 
@@ -25,16 +26,16 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
         return rows.Count > scan.Limit ? (rows[..scan.Limit], rows[scan.Limit - 1].Key) : (rows, end);
     }
 
-    /// <summary>Returns the rows, and the key after which the next page begins; null on the last page.</summary>
+    /// <summary>Returns the rows, and the key or position after which the next page begins; null on the last page.</summary>
     public async Task<(List<EntityRow> Rows, ByteString? Next)> JoinAsync(
         IReadOnlyList<(KeyRange Range, ScanPage Page)> pages, CancellationToken cancellation)
     {
         ShardingKind kind = (await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false)).Kind;
 
         // Beyond the first page that was cut short, rows may be missing. After a merge a shard also answers for other ranges.
-        ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => each.Page.Rows[^1].Key).Min(KeyOrder);
+        ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => PlaceOf(each.Page.Rows[^1])).Min(KeyOrder);
         List<EntityRow> rows = [.. pages.SelectMany(each => each.Page.Rows.Where(row => each.Range.Contains(kind, row.Key.Span)))
-            .Where(row => end is null || KeyOrder.Compare(row.Key, end) <= 0).DistinctBy(row => row.Key).OrderBy(row => row.Key, KeyOrder)];
+            .Where(row => end is null || KeyOrder.Compare(PlaceOf(row), end) <= 0).DistinctBy(row => row.Key).OrderBy(PlaceOf, KeyOrder)];
         return (rows, end);
     }
 
@@ -55,15 +56,19 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
             foreach (ByteString key in pages.Select(each => each.Page.DeclareAt).Where(key => !key.IsEmpty))
             {
                 // A shard declares the index on stamps by itself, once all its replicas can keep it.
-                Commit commit = scan.Index == StateStamp.IndexName ? new() : new() { Indexes = { scan.Index } };
+                Commit commit = scan.Index == StateStamp.IndexName ? new()
+                    : scan.Range is null ? new() { Indexes = { scan.Index } }
+                    : new() { OrderedIndexes = { scan.Index } };
                 await caller.AskShardAsync(new EntityRequest { Key = key, Commit = commit }, _deadline.Remaining, cancellation).ConfigureAwait(false);
             }
 
             await caller.Runtime.DelayAsync(IndexPause, caller.Clock, cancellation).ConfigureAwait(false);
             if (level.IsSnapshot || IsOutOfTime)
             {
-                throw new RequestTimedOutException($"The index on '{scan.Index}' is still being built.");
+                throw new RequestTimedOutException($"The index on '{IndexNames.Describe(scan.Index)}' is still being built.");
             }
         }
     }
+
+    private static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
 }

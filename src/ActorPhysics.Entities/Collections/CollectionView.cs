@@ -20,6 +20,12 @@ internal sealed record CollectionView(CollectionRow Stored, ImmutableSortedSet<I
 
     public static CollectionView Of(CollectionRow stored) => new(stored, NoEdits, stored.Count);
 
+    public static CollectionView Of(CollectionState state) =>
+        new(state.Stored, NoEdits.Union(state.Edits), state.Length) { Unchecked = NoEdits.Union(state.Unchecked) };
+
+    public CollectionState ToState() =>
+        new() { Stored = Stored, Edits = { Edits }, Length = Length, Unchecked = { Unchecked.Select(edit => new Item { Key = edit.Key }) } };
+
     public Item? FindEdit(ByteString key) => Edits.TryGetValue(new Item { Key = key }, out Item? edit) ? edit : null;
 
     public CollectionView With(Item edit) => this with { Edits = Edits.Remove(edit).Add(edit) };

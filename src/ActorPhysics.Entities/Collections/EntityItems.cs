@@ -26,9 +26,20 @@ internal sealed class EntityItems
     /// <summary>A handler may have caught the failure, so nothing that ran on these items counts any more.</summary>
     public bool HasFailedRead => _source?.Fault is not null;
 
+    public Exception? ReadFault => _source?.Fault?.SourceException;
+
     /// <param name="read">Reads from the shard, whatever version the entity has there by then.</param>
     public static EntityItems Of(EntityRow row, Func<ReadItems, Task<ItemPage>> read) =>
         new(row.Collections.ToImmutableDictionary(each => each.Name, CollectionView.Of, StringComparer.Ordinal), new Source(row.Version, read));
+
+    /// <summary>Takes what <see cref="ToStates"/> has returned in another process.</summary>
+    public static EntityItems Of(IEnumerable<CollectionState> states, ulong version, Func<ReadItems, Task<ItemPage>> read) =>
+        new(states.ToImmutableDictionary(each => each.Stored.Name, CollectionView.Of, StringComparer.Ordinal), new Source(version, read))
+        {
+            HasEdits = true,
+        };
+
+    public IEnumerable<CollectionState> ToStates() => _views.OrderBy(each => each.Key, StringComparer.Ordinal).Select(each => each.Value.ToState());
 
     public CollectionView? Find(string name) => _views.GetValueOrDefault(name);
 

@@ -109,7 +109,7 @@ internal sealed partial class StateSweep(NodeCore node, EntityRuntime runtime) :
             var any = new Scan { Prefix = type.Prefix, Limit = 1 };
             if (runtime.ReadShard(group, tables => EntityQueries.Scan(tables, any))?.Rows is [var first])
             {
-                var empty = new EntityRequest { Key = first.Key, Commit = type.NewCommit(expectedVersion: 0) };
+                var empty = new EntityRequest { Key = first.Key, Commit = type.NewCommit(expectedVersion: 0, runtime.MachineVersionOf(group)) };
                 runtime.TellShard(group, CommandKind.User, EntityRequests.Encode(empty), static _ => { });
             }
         }

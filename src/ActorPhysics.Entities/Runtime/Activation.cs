@@ -89,7 +89,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         _running = null;
         shard.Loop.CancelTimer(_timeout);
-        if (batch.HasFailedRead)
+        if (batch.ClaimFailure is { } problem)
+        {
+            EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, problem));
+        }
+
+        if (batch.HasFailedRead || batch.ClaimFailure is not null)
         {
             Continue();
             return;
@@ -117,7 +122,14 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         batch.Commit.Version = Runtime.NewVersion();
         EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
-        shard.Ask(request, answer => OnAnswered(batch, answer));
+        if (batch.Claims is [])
+        {
+            shard.Ask(request, answer => OnAnswered(batch, answer));
+        }
+        else
+        {
+            _ = ClaimingCommit.RunAsync(shard, request, batch.Claims, answer => OnAnswered(batch, answer));
+        }
     }
 
     private static bool LacksRoom(PeerAnswer answer) => answer.Outcome == ResponseOutcome.Overloaded || QuotaRefusal.Is(answer.Detail);
@@ -245,10 +257,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         if (batch.Count > 0)
         {
-            _running = new Batch(Runtime, this, Runtime.Types.Find(key.Span), row.Version, state, batch)
-            {
-                MachineVersion = replica.Engine.State.MachineVersion,
-            };
+            _running = new Batch(Runtime, this, Runtime.Types.Find(key.Span), row.Version, state, batch, replica.Engine.State.MachineVersion);
             _timeout = shard.Loop.SetTimer(shard.Loop.Now + HandlerRun.Limit, this, tag: 0);
             Runtime.RunHandlers(_running.Start);
         }

@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
@@ -9,7 +10,9 @@ namespace ActorPhysics.Entities.Runtime;
 
 /// <summary>Runs the handlers of consecutive calls off the loop, each on the state that the one before left. The loop reads the results after it has ended.</summary>
 /// <param name="type">Null if this build does not know it.</param>
-internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType? type, ulong version, StoredState stored, List<PendingCall> calls)
+/// <param name="machineVersion">Of the shard's machine.</param>
+internal sealed class Batch(
+    EntityRuntime runtime, Activation owner, EntityType? type, ulong version, StoredState stored, List<PendingCall> calls, int machineVersion)
 {
     // With one outcome of the largest size on top, a commit still fits the smallest default of limits.max-command-bytes.
     private const int FullBytes = 192 * 1024;
@@ -25,7 +28,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
 
     public EntityType? Type => type;
 
-    public Commit Commit { get; } = type?.NewCommit(version) ?? new Commit { ExpectedVersion = version };
+    public Commit Commit { get; } = type?.NewCommit(version, machineVersion) ?? new Commit { ExpectedVersion = version };
 
     /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls.</summary>
     public List<(CallReply Reply, Exception? Fault)> Results { get; } = new(calls.Count);
@@ -38,8 +41,13 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
 
     public bool HasFailedRead => _items?.HasFailedRead == true;
 
-    /// <summary>Of the shard's machine.</summary>
-    public int MachineVersion { get; init; }
+    public int MachineVersion => machineVersion;
+
+    /// <summary>The unique values that the batch takes. It then has one call.</summary>
+    public UniqueClaim[] Claims { get; private set; } = [];
+
+    /// <summary>Why the first call's unique values could not be checked; null if they could.</summary>
+    public string? ClaimFailure { get; private set; }
 
     public void Start() => _ = RunAsync();
 
@@ -64,11 +72,28 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
                 _running = new Attempt(calls[Results.Count], new Flow(runtime.Services.Flows, owner.Key));
             }
 
+            StoredState before = State;
             ValueTask<(Outcome, Exception?)> run = RunAsync(_running.Call);
 
             // After an await this may be the loop or a thread of the application's pool, which the next handler must not block.
             bool hasLeftThread = !run.IsCompleted;
             (Outcome outcome, Exception? fault) = await run.ConfigureAwait(false);
+            if (type is not null && UniqueValues.GainedBy(type, before.Bytes, State.Bytes) is [_, ..] gained)
+            {
+                if (Results.Count > 0)
+                {
+                    // It runs again, as the first of the next batch.
+                    State = before;
+                    break;
+                }
+
+                hasLeftThread = true;
+                if (await ClaimAsync(type, gained).ConfigureAwait(false) is { } refusal)
+                {
+                    (outcome, fault, State) = (new Outcome { Reply = Outcomes.ReplyOf(refusal) }, refusal, before);
+                }
+            }
+
             outcome.Origin = _running.Call.Origin;
             Commit.Outcomes.Add(outcome);
             Results.Add((outcome.Reply, fault));
@@ -94,7 +119,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
         {
             EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             RequireNotStuck(call);
-            HandlerServices services = runtime.Services with { Flow = _running.Flow };
+            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause };
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), State, call.Call.Message, services, now: now).ConfigureAwait(false);
             outcome.NextDue = call.Call.Schedule is { } schedule ? Calendar.FindNext(schedule, nowMs) : 0;
@@ -108,6 +133,26 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
         }
     }
 
+    private async Task<RefusedException?> ClaimAsync(EntityType known, (OrderedIndex, byte[])[] gained)
+    {
+        try
+        {
+            UniqueClaim[] claims = await UniqueValues.ClaimAsync(runtime.Caller, known, owner.Key, gained, UniqueValues.Timeout).ConfigureAwait(false);
+            if (Array.Find(claims, claim => claim.Holders.Count > 0) is { } taken)
+            {
+                return new RefusedException(taken.Refusal);
+            }
+
+            Claims = claims;
+        }
+        catch (Exception fault)
+        {
+            ClaimFailure = $"a unique index could not be read: {fault.Message}";
+        }
+
+        return null;
+    }
+
     private void RequireNotStuck(PendingCall call)
     {
         if (call.IsStuck)
@@ -117,7 +162,7 @@ internal sealed class Batch(EntityRuntime runtime, Activation owner, EntityType?
 
         if (runtime.Services.Flows.Blocked.HoldsBack(owner.Key, call.Call.Message))
         {
-            throw new TimeoutException("An earlier run of the handler did not return in time, and still blocks its thread.");
+            throw HandlerRun.StillBlocked();
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
     private const int InitialShards = 4;
     private const int MaxReplicas = 3;
 
-    private readonly Lazy<EntityClient> _client = new(() => new EntityClient(connect(), EntityTypes.Of(machines), services));
+    private readonly Lazy<EntityClient> _client = new(() => new EntityClient(connect(), EntityTypes.Of(machines), services, isOfNode: true));
     private EntityStorage? _storage;
 
     public EntityClient Client => _client.Value;

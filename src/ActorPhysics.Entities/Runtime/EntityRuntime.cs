@@ -46,6 +46,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger) };
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
+        Caller = caller;
         Deliverer = new EntityDeliverer(caller);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);
@@ -55,6 +56,7 @@ internal sealed class EntityRuntime : IEntityRuntime
     }
 
     public OutboxDesk Outboxes { get; }
+    public EntityCaller Caller { get; }
     public EntityDeliverer Deliverer { get; }
 
     /// <summary>Whether a client has called one of this node's entities just now.</summary>
@@ -100,6 +102,9 @@ internal sealed class EntityRuntime : IEntityRuntime
     /// <summary>Reads the local replica's store. Null unless this node leads the group and the store works. On the node loop.</summary>
     public T? ReadShard<T>(GroupId group, Func<EntityTables, T?> read)
         where T : class => Pause(group) is { } hosted ? ShardOf(hosted).Read(read) : null;
+
+    /// <summary>Of the local replica's machine; 0 if there is none. On the node loop.</summary>
+    public int MachineVersionOf(GroupId group) => Pause(group)?.Actor!.Engine.State.MachineVersion ?? 0;
 
     /// <summary>Hands the local replica a command. On the node loop, which also gets the answer: at once if there is no replica.</summary>
     public void TellShard(GroupId group, CommandKind kind, byte[] payload, Action<PeerAnswer> answer)

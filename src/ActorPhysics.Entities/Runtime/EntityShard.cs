@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Requests;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -19,7 +20,7 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
 {
     private readonly Dictionary<ByteString, Activation> _activations = [];
     private readonly LoopQueue<Batch> _ended = new(group.Loop, static batch => batch.Owner.OnBatchEnded(batch));
-    private readonly LoopQueue<Action> _reads = new(group.Loop, static read => read());
+    private readonly LoopQueue<Action> _posted = new(group.Loop, static work => work());
 
     public EntityRuntime Runtime => runtime;
 
@@ -51,21 +52,34 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             return null;
         }
 
+        if (call.Load is { RunsOnNodes: false } && group.Node.Options.Entities.HandlersOnNodesOnly)
+        {
+            return new RequestRefusal(ResponseOutcome.Refused, EntityCopy.HandlersMustRunOnNodes);
+        }
+
         if (call.Origin is not { Caller: 0 })
         {
             runtime.OnClientCall(Loop.Now);
         }
 
+        var pending = new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs));
+        if (call.Trial is not null)
+        {
+            new TrialRun(this, pending, replica.Engine.State.MachineVersion).Start();
+            return null;
+        }
+
         activation ??= _activations[call.Key] = new Activation(this, call.Key);
-        return activation.TryAdd(new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs)))
-            ? null
-            : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
+        return activation.TryAdd(pending) ? null : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
     }
 
     public void Passivate(Activation idle) => _activations.Remove(idle.Key);
 
     /// <summary>Callable from any thread.</summary>
     public void OnBatchEnded(Batch batch) => _ended.Add(batch);
+
+    /// <summary>Runs work on the loop. Callable from any thread.</summary>
+    public void Post(Action work) => _posted.Add(work);
 
     /// <summary>Hands the replica a commit or a linearizable query. A commit needs no session, because its calls have receipts.</summary>
     public void Ask(EntityRequest request, Action<PeerAnswer> answer)
@@ -100,7 +114,7 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
     public Task<ItemPage> ReadItemsAsync(ByteString entity, ReadItems read)
     {
         var page = new TaskCompletionSource<ItemPage>();
-        _reads.Add(() =>
+        Post(() =>
         {
             ItemPage found = Read(tables => ItemRows.Read(tables, entity.Span, read)) ?? new ItemPage();
             runtime.RunHandlers(() => page.SetResult(found));

@@ -4,6 +4,8 @@ using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Runtime;
@@ -16,13 +18,22 @@ internal sealed partial class HandlerLog(NodeCore node)
     /// <summary>A refusal is news only if no caller hears it. Timers and messages are retried, so their failures are summarized.</summary>
     public void Failure(PendingCall call, Exception? fault)
     {
-        if (fault is not null && call.IsDelivery)
+        if (fault is not null && call.IsDelivery && !(call.IsQuestion && fault is RefusedException))
         {
             GroupLoop.TellNode((Log: this, Call: call, Fault: fault), static each => each.Log.Summarize(each.Call, each.Fault));
         }
-        else if (fault is not (null or RefusedException))
+        else
         {
-            HandlerFailed(node.Logger, fault, call.Call.Key.ToStringUtf8(), call.Call.Message.Name);
+            Failure(call.Call.Key, call.Call.Message, fault);
+        }
+    }
+
+    /// <summary>Of a handler whose caller hears it. Callable from any thread.</summary>
+    public void Failure(ByteString entity, Message message, Exception? fault)
+    {
+        if (fault is not (null or RefusedException))
+        {
+            HandlerFailed(node.Logger, fault, entity.ToStringUtf8(), message.Name);
         }
     }
 

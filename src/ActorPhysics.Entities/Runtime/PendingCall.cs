@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Line.Inputs;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -24,6 +25,11 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Whether it is a timer or a message, which the outbox retries after a failure.</summary>
     public bool IsDelivery => Origin.Caller == 0;
 
+    /// <summary>Whether it is a message whose sender waits for the reply.</summary>
+    public bool IsQuestion => call.AnswerToken != 0;
+
+    public HandlerCause Cause => !IsDelivery ? HandlerCause.Client : Origin.TimerToken == 0 ? HandlerCause.Message : HandlerCause.Timer;
+
     public bool TryJoin(PendingCall other)
     {
         bool isSame = call.Load is { } hold ? hold.Transaction == other.Call.Load?.Transaction : other.Origin.Sequence == Origin.Sequence && other.Origin.Equals(Origin);
@@ -39,6 +45,6 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
 
     /// <summary>Whether the machine must store the outcome. Otherwise a linearizable read confirms the state that it rests on.</summary>
     public bool MustStore(Outcome outcome) => IsDelivery
-        ? outcome.Reply.Kind == ReplyKind.Done
-        : call.MustRecord || Types.Outcomes.HasEffect(outcome) || (!Origin.Receipt.IsEmpty && outcome.Reply.Kind != ReplyKind.Failed);
+        ? outcome.Reply.Kind == ReplyKind.Done || (outcome.Reply.Kind == ReplyKind.Refused && IsQuestion)
+        : call.MustRecord || outcome.HasEffect() || (!Origin.Receipt.IsEmpty && outcome.Reply.Kind != ReplyKind.Failed);
 }

@@ -21,6 +21,7 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         {
             Key = item.Call.Key,
             Message = item.Call.Message,
+            AnswerToken = item.Call.AnswerToken,
             Origin = new Origin { Receipt = EffectIds.ReceiptOf(item), SentAt = item.SentAt, HeadStartMs = attempt.HeadStartMs },
         };
 
@@ -50,6 +51,8 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         OwedItem item = attempt.Item;
         switch (reply.Kind)
         {
+            case ReplyKind.Done or ReplyKind.Refused when Questions.IsQuestion(item) && reply.IsRecorded:
+                return new AttemptResult(new Settlement { Answer = AnswerOf(reply) }, DeliveryOutcome.Delivered);
             case ReplyKind.Done:
                 return AttemptResult.Done();
             case ReplyKind.Refused:
@@ -72,6 +75,13 @@ internal sealed class EntityDeliverer(EntityCaller caller)
                 return SentAt(AttemptResult.Failed(DeadLetters.Describe(item, reply.Reason)), began);
         }
     }
+
+    private static ServiceAnswer AnswerOf(CallReply reply) => reply switch
+    {
+        { Kind: ReplyKind.Refused } => new ServiceAnswer { Refusal = reply.Reason },
+        { IsErased: true } => new ServiceAnswer { Failure = "The request took effect, and its reply has been erased." },
+        _ => new ServiceAnswer { Body = reply.Json },
+    };
 
     private static AttemptResult SentAt(AttemptResult result, ulong time)
     {
@@ -102,6 +112,9 @@ internal sealed class EntityDeliverer(EntityCaller caller)
             return (Verdict)verdict.Result.Span[0] switch
             {
                 Verdict.Done => AttemptResult.Dead(last.Settlement.Reason),
+
+                // The next attempt fetches the reply.
+                Verdict.Conflict when Questions.IsQuestion(attempt.Item) => AttemptResult.Postponed(),
                 Verdict.Conflict => AttemptResult.Done(),
                 _ => ResultOf(attempt, new CallReply { Kind = ReplyKind.TooOld }),
             };

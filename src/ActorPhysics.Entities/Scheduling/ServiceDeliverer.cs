@@ -4,9 +4,11 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -35,10 +37,14 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             History = call.WantsAnswer ? history : null,
             KnowsAllAttempts = attempt.IsOwn && (isWhole || !call.WantsAnswer),
             Timeout = untilDeadline < attempt.Policy.Timeout ? untilDeadline : null,
+            Trace = item.Call.Message.Context.ToTrace(),
         };
 
+        // The deliverer's task inherits the values.
+        using RequestValues.Scope values = item.Call.Message.Context.Enter();
         carrier.Carry(delivery, result =>
         {
+            result = replica.Engine.State.MachineVersion >= EntityRequests.EventsVersion ? result : result with { Error = null };
             AttemptResult end = ResultOf(attempt, call, result);
             if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)
             {

@@ -221,7 +221,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
             _node.Failures.Report($"Delivery to '{item.Queue}'", fault.GetType().Name, result.Settlement.Reason, fault);
         }
 
-        if (result.Settlement.Kind == SettlementKind.Dead)
+        if (result.Settlement.Kind == SettlementKind.Dead && (item.IsAnswered || !Questions.IsQuestion(item)))
         {
             _node.Failures.ReportGivenUp(item.Queue, $"{EffectIds.Decode(item.Id)} after {item.Attempts + 1} attempt(s): {result.Settlement.Reason}");
         }

@@ -13,7 +13,9 @@ internal static class Shortcuts
     public static AttemptResult? Find(ShardView view, Attempt attempt)
     {
         OwedItem item = attempt.Item;
-        if (item.Deadline != 0 && item.Deadline <= view.Time.UnixMilliseconds)
+
+        // The machine answers a question at its deadline, and it is delivered all the same.
+        if (item.Deadline != 0 && item.Deadline <= view.Time.UnixMilliseconds && !Questions.IsQuestion(item))
         {
             return EndOf(attempt, Ending.Deadline);
         }

@@ -78,14 +78,20 @@ internal static class ServiceAnswers
         }
 
         bool isRefused = last is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
-        return isRefused ? new ServiceAnswer { Refusal = text } : new ServiceAnswer { Failure = text };
+        ServiceAnswer failure = isRefused ? new ServiceAnswer { Refusal = text } : new ServiceAnswer { Failure = text };
+        failure.Error = last.Error ?? "";
+        return failure;
     }
 
     /// <summary>For an answer that a unit test has made up.</summary>
     public static ServiceAnswer Encode<TRequest, TReply>(Answer<TRequest, TReply> answer)
         where TRequest : IRequest<TReply>
     {
-        ServiceAnswer encoded = Encode(answer.Failure is null ? Done(answer.Reply) : FailureOf(answer.Failure));
+        ServiceAnswer encoded = answer is { From: not null, Failure: null }
+            ? new ServiceAnswer { Body = ValueCodec.Of(typeof(TReply), JsonRole.Reply).Encode(answer.Reply) }
+            : Encode(answer.Failure is null ? Done(answer.Reply) : FailureOf(answer.Failure));
+        encoded.Entity = answer.From ?? "";
+        encoded.IsTimedOut = answer.IsTimedOut;
         encoded.Name = answer.Name ?? "";
         encoded.IsCancelled = answer.IsCancelled;
         return encoded;
@@ -101,11 +107,16 @@ internal static class ServiceAnswers
     public static Func<Message, object> ReaderFor(ParameterInfo answer)
     {
         NullabilityInfo reply = new NullabilityInfoContext().Create(answer).GenericTypeArguments[1];
-        Func<Message, bool, NullabilityInfo?, object> decode = typeof(ServiceAnswers).GetMethod(nameof(Decode))!
+        bool isOne = answer.ParameterType.GetGenericTypeDefinition() == typeof(Answer<,>);
+        Func<Message, bool, NullabilityInfo?, object> decode = typeof(ServiceAnswers).GetMethod(isOne ? nameof(Decode) : nameof(DecodeAll))!
             .MakeGenericMethod(answer.ParameterType.GenericTypeArguments)
             .CreateDelegate<Func<Message, bool, NullabilityInfo?, object>>();
         return message => decode(message, reply.ReadState == NullabilityState.Nullable, reply);
     }
+
+    /// <inheritdoc cref="Decode"/>
+    public static Answers<TRequest, TReply> DecodeAll<TRequest, TReply>(Message message, bool mayBeNull, NullabilityInfo? declared)
+        where TRequest : IRequest<TReply> => new(message.Parts.Select(part => Decode<TRequest, TReply>(part, mayBeNull, declared)));
 
     /// <exception cref="EntityException">This build cannot read the request. A reply that it cannot read is an answer in doubt.</exception>
     public static Answer<TRequest, TReply> Decode<TRequest, TReply>(Message message, bool mayBeNull, NullabilityInfo? declared = null)
@@ -113,7 +124,19 @@ internal static class ServiceAnswers
     {
         var answer = new Answer<TRequest, TReply>((TRequest)ServiceRequests.Read(typeof(TRequest), message.Json.Memory), Reply: default);
         ServiceAnswer stored = message.Answer ?? new ServiceAnswer { Failure = "The call has no answer yet." };
-        answer = answer with { Name = stored.Name.Length > 0 ? stored.Name : null, IsCancelled = stored.IsCancelled };
+        answer = answer with
+        {
+            Name = stored.Name.Length > 0 ? stored.Name : null,
+            From = stored.Entity.Length > 0 ? stored.Entity : null,
+            Error = stored.Error.Length > 0 ? stored.Error : null,
+            IsCancelled = stored.IsCancelled,
+            IsTimedOut = stored.IsTimedOut,
+        };
+        if (answer.From is not null)
+        {
+            return FromEntity(answer, stored);
+        }
+
         if (!stored.HasBody)
         {
             string[] parts = (stored.HasRefusal ? stored.Refusal : stored.Failure).Split(Separator, 3);
@@ -129,6 +152,21 @@ internal static class ServiceAnswers
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             return answer with { Failure = Unreadable<TReply>(fault), IsInDoubt = true, Status = body.Status, Body = StartOf(body.Bytes) };
+        }
+    }
+
+    private static Answer<TRequest, TReply> FromEntity<TRequest, TReply>(Answer<TRequest, TReply> answer, ServiceAnswer stored)
+        where TRequest : IRequest<TReply>
+    {
+        try
+        {
+            return stored.HasBody
+                ? answer with { Reply = (TReply?)ValueCodec.Of(typeof(TReply), JsonRole.Reply).Decode(stored.Body.Span) }
+                : answer with { Failure = stored.HasRefusal ? stored.Refusal : stored.Failure, IsInDoubt = !stored.HasRefusal };
+        }
+        catch (EntityException unreadable)
+        {
+            return answer with { Failure = $"The request took effect. {unreadable.Message}", IsInDoubt = true };
         }
     }
 

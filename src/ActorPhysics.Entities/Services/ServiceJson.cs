@@ -35,6 +35,19 @@ internal sealed class ServiceJson(JsonSerializerOptions options)
         return value;
     }
 
+    /// <summary>Null unless the JSON can be read whole.</summary>
+    public object? TryRead(ReadOnlySpan<byte> json, Type type)
+    {
+        try
+        {
+            return ReadWhole(json, type, declared: null);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>System.Text.Json writes a public member without a public setter, and then skips it when it reads.</summary>
     private static void AddHiddenSetters(JsonTypeInfo type)
     {

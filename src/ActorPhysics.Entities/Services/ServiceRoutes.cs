@@ -1,4 +1,3 @@
-using System.Text.Json;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities.Calls;
@@ -29,21 +28,13 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
     public void AddFunction<TRequest, TReply>(Func<TRequest, string, CancellationToken, Task<TReply>> function) =>
         Add(typeof(TRequest), (delivery, cancellation) => CallAsync(function, delivery, cancellation));
 
-    public void AddWebService<TRequest, TReply>(HttpEffectDeliverer service, JsonSerializerOptions? options)
+    public void AddWebService<TRequest, TReply>(HttpService<TRequest> service)
     {
-        if (options is null)
-        {
-            Add(typeof(TRequest), service.DeliverAsync);
-            return;
-        }
+        var route = new HttpServiceRoute<TRequest, TReply>(service);
 
-        var json = new ServiceJson(options);
-        Add(typeof(TRequest), async (delivery, cancellation) =>
-        {
-            OutboundEffect effect = delivery.Effect with { Payload = JsonSerializer.SerializeToUtf8Bytes(RequestOf<TRequest>(delivery), options) };
-            DeliveryResult result = await service.DeliverAsync(delivery with { Effect = effect }, cancellation).ConfigureAwait(false);
-            return ServiceAnswers.Translate<TReply>(result, json);
-        });
+        // Such a service gets the body as it is, even if this build cannot read the request.
+        bool needsRequest = service is not { Json: null, Path: null, Configure: null };
+        Add(typeof(TRequest), (delivery, cancellation) => route.DeliverAsync(needsRequest ? RequestOf<TRequest>(delivery) : default!, delivery, cancellation));
     }
 
     public Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)

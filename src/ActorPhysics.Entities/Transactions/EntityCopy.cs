@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Transactions;
@@ -12,6 +13,10 @@ namespace ActorPhysics.Entities.Transactions;
 /// <summary>What a transaction, or a <see cref="TransactionRound"/>, has read of one entity and done to it.</summary>
 internal sealed class EntityCopy(ByteString key)
 {
+    public const string HandlersMustRunOnNodes =
+        "this cluster runs handlers only on its nodes (entities.handlers-on-nodes-only), so a transaction needs a client without entity code: "
+        + "see AddRemoteEntityClient";
+
     public ByteString Key => key;
 
     public Task LastCall { get; set; } = Task.CompletedTask;
@@ -29,12 +34,17 @@ internal sealed class EntityCopy(ByteString key)
 
     public async Task LoadAsync(EntityCaller caller, Hold hold, TimeLimit limit, CancellationToken cancellation)
     {
+        bool saysRunsOnNodes = caller.SaysRunsOnNodes;
         try
         {
-            var load = new EntityCall { Key = key, Load = hold };
+            var load = new EntityCall { Key = key, Load = new Hold(hold) { RunsOnNodes = saysRunsOnNodes } };
             Reply<ReadOnlyMemory<byte>> loaded = await caller.SendAsync(load, limit.Remaining, cancellation).ConfigureAwait(false);
-            EntityRow row = EntityRow.Parser.ParseFrom(loaded.Result.Span);
-            Begin(row, new StoredState(row.State, Items: row.Collections.Count == 0 ? null : EntityItems.Of(row, read => ReadAsync(caller, read))));
+            Begin(caller, EntityRow.Parser.ParseFrom(loaded.Result.Span));
+        }
+        catch (RequestRefusedException refusal) when (caller.IsOfNode && !saysRunsOnNodes && refusal.Outcome == ResponseOutcome.Refused)
+        {
+            caller.SaysRunsOnNodes = true;
+            await LoadAsync(caller, hold, limit, cancellation).ConfigureAwait(false);
         }
         catch (OutcomeUnknownException)
         {
@@ -42,6 +52,9 @@ internal sealed class EntityCopy(ByteString key)
             throw new RequestTimedOutException($"The transaction could not read '{key.ToStringUtf8()}'.");
         }
     }
+
+    public void Begin(EntityCaller caller, EntityRow row) =>
+        Begin(row, new StoredState(row.State, Items: row.Collections.Count == 0 ? null : EntityItems.Of(row, read => ReadItemsAsync(caller, key, read))));
 
     public void Begin(EntityRow row, StoredState state)
     {
@@ -76,10 +89,13 @@ internal sealed class EntityCopy(ByteString key)
         Commit!.Outcomes.Add(outcome);
     }
 
+    public Commit CommitWithoutOutcomes() =>
+        new() { ExpectedVersion = Commit!.ExpectedVersion, Indexes = { Commit.Indexes }, OrderedIndexes = { Commit.OrderedIndexes } };
+
     /// <summary>Only what was read. A handler that the body has left running may still change this copy.</summary>
     public EntityCopy WithoutChanges()
     {
-        var read = new EntityCopy(key) { Commit = new Commit { ExpectedVersion = Commit!.ExpectedVersion, Indexes = { Commit.Indexes } } };
+        var read = new EntityCopy(key) { Commit = CommitWithoutOutcomes() };
         read.Begin(Row!, FirstState);
         return read;
     }
@@ -105,7 +121,7 @@ internal sealed class EntityCopy(ByteString key)
     }
 
     /// <summary>The transaction's own time limit ends its body, and so this wait.</summary>
-    private async Task<ItemPage> ReadAsync(EntityCaller caller, ReadItems read)
+    public static async Task<ItemPage> ReadItemsAsync(EntityCaller caller, ByteString key, ReadItems read)
     {
         var query = new EntityRequest { Key = key, Items = read };
         try

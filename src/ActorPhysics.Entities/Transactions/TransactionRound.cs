@@ -102,9 +102,7 @@ internal sealed class TransactionRound(EntityCaller caller)
     /// <summary>It asks the shard itself. At the entity it could wait for the hold of a transaction that waits for this round.</summary>
     private async Task ReadVersionAsync(ByteString key, TimeLimit limit)
     {
-        Reply<ReadOnlyMemory<byte>> row =
-            await caller.AskShardAsync(new EntityRequest { Key = key, Load = true }, limit.Remaining, CancellationToken.None).ConfigureAwait(false);
-        ulong version = EntityRow.Parser.ParseFrom(row.Result.Span).Version;
+        ulong version = (await caller.LoadAsync(key, limit.Remaining, CancellationToken.None).ConfigureAwait(false)).Version;
         lock (_copies)
         {
             _versions.Add(key, version);
@@ -125,7 +123,7 @@ internal sealed class TransactionRound(EntityCaller caller)
             _copies.Add(copy.Key, own);
         }
 
-        own.Commit ??= new Commit { ExpectedVersion = copy.Commit!.ExpectedVersion, Indexes = { copy.Commit.Indexes } };
+        own.Commit ??= copy.CommitWithoutOutcomes();
         own.State = copy.State;
         if (copy.Commit!.Outcomes.Count > 0)
         {

@@ -1,11 +1,15 @@
+using System.Collections.Concurrent;
+using System.Collections.Frozen;
+using System.Diagnostics;
 using System.Reflection;
 using System.Text;
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Graphs;
 using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Storage;
 using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
@@ -20,40 +24,39 @@ internal sealed class EntityType
 
     private readonly Dictionary<string, Handler> _byName = new(StringComparer.Ordinal);
     private readonly Dictionary<Type, Handler> _byMessage = [];
-    private readonly ObjectFactory _create;
+
+    // Null if this process has only the contracts. It then describes each request when it first meets it.
+    private readonly ObjectFactory? _create;
+    private readonly ConcurrentDictionary<Type, Handler> _contracts = [];
     private readonly bool _needsServices;
     private readonly bool _hasSteps;
     private readonly byte[] _stamp;
 
-    /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
-    public EntityType(EntityTypes types, Type entity, string name)
+    /// <summary>Describes an entity whose class only the nodes have.</summary>
+    /// <param name="state">Null if no state is read.</param>
+    /// <exception cref="NotSupportedException">The state cannot be stored.</exception>
+    public EntityType(EntityTypes types, string name, Type? state)
     {
-        (Types, Class, Name) = (types, entity, name);
-        if (entity.IsAbstract || entity.GetConstructors() is [])
-        {
-            throw new NotSupportedException("It must be a concrete class with a public constructor.");
-        }
-
-        State = TypeShape.Lineage(entity).FirstOrDefault(each => each.IsGenericType && each.GetGenericTypeDefinition() == typeof(Entity<>))?.GenericTypeArguments[0]
-            ?? throw new NotSupportedException("It must derive from Entity<TState>.");
-
-        // The parameters of a primary constructor become fields that end in ">P".
-        if (TypeShape.Lineage(entity).Where(each => each != typeof(Entity)).SelectMany(each => each.GetFields(TypeShape.Declared))
-            .FirstOrDefault(each => !each.IsInitOnly && !each.Name.EndsWith(">P", StringComparison.Ordinal)) is { } mutable)
-        {
-            throw new NotSupportedException($"'{mutable.Name.Split('>')[0].TrimStart('<')}' would be forgotten after each call. Move it into {State.Name}, or make it readonly.");
-        }
-
+        (Types, Class, Name, State) = (types, typeof(Entity), name, state ?? typeof(UnknownState));
         StateCodec = ValueCodec.Of(State, JsonRole.State);
         Indexes = StateCodec.Problem is { } problem ? throw new NotSupportedException(problem) : StateIndex.Of(StateCodec);
+        OrderedIndexes = OrderedIndex.Of(StateCodec);
         Graph = StateCodec.Graph;
-        Collections = CollectionType.DeclaredBy(entity);
         Prefix = ByteString.CopyFromUtf8($"{name}/");
         int[] steps = [.. StateCodec.Layout.Reach.Select(each => MigrationSteps.Of(each.Shape.Type).Latest).Where(latest => latest > 0).Order()];
         _hasSteps = steps.Length > 0;
-        Meaning[] meanings = [.. Indexes.Select(index => index.Meaning), .. _hasSteps ? [Meanings.Of(string.Join(',', steps))] : (Meaning[])[]];
+        IEnumerable<Meaning> ofIndexes = Indexes.Concat(OrderedIndexes.SelectMany(index => index.Members)).Select(index => index.Meaning).Distinct();
+        Meaning[] meanings = [.. ofIndexes, .. _hasSteps ? [Meanings.Of(string.Join(',', steps))] : (Meaning[])[]];
         Schema = new TypeSchema { Name = name, Meanings = { meanings.OrderBy(meaning => meaning.Hashes[0]) } };
         _stamp = Schema.Stamp();
+    }
+
+    /// <exception cref="NotSupportedException">The class cannot be an entity.</exception>
+    public EntityType(EntityTypes types, Type entity, string name)
+        : this(types, name, EntityClasses.StateOf(entity))
+    {
+        Class = entity;
+        Collections = CollectionType.DeclaredBy(entity);
         _create = ActivatorUtilities.CreateFactory(entity, []);
         _needsServices = entity.GetConstructors().Any(each => each.GetParameters().Length > 0);
         const BindingFlags All = BindingFlags.Instance | BindingFlags.Static | BindingFlags.FlattenHierarchy | BindingFlags.Public | BindingFlags.NonPublic;
@@ -77,8 +80,13 @@ internal sealed class EntityType
     /// <inheritdoc cref="ValueCodec.Graph"/>
     public StateGraph? Graph { get; }
 
-    public IReadOnlyDictionary<string, CollectionType> Collections { get; }
+    public IReadOnlyDictionary<string, CollectionType> Collections { get; } = FrozenDictionary<string, CollectionType>.Empty;
     public StateIndex[] Indexes { get; }
+    public OrderedIndex[] OrderedIndexes { get; }
+
+    /// <summary>False if only the nodes can run its handlers.</summary>
+    public bool HasCode => _create is not null;
+
     public TypeSchema Schema { get; }
 
     /// <summary>What all its keys begin with.</summary>
@@ -91,7 +99,9 @@ internal sealed class EntityType
     public Handler HandlerOf(object message)
     {
         ArgumentNullException.ThrowIfNull(message);
-        return _byMessage.GetValueOrDefault(message.GetType()) ?? throw NoHandler(message.GetType().ToString());
+        return HasCode
+            ? _byMessage.GetValueOrDefault(message.GetType()) ?? throw NoHandler(message.GetType().ToString())
+            : _contracts.GetOrAdd(message.GetType(), static request => new Handler(request));
     }
 
     public Handler? FindHandler(string name) => _byName.GetValueOrDefault(name);
@@ -135,12 +145,17 @@ internal sealed class EntityType
         ? state
         : UnsafeByteOperations.UnsafeWrap(StateStamp.Add(state.Span, _stamp, isMigrated: _hasSteps && MigrationSteps.MayBeIn(state.Span)));
 
-    public Commit NewCommit(ulong expectedVersion)
+    public Commit NewCommit(ulong expectedVersion, int machineVersion)
     {
         var commit = new Commit { ExpectedVersion = expectedVersion };
         foreach (StateIndex index in Indexes)
         {
             commit.Indexes.Add(index.StoredName);
+        }
+
+        for (int i = 0; i < OrderedIndexes.Length && machineVersion >= EntityRequests.EventsVersion; i++)
+        {
+            commit.OrderedIndexes.Add(OrderedIndexes[i].StoredName);
         }
 
         return commit;
@@ -158,13 +173,13 @@ internal sealed class EntityType
     }
 
     /// <summary>Runs the handler on a copy of the state, and throws what it throws.</summary>
-    /// <param name="sent">See <see cref="HandlerContext.Sent"/>.</param>
+    /// <param name="copies">Null except in a unit test.</param>
     public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(
         string id,
         StoredState stored,
         Message message,
         HandlerServices services,
-        List<(Type?, string, object)>? sent = null,
+        HandlerRecord? copies = null,
         DateTimeOffset? now = null)
     {
         if (message.Name.Length == 0)
@@ -172,17 +187,34 @@ internal sealed class EntityType
             return (new Outcome { Deleted = true, Reply = new CallReply() }, new StoredState(ByteString.Empty));
         }
 
+        using RequestValues.Scope values = message.Context.Enter();
+        using Activity? span = EntitySpans.StartHandler(Name, id, message, services.Cause);
+        try
+        {
+            return await HandleAsync(id, stored, message, services, copies, now).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (span is not null)
+        {
+            span.Fail(fault);
+            throw;
+        }
+    }
+
+    private async ValueTask<(Outcome Outcome, StoredState After)> HandleAsync(
+        string id, StoredState stored, Message message, HandlerServices services, HandlerRecord? copies, DateTimeOffset? now)
+    {
         Handler handler = HandlerNamed(message.Name);
         object request = handler.Decode(message);
         var state = new WorkingState(this, id, stored);
         bool exists = !stored.Bytes.IsEmpty;
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value)
         {
-            Sent = sent,
+            Copies = copies,
+            Cause = message.Context,
             Items = stored.Items ?? EntityItems.None,
         };
         Outcome outcome = context.Outcome;
-        var run = new HandlerRun(_create, _needsServices, handler, request, context, services);
+        var run = new HandlerRun(_create!, _needsServices, handler, request, context, services);
         outcome.Reply = new CallReply { Json = await run.InvokeAsync().ConfigureAwait(false) };
         var after = new StoredState(ByteString.Empty);
         if (outcome.Deleted)
@@ -210,7 +242,7 @@ internal sealed class EntityType
         return outcome.CalculateSize() is var bytes and > MaxOutcomeBytes
             ? throw new EntityException(
                 EntityFailure.TooLarge,
-                $"The state, items, reply, timers and messages of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
+                $"The state, items, reply, timers, messages and events of {handler.Name} have {bytes} bytes, and the limit is {MaxOutcomeBytes}.")
             : (outcome, after);
     }
 
@@ -218,4 +250,6 @@ internal sealed class EntityType
 
     private EntityException NoHandler(string message) =>
         new(EntityFailure.UnknownRequest, $"Entity '{Name}' has no handler for {message} in this build. It handles: {string.Join(", ", _byName.Keys.Order(StringComparer.Ordinal))}.");
+
+    private sealed class UnknownState;
 }

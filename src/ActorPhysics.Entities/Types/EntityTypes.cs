@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
@@ -14,11 +15,15 @@ internal sealed class EntityTypes
     private static readonly ConditionalWeakTable<StateMachineRegistry, EntityTypes> ByRegistry = [];
 
     private readonly List<EntityType> _all = [];
+    private readonly ConcurrentDictionary<(string Name, Type? State), EntityType> _contracts = [];
 
     public IReadOnlyList<EntityType> All => _all;
 
     /// <summary>In a unit test, the receivers of messages need no registration.</summary>
     public bool AddsOnDemand { get; init; }
+
+    /// <summary>Whether this process knows entities only by their names, requests and states.</summary>
+    public bool HasOnlyContracts { get; init; }
 
     public static EntityTypes Of(StateMachineRegistry machines) => ByRegistry.GetOrCreateValue(machines);
 
@@ -32,11 +37,7 @@ internal sealed class EntityTypes
 
     public EntityType Add(Type entity, string name)
     {
-        if (name is not { Length: > 0 and <= LongestName } || !name.All(each => char.IsAsciiLetterLower(each) || char.IsAsciiDigit(each) || each is '-' or '.'))
-        {
-            throw new ArgumentException($"'{name}' is no name for an entity type: use 1 to {LongestName} of a-z, 0-9, '-' and '.'.", nameof(name));
-        }
-
+        RequireName(name);
         return _all.Find(each => each.Name == name || each.Class == entity) is { } taken
             ? throw new ArgumentException($"{taken.Class.Name} is registered as '{taken.Name}' already.", nameof(name))
             : Describe(entity, name);
@@ -55,6 +56,23 @@ internal sealed class EntityTypes
         return AddsOnDemand ? Describe(entity, entity.Name) : throw Unknown(entity.Name);
     }
 
+    /// <summary>The registered type of that name. In a client that has only the contracts, any name will do.</summary>
+    /// <param name="state">Null if no state is read.</param>
+    public EntityType Require(string name, Type? state = null)
+    {
+        RequireName(name);
+        try
+        {
+            return HasOnlyContracts
+                ? _contracts.GetOrAdd((name, state), static (each, types) => new EntityType(types, each.Name, each.State), this)
+                : _all.Find(type => type.Name == name) ?? throw Unknown($"'{name}'");
+        }
+        catch (NotSupportedException problem)
+        {
+            throw new ArgumentException($"{state?.Name} cannot be a state. {problem.Message}", problem);
+        }
+    }
+
     /// <summary>Null if this build does not know the key's type.</summary>
     public EntityType? Find(ReadOnlySpan<byte> key)
     {
@@ -71,7 +89,17 @@ internal sealed class EntityTypes
 
     public EntityException Unknown(string what) => new(
         EntityFailure.UnknownRequest,
+        HasOnlyContracts ? $"This client has no entity classes, so it needs the name of the type for {what}, as in Get(\"order\", id)." :
         $"No entity type for {what} is registered in this build. Call AddEntity. Registered are: {string.Join(", ", _all.Select(type => type.Name).DefaultIfEmpty("none"))}.");
+
+    private static void RequireName(string name)
+    {
+        if (name is not { Length: > 0 and <= LongestName }
+            || !name.All(each => char.IsAsciiLetterLower(each) || char.IsAsciiDigit(each) || each is '-' or '.'))
+        {
+            throw new ArgumentException($"'{name}' is no name for an entity type: use 1 to {LongestName} of a-z, 0-9, '-' and '.'.", nameof(name));
+        }
+    }
 
     private EntityType Describe(Type entity, string name)
     {

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
@@ -10,11 +11,12 @@ namespace ActorPhysics.Entities.Types;
 /// <summary>One <c>Handle</c> method, with the codecs of its message and its reply.</summary>
 internal sealed class Handler
 {
-    private readonly MethodInvoker _invoker;
-    private readonly Func<object?, ValueTask<object?>> _await;
+    // Both are null in a client that has only the contracts.
+    private readonly MethodInvoker? _invoker;
+    private readonly Func<object?, ValueTask<object?>>? _await;
     private readonly ValueCodec _request;
 
-    // Null unless the message is an Answer.
+    // Null unless the message is one answer, or several.
     private readonly Func<Message, object>? _readAnswer;
 
     /// <exception cref="NotSupportedException">The method cannot be a handler.</exception>
@@ -26,10 +28,11 @@ internal sealed class Handler
         }
 
         (Message, _invoker) = (message, MethodInvoker.Create(method));
-        bool isAnswer = message.IsGenericType && message.GetGenericTypeDefinition() == typeof(Answer<,>);
+        Type? generic = message.IsGenericType ? message.GetGenericTypeDefinition() : null;
+        bool isAnswer = generic == typeof(Answer<,>) || generic == typeof(Answers<,>);
         Type request = isAnswer ? message.GenericTypeArguments[0] : message;
         _readAnswer = isAnswer ? ServiceAnswers.ReaderFor(method.GetParameters()[0]) : null;
-        Name = isAnswer ? AnswerName(request) : TypeShape.NameOf(message);
+        Name = !isAnswer ? TypeShape.NameOf(message) : generic == typeof(Answer<,>) ? AnswerName(request) : AnswersName(request);
         (Type? reply, _await) = Unwrap(method.ReturnType);
         _request = ValueCodec.Of(request, JsonRole.Request);
         Reply = reply is null ? null : ValueCodec.Of(reply, JsonRole.Reply);
@@ -43,6 +46,20 @@ internal sealed class Handler
         }
     }
 
+    /// <summary>Describes a request whose handler only the nodes have.</summary>
+    /// <exception cref="EntityException">The request or its reply cannot be JSON.</exception>
+    public Handler(Type message)
+    {
+        Message = message;
+        Name = TypeShape.NameOf(message);
+        _request = ValueCodec.Of(message, JsonRole.Request);
+        Reply = ReplyTypeOf(message) is { } reply ? ValueCodec.Of(reply, JsonRole.Reply) : null;
+        if ((_request.Problem ?? Reply?.Problem) is { } problem)
+        {
+            throw new EntityException(EntityFailure.InvalidRequest, $"{Name} cannot be sent. {problem}");
+        }
+    }
+
     /// <summary>Travels with each message, and is stored with timers.</summary>
     public string Name { get; }
 
@@ -51,7 +68,9 @@ internal sealed class Handler
     /// <summary>Null if it returns nothing.</summary>
     public ValueCodec? Reply { get; }
 
-    public static string AnswerName(Type request) => $"Answer<{TypeShape.NameOf(request)}>";
+    public static string AnswerName(Type request) => Questions.AnswerName(TypeShape.NameOf(request));
+
+    public static string AnswersName(Type request) => $"Answers<{TypeShape.NameOf(request)}>";
 
     /// <summary>Null unless the type is an <see cref="IRequest{TReply}"/>.</summary>
     public static Type? ReplyTypeOf(Type request) =>
@@ -66,7 +85,7 @@ internal sealed class Handler
     /// <summary>It stays in the handler's synchronization context, so that no stray task runs while the reply is written.</summary>
     public async ValueTask<ByteString> InvokeAsync(Entity entity, object message)
     {
-        object? reply = await _await(_invoker.Invoke(entity, message)).ConfigureAwait(true);
+        object? reply = await _await!(_invoker!.Invoke(entity, message)).ConfigureAwait(true);
         return Reply?.Encode(reply) ?? ByteString.Empty;
     }
 

@@ -1,6 +1,9 @@
 using ActorPhysics.Entities.Collections;
+using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -18,6 +21,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     private ByteString? _deleted;
     private WorkingCollections? _collections;
 
+    public EntityType Type => type;
     public string Id => id;
     public DateTimeOffset Now => now;
     public bool Exists => exists;
@@ -32,8 +36,11 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         ? throw new InvalidOperationException("The collections are gone after Delete. Read them before it.")
         : _collections ??= new WorkingCollections(type, Items);
 
-    /// <summary>Gets a copy of each message or call with its target, in a unit test.</summary>
-    public List<(Type? Entity, string Target, object Message)>? Sent { get; init; }
+    /// <summary>Null except in a unit test.</summary>
+    public HandlerRecord? Copies { get; init; }
+
+    /// <summary>Of the message that is handled.</summary>
+    public MessageContext? Cause { get; init; }
 
     private ulong NowMs => (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
 
@@ -46,7 +53,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Outcome.Timers.Add(new TimerRow
         {
             Name = name,
-            Message = message is null ? new Message() : type.HandlerOf(message).Encode(message),
+            Message = message is null ? new Message() : Encode(type, message),
             Due = RoundedUp(now + delay - DateTimeOffset.UnixEpoch),
             PeriodMs = RoundedUp(period ?? default),
             SetAt = NowMs,
@@ -56,7 +63,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     public void SetTimerAt(string name, DateTimeOffset instant, object message) => Outcome.Timers.Add(new TimerRow
     {
         Name = name,
-        Message = type.HandlerOf(message).Encode(message),
+        Message = Encode(type, message),
         Due = RoundedUp(instant - DateTimeOffset.UnixEpoch),
     });
 
@@ -86,7 +93,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         Outcome.Timers.Add(new TimerRow
         {
             Name = name,
-            Message = type.HandlerOf(message).Encode(message),
+            Message = Encode(type, message),
             Due = due != 0 ? due : throw new ArgumentException($"The time '{cron}' never comes.", nameof(cron)),
             SetAt = NowMs,
             Schedule = schedule,
@@ -113,12 +120,57 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
 
     public void CancelTimer(string name) => Outcome.Timers.Add(new TimerRow { Name = name });
 
-    public void Send(Type entity, string to, object message)
+    public void Send(Type entity, string to, object message) => Outcome.Sends.Add(SendOf(entity, to, message));
+
+    public void Ask(Type entity, string to, object request, TimeSpan timeout)
     {
-        EntityType target = type.Types.Require(entity);
-        var send = new Send { Entity = target.KeyOf(to), Message = target.HandlerOf(message).Encode(message) };
-        Outcome.Sends.Add(send);
-        Sent?.Add((entity, to, target.HandlerOf(message).Decode(send.Message)));
+        ArgumentNullException.ThrowIfNull(request);
+        RequireHandler(request.GetType(), Handler.AnswerName(request.GetType()));
+        Outcome.Sends.Add(QuestionOf(entity, to, request, timeout));
+    }
+
+    public void AskAll(Type entity, Type request, (string Id, object Request)[] requests, TimeSpan timeout)
+    {
+        string name = Handler.AnswersName(request);
+        RequireHandler(request, name);
+        if (Array.Find(requests, each => each.Request?.GetType() != request) is { Id: not null } other)
+        {
+            throw new ArgumentException($"The request to '{other.Id}' is no plain {request.Name}.", nameof(requests));
+        }
+
+        var answers = new Send { Entity = type.KeyOf(id), Message = new Message { Name = name, Context = MessageContexts.Capture(Cause) } };
+        answers.Questions.AddRange(requests.Select(each => QuestionOf(entity, each.Id, each.Request, timeout)));
+        foreach (Send question in answers.Questions)
+        {
+            question.Message.Context = null;
+        }
+
+        int bytes = answers.Questions.Sum(question => question.Message.Json.Length);
+        if (requests.Length > EntityRequests.MaxQuestions || bytes > EntityRequests.MaxValueBytes)
+        {
+            throw new EntityException(
+                EntityFailure.TooLarge,
+                $"AskAll takes up to {EntityRequests.MaxQuestions} requests of together {EntityRequests.MaxValueBytes} bytes, "
+                + $"not {requests.Length} of {bytes}.");
+        }
+
+        Outcome.Sends.Add(answers);
+    }
+
+    public void Record(object happened)
+    {
+        Message recorded = EventCodec.Encode(happened);
+        recorded.Context = MessageContexts.Capture(Cause);
+        Outcome.Events.Add(recorded);
+        Copies?.Events.Add(EventCodec.Decode(happened.GetType(), recorded));
+    }
+
+    public void Erase()
+    {
+        Delete();
+        Outcome.Erases = true;
+        Outcome.Events.Clear();
+        Copies?.Events.Clear();
     }
 
     public void Call(string destination, object request, CallOptions? options)
@@ -132,6 +184,7 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         bool wantsAnswer = Handler.ReplyTypeOf(request.GetType()) is not null;
         string name = wantsAnswer ? type.HandlerNamed(Handler.AnswerName(request.GetType())).Name : request.GetType().Name;
         Message message = ServiceRequests.ToMessage(name, request);
+        message.Context = MessageContexts.Capture(Cause);
         Outcome.Sends.Add(new Send
         {
             Destination = destination,
@@ -141,10 +194,45 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
             Deadline = options?.Deadline is { } deadline ? Math.Max(1, RoundedUp(deadline - DateTimeOffset.UnixEpoch)) : 0,
             IsUnordered = options?.IsUnordered ?? false,
         });
-        Sent?.Add((null, destination, ServiceRequests.Read(request.GetType(), message.Json.Memory)));
+        Copies?.Sent.Add((null, destination, ServiceRequests.Read(request.GetType(), message.Json.Memory)));
     }
 
     public void CancelCall(string name) => Outcome.Sends.Add(new Send { Cancel = name });
+
+    private Message Encode(EntityType receiver, object message)
+    {
+        Message encoded = receiver.HandlerOf(message).Encode(message);
+        encoded.Context = MessageContexts.Capture(Cause);
+        return encoded;
+    }
+
+    private Send SendOf(Type entity, string to, object message)
+    {
+        EntityType target = type.Types.Require(entity);
+        var send = new Send { Entity = target.KeyOf(to), Message = Encode(target, message) };
+        Copies?.Sent.Add((entity, to, target.HandlerOf(message).Decode(send.Message)));
+        return send;
+    }
+
+    private Send QuestionOf(Type entity, string to, object request, TimeSpan timeout)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, DateTimeOffset.MaxValue - now);
+        Send send = SendOf(entity, to, request);
+        send.WantsAnswer = true;
+        send.Deadline = Math.Max(1, RoundedUp(now + timeout - DateTimeOffset.UnixEpoch));
+        return send;
+    }
+
+    private void RequireHandler(Type request, string answer)
+    {
+        if (Handler.ReplyTypeOf(request) is null)
+        {
+            throw new ArgumentException($"{request.Name} has no reply to wait for. Make it an IRequest<T>, or use Send.", nameof(request));
+        }
+
+        type.HandlerNamed(answer);
+    }
 
     private static ulong RoundedUp(TimeSpan time) => (ulong)Math.Max(0, (time.Ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 }

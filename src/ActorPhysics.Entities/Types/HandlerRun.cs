@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
@@ -21,6 +22,8 @@ internal sealed class HandlerRun(
     private volatile bool _hasReturned;
 
     public static TimeoutException TimedOut() => new($"The handler did not return within {Limit.TotalSeconds} s.");
+
+    public static TimeoutException StillBlocked() => new("An earlier run of the handler did not return in time, and still blocks its thread.");
 
     /// <summary>Admits the calling thread to the entity.</summary>
     /// <param name="run">Null while the entity's constructor runs.</param>
@@ -66,19 +69,29 @@ internal sealed class HandlerRun(
         throw new InvalidOperationException(OutsideHandler);
     }
 
+    private async ValueTask HandleAsync(Entity entity) => _reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
+
+    private ValueTask FilterAsync(IEntityFilter[] filters, Entity entity)
+    {
+        var invocation = new EntityInvocation(context.Type.Name, context.Id, request, services.Cause == HandlerCause.Client);
+        return new FilterChain(filters, invocation, () => HandleAsync(entity)).RunAsync();
+    }
+
     private async ValueTask RunAsync()
     {
-        AsyncServiceScope? scope = needsServices ? services.GetService<IServiceScopeFactory>()?.CreateAsyncScope() : null;
+        AsyncServiceScope? scope = needsServices || services.HasFilters ? services.GetService<IServiceScopeFactory>()?.CreateAsyncScope() : null;
         Entity? entity = null;
+        IEntityFilter[] filters;
         try
         {
             using (_flow.Detach())
             {
                 entity = (Entity)create(scope is { } scoped ? services with { Application = scoped.ServiceProvider } : services, arguments: null);
+                filters = services.HasFilters ? [.. (scope?.ServiceProvider ?? services).GetServices<IEntityFilter>()] : [];
             }
 
             entity.CurrentRun = this;
-            _reply = await handler.InvokeAsync(entity, request).ConfigureAwait(true);
+            await (filters is [] ? HandleAsync(entity) : FilterAsync(filters, entity)).ConfigureAwait(true);
         }
         finally
         {

@@ -3,6 +3,15 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Entities.Types;
 
+internal enum HandlerCause
+{
+    Client,
+
+    /// <summary>Also an answer.</summary>
+    Message,
+    Timer,
+}
+
 /// <summary>What an entity's constructor can ask for: the application's services, and the clock that its timers go by.</summary>
 internal sealed record HandlerServices(IServiceProvider? Application, TimeProvider Time) : IKeyedServiceProvider
 {
@@ -14,6 +23,10 @@ internal sealed record HandlerServices(IServiceProvider? Application, TimeProvid
 
     /// <summary>The flow for the handler, from a caller that may have to abandon it. Without one, the handler has no time limit.</summary>
     public Flow? Flow { get; init; }
+
+    public HandlerCause Cause { get; init; }
+
+    public bool HasFilters { get; } = Application?.GetService<IServiceProviderIsService>()?.IsService(typeof(IEntityFilter)) == true;
 
     public object? GetService(Type serviceType) => serviceType == typeof(TimeProvider) ? Time : Application?.GetService(serviceType);
 

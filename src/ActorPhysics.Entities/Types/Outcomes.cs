@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Client;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -17,12 +18,13 @@ internal static class Outcomes
     public static CallReply KeyReused => ReplyOf(new EntityException(EntityFailure.KeyReused, "The idempotency key was used for another request."));
 
     public static bool HasEffect(this Outcome outcome) =>
-        outcome.ChangeCase != Outcome.ChangeOneofCase.None || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count > 0;
+        outcome.ChangeCase != Outcome.ChangeOneofCase.None
+        || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count > 0;
 
     public static ByteString StateAfter(this Outcome outcome, ByteString before) => outcome.ChangeCase == Outcome.ChangeOneofCase.None ? before : outcome.State;
 
     /// <summary>
-    /// Gives the outcome the best form that a shard's version takes: with a patch for its state, or without what only a repair needs.
+    /// Gives the outcome the best form that a shard's version takes: with a patch for its state, or without traces and what only a repair needs.
     /// </summary>
     /// <param name="before">The state that it follows.</param>
     public static void FitTo(this Outcome outcome, int machineVersion, ByteString before)
@@ -30,6 +32,14 @@ internal static class Outcomes
         for (int i = 0; i < outcome.Timers.Count && machineVersion < EntityRequests.SchedulerVersion; i++)
         {
             outcome.Timers[i].SetAt = 0;
+        }
+
+        if (machineVersion < EntityRequests.EventsVersion)
+        {
+            foreach (Message? message in outcome.Timers.Select(timer => timer.Message).Concat(outcome.Sends.Select(send => send.Message)))
+            {
+                message.DropMereTrace();
+            }
         }
 
         if (machineVersion >= EntityRequests.PatchVersion && outcome.State.Length >= MinPatchedBytes
@@ -63,7 +73,9 @@ internal static class Outcomes
 
         try
         {
-            return codec?.Decode(reply.Json.Span);
+            return reply.IsErased && codec is not null
+                ? throw new EntityException(EntityFailure.IncompatibleState, "Its reply has been erased.")
+                : codec?.Decode(reply.Json.Span);
         }
         catch (EntityException unreadable)
         {

@@ -10,7 +10,7 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Types;
 
-/// <summary>A member of a state with <see cref="IndexedAttribute"/>.</summary>
+/// <summary>A member of a state with <see cref="IndexedAttribute"/>, or in an <see cref="OrderedIndexAttribute"/>.</summary>
 internal sealed class StateIndex
 {
     private readonly StoredProperty _property;
@@ -20,7 +20,7 @@ internal sealed class StateIndex
     // Whether the member's own JSON decides its value, with no migration step or other code of the user's on the way.
     private readonly bool _isDirect;
 
-    private StateIndex(StoredObject state, StoredProperty property)
+    private StateIndex(StoredObject state, StoredProperty property, bool isOrdered)
     {
         _property = property;
         Type? item = property.Member.Value?.Items is [var only] ? only.Shape.Type : null;
@@ -29,9 +29,15 @@ internal sealed class StateIndex
 
         // Equal decimals and times can have different JSON.
         bool isPrimitive = Type.GetTypeCode(_value) is TypeCode.String or >= TypeCode.Boolean and <= TypeCode.UInt64;
-        if (!isPrimitive && _value != typeof(Guid) && _value != typeof(DateOnly))
+        if (isOrdered)
         {
-            throw new NotSupportedException($"{Name} cannot be indexed. Use a string, whole number, bool, enum, Guid or DateOnly, or a collection of them.");
+            Kind = SortKindOf(state, isCollection: item is not null);
+        }
+        else if (!isPrimitive && _value != typeof(Guid) && _value != typeof(DateOnly))
+        {
+            throw new NotSupportedException(
+                $"{Name} cannot be indexed. Use a string, whole number, bool, enum, Guid or DateOnly, or a collection of them. "
+                + "For times and decimals, put [OrderedIndex] on the class.");
         }
 
         StoredObject[] classes = [state, .. state.Layout.Subtypes.Select(each => state.Types.Of(each.Layout.Shape.Type)).OfType<StoredObject>()];
@@ -48,13 +54,27 @@ internal sealed class StateIndex
 
     public Meaning Meaning { get; }
 
+    /// <summary>Only in an ordered index.</summary>
+    public SortKind Kind { get; }
+
+    /// <summary>Without <see cref="Nullable{T}"/>.</summary>
+    public Type ValueType => _value;
+
     /// <exception cref="NotSupportedException">A member cannot be indexed.</exception>
     public static StateIndex[] Of(ValueCodec codec) =>
     [
         .. codec.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
             .Where(each => each.IsDefined(typeof(IndexedAttribute)))
-            .Select(declared => Describe(codec, declared)),
+            .Select(declared => Describe(codec, declared.Name, isOrdered: false)),
     ];
+
+    /// <exception cref="NotSupportedException">The member cannot be indexed.</exception>
+    public static StateIndex Describe(ValueCodec codec, string member, bool isOrdered) => codec.Root is StoredObject state
+        && Array.Find(state.Properties, each => each.IsWritten && each.Member.Declaration!.Name == member) is { } property
+            ? new StateIndex(state, property, isOrdered)
+            : throw new NotSupportedException(
+                $"{member} cannot be indexed, because it is computed or not stored. "
+                + "Store its value in the property itself, as with { get; private set; }.");
 
     /// <summary>Returns the value as the index holds it.</summary>
     /// <exception cref="ArgumentException">The value is of another type than the member, or cannot be found by its JSON.</exception>
@@ -105,18 +125,33 @@ internal sealed class StateIndex
         }
     }
 
-    private static StateIndex Describe(ValueCodec codec, MemberInfo declared) => codec.Root is StoredObject state
-        && Array.Find(state.Properties, each => each.IsWritten && each.Member.Declaration!.Name == declared.Name) is { } property
-            ? new StateIndex(state, property)
-            : throw new NotSupportedException(
-                $"{declared.Name} cannot be indexed, because it is computed or not stored. "
-                + "Store its value in the property itself, as with { get; private set; }.");
-
     private static bool Contains(List<byte[]> values, byte[] wanted) => values.Exists(each => each.AsSpan().SequenceEqual(wanted));
 
     /// <summary>What the shard would index for a member with this value.</summary>
     private static List<byte[]> ValuesOf(StoredType type, object? value) =>
         IndexRows.ValuesIn(Encoding.UTF8.GetBytes($"{{\"member\":{type.TextOf(value, new WriteContext(JsonRole.State))}}}"), "member"u8);
+
+    /// <summary>The shard orders what it finds in the JSON, so that must be the value itself.</summary>
+    private SortKind SortKindOf(StoredObject state, bool isCollection)
+    {
+        SortKind? kind = _value switch
+        {
+            _ when isCollection => null,
+            _ when _value.IsEnum || _value == typeof(Guid) || _value == typeof(bool) => SortKind.Token,
+            _ when _value == typeof(string) || _value == typeof(DateOnly) => SortKind.Text,
+            _ when _value == typeof(DateTimeOffset) || _value == typeof(DateTime) => SortKind.Time,
+            _ when _value == typeof(TimeSpan) => SortKind.Duration,
+            _ when _value == typeof(double) => SortKind.Real,
+            _ => Type.GetTypeCode(_value) is TypeCode.Decimal or >= TypeCode.SByte and <= TypeCode.UInt64 ? SortKind.Number : null,
+        };
+        string? problem = kind is null ? "Use a string, whole number, decimal, double, bool, enum, Guid, date, time or TimeSpan."
+            : kind != SortKind.Token && ConverterCode(state).Length > 0 ? "Its JSON converter hides its order."
+            : _property is { Field: null } or { MayBeUnset: true } ? "Its getter computes. Store its value in the property itself."
+            : _property.Member.Declaration!.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.WhenWritingDefault }
+                ? "It is left out of the JSON when it has its default value."
+            : null;
+        return problem is null ? kind!.Value : throw new NotSupportedException($"{Name} cannot be in an ordered index. {problem}");
+    }
 
     private string ConverterCode(StoredObject state)
     {

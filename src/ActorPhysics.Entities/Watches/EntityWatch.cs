@@ -121,8 +121,8 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
             return await new EntityScan(entities.Caller, entities.Timeout).ReadAsync(scan, ReadLevel.Strong, cancellation).ConfigureAwait(false);
         }
 
-        Reply<ReadOnlyMemory<byte>> loaded = await entities.Caller.AskShardAsync(new EntityRequest { Key = watched, Load = true }, entities.Timeout, cancellation).ConfigureAwait(false);
-        var row = new EntityRow(EntityRow.Parser.ParseFrom(loaded.Result.Span)) { Key = watched };
+        EntityRow row = await entities.Caller.LoadAsync(watched, entities.Timeout, cancellation).ConfigureAwait(false);
+        row.Key = watched;
         return (after.IsEmpty && row.Version != 0 ? [row] : [], null);
     }
 }

@@ -41,6 +41,8 @@ public sealed record NodeOptions
 
     public StoreSettings Store { get; init; } = new();
 
+    public EntitySettings Entities { get; init; } = new();
+
     /// <summary>The spaces that the config group creates when they are missing.</summary>
     [ElementDefaults("space-defaults")]
     public required ImmutableArray<SpaceSetting> Spaces { get; init; }

@@ -81,7 +81,8 @@ internal sealed class WriteTelemetry(string node, Histogram<double>? commitDurat
 
         // The loop's thread may have inherited the span in which the node was started.
         Activity.Current = null;
-        if (Telemetry.Source.StartActivity("actorphysics.effect", ActivityKind.Producer, _traces.GetValueOrDefault(place)) is not { } span)
+        ActivityContext cause = delivery.Trace == default ? _traces.GetValueOrDefault(place) : delivery.Trace;
+        if (Telemetry.Source.StartActivity("actorphysics.effect", ActivityKind.Producer, cause) is not { } span)
         {
             carrier.Carry(delivery, ended);
             return;

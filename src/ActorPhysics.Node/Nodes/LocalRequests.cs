@@ -34,11 +34,13 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
     private bool _isScheduled;
     private bool _hasTimer;
 
+    private ReplicaActor? Replica => group.Actor is { IsStopped: false } actor ? actor : null;
+
     public void Command(CommandKind kind, ReadOnlySpan<byte> payload, Action<PeerAnswer> answer)
     {
         RequestToken token = Begin(answer);
         var command = new CommandView { Kind = kind, Payload = payload };
-        EndIfRefused(token, group.Actor is { IsStopped: false } replica ? _door.OfferOwnCommand(replica, command, token) : group.RefusalWhileStopped);
+        EndIfRefused(token, Replica is { } replica ? _door.OfferOwnCommand(replica, command, token) : group.RefusalWhileStopped);
     }
 
     /// <summary>The answer is linearizable.</summary>
@@ -46,7 +48,7 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
     {
         RequestToken token = Begin(answer);
         GroupLoop.TellNode(group.Traffic, static traffic => traffic.Reads++);
-        EndIfRefused(token, group.Actor is { IsStopped: false } replica ? ReplicaRequests.OfferOwnQuery(replica, query, token) : group.RefusalWhileStopped);
+        EndIfRefused(token, Replica is { } replica ? ReplicaRequests.OfferOwnQuery(replica, query, token) : group.RefusalWhileStopped);
     }
 
     public void Applied(RequestToken request, in AppliedCommand outcome, Coordinate frontier, ReadOnlyMemory<byte> proof)
@@ -89,7 +91,8 @@ internal sealed class LocalRequests(HostedGroup group) : IRequestReplies, IRunna
         }
 
         (uint retryAfterMs, string reason) = RefusalTerms.Of(refusal, leader, detail);
-        End(request, PeerAnswer.Failed(ResponseOutcomes.Of(refusal), reason) with { Leader = leader, RetryAfter = TimeSpan.FromMilliseconds(retryAfterMs) });
+        var retryAfter = TimeSpan.FromMilliseconds(retryAfterMs);
+        End(request, PeerAnswer.Failed(ResponseOutcomes.Of(refusal), reason) with { Leader = leader, RetryAfter = retryAfter });
     }
 
     public void MembershipChanged(RequestToken request, Coordinate coordinate, GroupConfiguration configuration) =>

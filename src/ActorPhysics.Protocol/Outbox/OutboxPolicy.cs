@@ -80,6 +80,9 @@ public readonly record struct DeliveryResult(DeliveryOutcome Outcome, string Rea
     /// <summary>The effect is not given up after this failure, whatever the number of attempts: an entity has yet to get its answer.</summary>
     internal bool MustRetry { get; init; }
 
+    /// <summary>The body of a failure as its service's error type, in our own JSON conventions; null if it has none.</summary>
+    internal string? Error { get; init; }
+
     /// <summary>What the deliverer threw, for the log.</summary>
     internal Exception? Fault { get; init; }
 

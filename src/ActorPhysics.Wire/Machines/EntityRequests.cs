@@ -36,6 +36,18 @@ internal static class EntityRequests
     /// <summary>The version of the machine that takes patches of states, and collections.</summary>
     public const int PatchVersion = 4;
 
+    /// <summary>The version of the machine that takes events, erasures, ordered indexes, questions to entities and the contexts of messages.</summary>
+    public const int EventsVersion = 5;
+
+    /// <summary>How many entities one handler can ask for one message of answers.</summary>
+    public const int MaxQuestions = 256;
+
+    /// <summary>Of a place in an ordered index.</summary>
+    public const int MaxPositionBytes = 8 * 1024;
+
+    /// <summary>Begins the name of an ordered index. No member has such a name.</summary>
+    public const char OrderedMark = '\u0002';
+
     private const int MaxKeyBytes = 2 * MaxNameBytes;
 
     private static readonly MessageParser<EntityRequest> Requests = EntityRequest.Parser.WithDiscardUnknownFields(discardUnknownFields: true);
@@ -63,16 +75,18 @@ internal static class EntityRequests
         request = Parse(Requests, encoded);
         bool hasKey = TryGetKey(encoded, out ReadOnlySpan<byte> key) && IsKey(key);
         bool isCommand = request?.OperationCase is Operation.Commit or Operation.Answer or Operation.Close;
-        return request is not null && isQuery != isCommand && (!request.OmitsStates || request.Feed is not null) && request.OperationCase switch
+        bool hasStrayFlag = request is { Feed: null } and ({ OmitsStates: true } or { ReadsEvents: true });
+        return request is not null && isQuery != isCommand && !hasStrayFlag && request.OperationCase switch
         {
             Operation.Close => hasKey && request.Close is { Caller: 0, Receipt.IsEmpty: false } && IsValid(request.Close),
             Operation.Commit or Operation.Check => hasKey && IsValid(request.Commit ?? request.Check),
             Operation.Answer => hasKey && request.Answer.Message?.Answer is not null,
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
             Operation.Load or Operation.Receipt => hasKey,
-            Operation.Scan => request is { Key.IsEmpty: true, Scan: { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } } && IsKey(request.Scan.Prefix.Span),
+            Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
+            Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
-            Operation.Feed => request.Key.IsEmpty && (request.Feed.OperationCase == StreamRequest.OperationOneofCase.ReadClock || (request.Feed.ReadFeed is { } feed && IsKey(feed.Tag.Span))),
+            Operation.Feed => request.Key.IsEmpty && (request.Feed!.OperationCase == StreamRequest.OperationOneofCase.ReadClock || (request.Feed.ReadFeed is { } feed && IsKey(feed.Tag.Span))),
             _ => false,
         };
     }
@@ -80,11 +94,14 @@ internal static class EntityRequests
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     public static int VersionOf(EntityRequest command)
     {
-        int version = command.Close is null ? 1 : SchedulerVersion;
+        int version = command.Close is not null ? SchedulerVersion
+            : command.Commit is { OrderedIndexes.Count: > 0 } or { DroppedIndexes.Count: > 0 } ? EventsVersion
+            : 1;
         for (int i = 0; i < command.Commit?.Outcomes.Count; i++)
         {
             Outcome outcome = command.Commit.Outcomes[i];
-            int needed = outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion
+            int needed = NeedsEventsVersion(outcome) ? EventsVersion
+                : outcome.HasPatch || outcome.Collections.Count > 0 ? PatchVersion
                 : NeedsScheduler(outcome) ? SchedulerVersion
                 : outcome.IsRewrite ? StateStamp.MachineVersion
                 : 1;
@@ -96,7 +113,13 @@ internal static class EntityRequests
 
     /// <summary>Null if the bytes are no valid call.</summary>
     public static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
-        Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None } call && IsKey(call.Key.Span) && IsValid(call.Origin) ? call : null;
+        Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None, Trial: not { Message: null } } call
+        && IsKey(call.Key.Span) && IsValid(call.Origin)
+            ? call
+            : null;
+
+    /// <summary>Whether a key or a type names rows that the runtime keeps for itself.</summary>
+    public static bool IsInternal(ReadOnlySpan<byte> key) => key is [(byte)'$', ..];
 
     /// <summary>The size differs if a field is unknown or repeated. Ignoring a later build's field would apply half a command.</summary>
     private static T? Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> encoded)
@@ -112,6 +135,16 @@ internal static class EntityRequests
             return null;
         }
     }
+
+    private static bool NeedsEventsVersion(Outcome outcome) =>
+        outcome is { Erases: true } or { Events.Count: > 0 }
+        || (outcome.Timers.Count > 0 && outcome.Timers.Any(static timer => timer.Message?.Context is not null))
+        || (outcome.Sends.Count > 0 && outcome.Sends.Any(static send =>
+            send is { Message.Context: not null } or { HasEntity: true, WantsAnswer: true } or { Questions.Count: > 0 }));
+
+    private static bool IsValid(Scan scan) =>
+        scan is { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } && IsKey(scan.Prefix.Span)
+        && (scan.Range is null || scan is { Index: [OrderedMark, ..], Range: { From.Length: <= MaxPositionBytes, To.Length: <= MaxPositionBytes } });
 
     private static bool NeedsScheduler(Outcome outcome) =>
         outcome is { NextDue: not 0 } or { Origin.HeadStartMs: not 0 }
@@ -135,12 +168,16 @@ internal static class EntityRequests
             }
         }
 
-        return commit.Indexes.Count == 0 || commit.Indexes.All(static member => member.Length is > 0 and <= MaxNameBytes);
+        return (commit.Indexes.Count == 0 || commit.Indexes.All(static member => member.Length is > 0 and <= MaxNameBytes))
+            && (commit.OrderedIndexes.Count == 0 || commit.OrderedIndexes.All(static name => name is [OrderedMark, _, ..] and { Length: <= MaxNameBytes }))
+            && !commit.DroppedIndexes.Contains(StateStamp.IndexName);
     }
 
     private static bool IsValid(Outcome outcome) =>
         IsValid(outcome.Origin)
             && outcome is { NextDue: <= MaxTime } and not ({ HasState: true, State.IsEmpty: true } or { HasPatch: true, IsRewrite: true })
+        && outcome is not { Erases: true, Deleted: false }
+        && (outcome.Events.Count == 0 || outcome.Events.All(static each => each.Name.Length > 0))
         && (outcome.Collections.Count == 0 || outcome.Collections.All(IsValid))
         && (outcome.Timers.Count == 0 || outcome.Timers.All(IsValid))
         && (outcome.Sends.Count == 0 || outcome.Sends.All(IsValid));
@@ -156,5 +193,8 @@ internal static class EntityRequests
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes
         : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime }
-            && (send.Destination.Length > 0 || IsKey(send.Entity.Span));
+            && (send.Destination.Length > 0 || IsKey(send.Entity.Span))
+            && (send.Questions.Count == 0 || (send is { HasEntity: true, Questions.Count: <= MaxQuestions } && send.Questions.All(IsQuestion)));
+
+    private static bool IsQuestion(Send send) => send is { HasEntity: true, WantsAnswer: true, Questions.Count: 0, Name: "" } && IsValid(send);
 }

@@ -35,6 +35,31 @@ internal static class ChangeFeed
         }
     }
 
+    /// <summary>Turns each of an entity's entries into one of a deletion, so that a watcher who is behind sees no former state.</summary>
+    public static void Erase(EntityTables tables, ReadOnlySpan<byte> entity)
+    {
+        List<(byte[] Key, int Bytes)> entries = [];
+        for (StoreCursor row = tables.Feed.From(tables.Feed.Earliest); row.MoveNext();)
+        {
+            if (!row.Value.IsEmpty && EntityKeys.EntityOf(row.Key).SequenceEqual(entity))
+            {
+                entries.Add((row.Key.ToArray(), row.Value.Length));
+            }
+        }
+
+        foreach ((byte[] key, int bytes) in entries)
+        {
+            tables.Store.Put(key, []);
+            tables.FeedBytes -= bytes;
+            byte[] pastKey = PastStates.KeyOf(entity, EntityKeys.TimeOf(key));
+            if (tables.Store.TryGet(pastKey, out ReadOnlyMemory<byte> past))
+            {
+                tables.FeedBytes -= CostOf(pastKey, past.Span);
+                tables.Store.Delete(pastKey);
+            }
+        }
+    }
+
     /// <summary>An entry without a key marks a cliff.</summary>
     public static StreamReply Read(EntityTables tables, ReadFeed read, bool omitsStates)
     {

@@ -61,6 +61,16 @@ internal static class EntityCommands
             IndexRows.Declare(tables, entity, commit.Indexes[i]);
         }
 
+        for (int i = 0; i < commit.OrderedIndexes.Count; i++)
+        {
+            IndexRows.Declare(tables, entity, commit.OrderedIndexes[i]);
+        }
+
+        for (int i = 0; i < commit.DroppedIndexes.Count; i++)
+        {
+            IndexRows.Drop(tables, entity, commit.DroppedIndexes[i]);
+        }
+
         if (context.MachineVersion >= StateStamp.MachineVersion && StampRows.AreWantedBy(commit))
         {
             IndexRows.Declare(tables, entity, StateStamp.IndexName);
@@ -112,7 +122,7 @@ internal static class EntityCommands
             };
         }
 
-        Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = "It was given up." }, context.Time);
+        Receipts.Record(tables, key.Span, row, message, new CallReply { Kind = ReplyKind.Refused, Reason = "It was given up." }, context);
         return Verdict.Done;
     }
 
@@ -163,9 +173,14 @@ internal static class EntityCommands
         OutcomeIds? ids = context.MachineVersion >= EntityRequests.SchedulerVersion && outcome.Timers.Count + outcome.Sends.Count > 0
             ? IdsOf(tables, context, entity, outcome.Origin)
             : null;
+        if (outcome.Erases)
+        {
+            Erasures.Begin(tables, context, entity, row);
+        }
+
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
-            Receipts.Record(tables, entity, row, origin, reply, context.Time);
+            Receipts.Record(tables, entity, row, origin, reply, context);
             if (origin.TimerToken != 0)
             {
                 TimerRows.Complete(tables, entity, origin.Timer, context.Time, outcome.NextDue);
@@ -185,6 +200,16 @@ internal static class EntityCommands
         {
             TimerRows.CancelAll(tables, entity);
             ItemRows.DropAll(tables, entity, row);
+        }
+
+        if (outcome.Erases)
+        {
+            ItemRows.SweepStep(tables);
+        }
+
+        if (outcome.Events.Count > 0)
+        {
+            EventRows.Add(tables, context, entity, outcome.Events);
         }
 
         for (int i = 0; i < outcome.Collections.Count; i++)

@@ -18,7 +18,10 @@ internal enum EntityTable : byte
     Entities = (byte)'e',
     Feed = (byte)'f',
     DroppedCollections = (byte)'g',
+    Histories = (byte)'h',
     Indexes = (byte)'i',
+    Gathers = (byte)'j',
+    OrderedIndexes = (byte)'k',
     Lanes = (byte)'l',
     NamedCalls = (byte)'n',
     Followers = (byte)'o',
@@ -26,8 +29,10 @@ internal enum EntityTable : byte
     Receipts = (byte)'r',
     Timers = (byte)'t',
     PastStates = (byte)'u',
+    EventFeed = (byte)'v',
     Deadlines = (byte)'w',
     Sweeps = (byte)'x',
+    Erasures = (byte)'y',
     DeadLetters = (byte)'z',
 }
 
@@ -76,7 +81,10 @@ internal static class EntityKeys
     {
         ReadOnlySpan<byte> rest = (EntityTable)key[0] switch
         {
-            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines or EntityTable.DroppedCollections => key[TimedBytes..],
+            EntityTable.DueTimers or EntityTable.Sweeps or EntityTable.Deadlines or EntityTable.DroppedCollections or EntityTable.Erasures =>
+                key[TimedBytes..],
+            EntityTable.EventFeed => key[EventRows.FeedHeadBytes..],
+            EntityTable.OrderedIndexes => key[^(BinaryPrimitives.ReadUInt16BigEndian(key[^sizeof(ushort)..]) + 1 + sizeof(ushort))..],
             EntityTable.QueueIndex => key[OwedKeys.RankedBytes..],
             EntityTable.DeadLetters => key[(1 + EffectIds.Bytes)..],
             EntityTable.Feed => key[(TimedBytes + sizeof(ulong))..],

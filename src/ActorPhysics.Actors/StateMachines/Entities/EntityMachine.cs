@@ -23,7 +23,7 @@ internal sealed class EntityMachine(StateStore store)
     private long _formerRevisions;
 
     public static StateMachineDefinition Definition { get; } =
-        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.PatchVersion, store => new EntityMachine(store));
+        StateMachineDefinition.OnStore(EntityRequests.Name, EntityRequests.EventsVersion, store => new EntityMachine(store));
 
     public EntityTables Tables => _tables ??= new EntityTables(store);
 
@@ -33,7 +33,7 @@ internal sealed class EntityMachine(StateStore store)
     public long OwedRevision => _formerRevisions + (_tables?.Lanes.Revision ?? 0);
 
     public LogTime NextDue => IndexRows.NextToBuild(Tables) is null && Tables.Catalog.RepairFrom.IsEmpty && !HeadStart.AwaitsTime(Tables)
-        && Tables.DroppedCollections.Earliest == ulong.MaxValue
+        && Tables.DroppedCollections.Earliest == ulong.MaxValue && Tables.Erasures.Earliest == ulong.MaxValue
         ? new LogTime(Math.Min(Math.Min(Tables.DueTimers.Earliest, Tables.Deadlines.Earliest), ClockReturn.CheckTime(Tables.Catalog)))
         : default;
 
@@ -101,6 +101,11 @@ internal sealed class EntityMachine(StateStore store)
             if (Tables.DroppedCollections.Earliest != ulong.MaxValue)
             {
                 ItemRows.SweepStep(Tables);
+            }
+
+            if (Tables.Erasures.Earliest != ulong.MaxValue)
+            {
+                Erasures.Step(Tables);
             }
 
             TimerFirings.FireDue(Tables, context, TimersPerEntry);

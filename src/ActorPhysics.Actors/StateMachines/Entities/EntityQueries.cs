@@ -22,11 +22,13 @@ internal static class EntityQueries
         Operation.Receipt => tables.Find(EntityKeys.Owned(EntityTable.Receipts, request.Key.Span, request.Receipt.Span), Receipt.Parser) ?? new Receipt(),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.CountAt => Count(tables, request.CountAt),
-        _ when request.Feed.ReadFeed is { } feed => ChangeFeed.Read(tables, feed, request.OmitsStates),
+        Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),
+        _ when request.Feed.ReadFeed is { } feed =>
+            request.ReadsEvents ? EventRows.ReadFeed(tables, feed) : ChangeFeed.Read(tables, feed, request.OmitsStates),
         _ => new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock },
     };
 
-    private static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) => new()
+    public static EntityRow WithoutCallers(EntityRow row, ReadOnlySpan<byte> key) => new()
     {
         Version = row.Version,
         State = row.State,
@@ -44,6 +46,12 @@ internal static class EntityQueries
         {
             page.IsIndexIncomplete = true;
             page.DeclareAt = index is null ? Scan(tables, new Scan { Prefix = IndexRows.PrefixOf(type), Limit = 1 }).Rows[0].Key : ByteString.Empty;
+            return page;
+        }
+
+        if (scan.Range is not null)
+        {
+            OrderedRows.Read(tables, scan, page);
             return page;
         }
 

@@ -27,6 +27,7 @@ internal sealed class EntityTables
         Feed = new TimedTable(store, EntityTable.Feed, origin?.Feed);
         Deadlines = new TimedTable(store, EntityTable.Deadlines, origin?.Deadlines);
         DroppedCollections = new TimedTable(store, EntityTable.DroppedCollections, origin?.DroppedCollections);
+        Erasures = new TimedTable(store, EntityTable.Erasures, origin?.Erasures);
         Lanes = new Lanes(this);
         Rows = new EntityRows(this);
         Catalog = Find([(byte)EntityTable.Catalog], Catalog.Parser) ?? new Catalog();
@@ -46,6 +47,9 @@ internal sealed class EntityTables
 
     /// <summary>By their ids. Their items are still in the store.</summary>
     public TimedTable DroppedCollections { get; }
+
+    /// <summary>Those that are not finished, by their clocks.</summary>
+    public TimedTable Erasures { get; }
 
     public Lanes Lanes { get; }
 

@@ -54,14 +54,31 @@ internal static class IndexRows
         }
     }
 
-    public static IndexRow? Find(TypeRow? type, string member) => type?.Indexes.FirstOrDefault(index => index.Member == member);
+    /// <summary>Null if the index is unknown, or dropped.</summary>
+    public static IndexRow? Find(TypeRow? type, string member) => FindAny(type, member) is { IsDropped: false } index ? index : null;
 
     public static void Declare(EntityTables tables, ReadOnlySpan<byte> entity, string member)
     {
         if (Find(tables.FindType(entity), member) is null)
         {
             TypeRow type = tables.ChangeType(entity);
-            type.Indexes.Add(new IndexRow { Member = member, BuildFrom = ProgressOf(type, member) });
+            var declared = new IndexRow { Member = member, BuildFrom = ProgressOf(type, member) };
+            if (FindAny(type, member) is { } dropped)
+            {
+                type.Indexes.Remove(dropped);
+            }
+
+            type.Indexes.Add(declared);
+        }
+    }
+
+    /// <summary>Its rows go as they came, by a walk through the states.</summary>
+    public static void Drop(EntityTables tables, ReadOnlySpan<byte> entity, string member)
+    {
+        if (Find(tables.FindType(entity), member) is { } index)
+        {
+            index.IsDropped = true;
+            index.BuildFrom = PrefixOf(tables.ChangeType(entity));
         }
     }
 
@@ -70,7 +87,7 @@ internal static class IndexRows
         TypeRow? type = tables.FindType(entity);
         for (int i = 0; i < type?.Indexes.Count; i++)
         {
-            Update(tables, type.Indexes[i], entity, before, after);
+            Update(tables, type.Indexes[i], entity, before, type.Indexes[i].IsDropped ? [] : after);
         }
     }
 
@@ -101,14 +118,24 @@ internal static class IndexRows
         }
 
         index.BuildFrom = rows is [.., var last] ? ByteString.CopyFrom([.. last.Entity, 0]) : ByteString.Empty;
-        rows.ForEach(row => Update(tables, index, row.Entity, before: [], row.State.Span));
+        foreach ((byte[] entity, ByteString state) in rows)
+        {
+            Update(tables, index, entity, before: index.IsDropped ? state.Span : [], after: index.IsDropped ? [] : state.Span);
+        }
+
+        if (index is { IsDropped: true, BuildFrom.IsEmpty: true })
+        {
+            type.Indexes.Remove(index);
+        }
     }
 
     /// <summary>When keys arrive, each index of either shard is built from where the slower shard had got to.</summary>
     public static void Merge(TypeRow own, TypeRow arriving)
     {
         IndexRow[] merged = [.. own.Indexes.Concat(arriving.Indexes).Select(index => index.Member).Distinct(StringComparer.Ordinal)
-            .Select(member => new IndexRow { Member = member, BuildFrom = Slower(ProgressOf(own, member), ProgressOf(arriving, member)) })];
+            .Select(member => (Find(own, member) ?? Find(arriving, member)) is null
+                ? new IndexRow { Member = member, BuildFrom = PrefixOf(own), IsDropped = true }
+                : new IndexRow { Member = member, BuildFrom = Slower(ProgressOf(own, member), ProgressOf(arriving, member)) })];
         own.Indexes.Clear();
         own.Indexes.AddRange(merged);
 
@@ -117,6 +144,8 @@ internal static class IndexRows
 
     public static ByteString PrefixOf(TypeRow type) => ByteString.CopyFrom([.. type.Name.Span, (byte)'/']);
 
+    private static IndexRow? FindAny(TypeRow? type, string member) => type?.Indexes.FirstOrDefault(index => index.Member == member);
+
     private static ByteString ProgressOf(TypeRow type, string member) => type.Entities == 0 ? ByteString.Empty : Find(type, member)?.BuildFrom ?? PrefixOf(type);
 
     private static void Update(EntityTables tables, IndexRow index, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
@@ -124,6 +153,12 @@ internal static class IndexRows
         if (index.Member == StateStamp.IndexName)
         {
             StampRows.Update(tables, entity, before, after);
+            return;
+        }
+
+        if (OrderedRows.IsOrdered(index.Member))
+        {
+            OrderedRows.Update(tables, index.Member, entity, before, after);
             return;
         }
 
@@ -146,7 +181,7 @@ internal static class IndexRows
     }
 
     /// <summary>Moves from the start of an object to the value of one of its members.</summary>
-    private static bool TryEnter(ref Utf8JsonReader reader, scoped ReadOnlySpan<byte> member)
+    public static bool TryEnter(ref Utf8JsonReader reader, scoped ReadOnlySpan<byte> member)
     {
         for (bool isObject = reader.TokenType == JsonTokenType.StartObject; isObject && reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
         {

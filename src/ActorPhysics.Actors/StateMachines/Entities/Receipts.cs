@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Actors.StateMachines.Entities;
@@ -42,13 +43,17 @@ internal static class Receipts
             : null;
     }
 
-    public static void Record(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, LogTime now)
+    public static void Record(EntityTables tables, ReadOnlySpan<byte> entity, EntityRow row, Origin origin, CallReply reply, in ApplyContext context)
     {
+        LogTime now = context.Time;
+
         // A failure does not use the key up: the request may work once the bug is fixed.
         if (!origin.Receipt.IsEmpty && reply.Kind != ReplyKind.Failed)
         {
             long before = tables.Store.Count;
-            tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), new Receipt { Fingerprint = origin.Fingerprint, Reply = reply });
+            ulong clock = context.MachineVersion >= EntityRequests.EventsVersion && Erasures.HasData(reply) ? tables.Clock : 0;
+            var receipt = new Receipt { Fingerprint = origin.Fingerprint, Reply = reply, Clock = clock };
+            tables.Put(EntityKeys.Owned(EntityTable.Receipts, entity, origin.Receipt.Span), receipt);
             if (tables.Store.Count > before)
             {
                 tables.Sweeps.Add(EntityKeys.Timed(EntityTable.Sweeps, Math.Max(origin.SentAt, now.UnixMilliseconds) + KeyLifetimeMs + 1, entity, origin.Receipt.Span));

@@ -16,7 +16,8 @@ internal static class StampRows
 
     /// <summary>Types without indexes and migration steps have no stamps, and do not pay for the index.</summary>
     public static bool AreWantedBy(Commit commit) =>
-        commit.Outcomes.Count == 0 || commit.Indexes.Count > 0 || StateStamp.Of(commit.Outcomes[^1].State.Span).Length > 0;
+        commit.Outcomes.Count == 0 || commit.Indexes.Count + commit.OrderedIndexes.Count > 0
+        || StateStamp.Of(commit.Outcomes[^1].State.Span).Length > 0;
 
     /// <param name="before">Empty if the entity is new, or is being indexed for the first time.</param>
     public static void Update(EntityTables tables, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)

@@ -14,9 +14,9 @@ internal static class Backpressure
     /// <summary>Whether a quota holds the outcome back. It passes a message that shortens the backlog, or that only hands itself on.</summary>
     public static bool MayGrow(Outcome outcome, int stateBytes)
     {
-        int sends = outcome.Sends.Count(send => !send.HasCancel);
+        int sends = outcome.Sends.Sum(send => send.HasCancel ? 0 : 1 + send.Questions.Count);
         bool growsState = (outcome.HasPatch ? StatePatch.LengthOf(outcome.Patch.Span) : outcome.State.Length) > stateBytes
-            || outcome.Collections.Any(edits => edits.Items.Any(item => !item.Value.IsEmpty));
+            || outcome.Events.Count > 0 || outcome.Collections.Any(edits => edits.Items.Any(item => !item.Value.IsEmpty));
         if (IsMessage(outcome))
         {
             return sends > 1 || (sends == 1 && growsState);

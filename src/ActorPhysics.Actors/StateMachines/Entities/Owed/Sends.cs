@@ -21,19 +21,28 @@ internal static class Sends
             return;
         }
 
-        var item = new OwedItem
+        OwedItem item = ItemOf(context, sender, send, ids);
+        if (send.Questions.Count > 0)
         {
-            Id = ids.Next($"{QueueOf(send)}\0{send.Entity.ToStringUtf8()}\0{send.Message.Name}"),
-            Queue = QueueOf(send),
-            Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
-            Since = context.Time.UnixMilliseconds,
-            Name = send.Name,
-            Deadline = send.Deadline,
-            IsUnordered = send.IsUnordered,
-            HeadStartMs = ids.HeadStartMs,
-        };
-        tables.Lanes.Add(context, sender.Span, item, send.HasEntity || send.IsUnordered ? row : null);
+            Questions.AddAll(tables, context, sender, row, item, send.Questions, ids);
+        }
+        else
+        {
+            tables.Lanes.Add(context, sender.Span, item, send.HasEntity || send.IsUnordered ? row : null);
+        }
     }
+
+    public static OwedItem ItemOf(in ApplyContext context, ByteString sender, Send send, OutcomeIds ids) => new()
+    {
+        Id = ids.Next($"{QueueOf(send)}\0{send.Entity.ToStringUtf8()}\0{send.Message.Name}"),
+        Queue = QueueOf(send),
+        Call = new EntityCall { Key = send.HasEntity ? send.Entity : sender, Message = send.Message, AnswerToken = send.WantsAnswer ? 1u : 0u },
+        Since = context.Time.UnixMilliseconds,
+        Name = send.Name,
+        Deadline = send.Deadline,
+        IsUnordered = send.IsUnordered,
+        HeadStartMs = ids.HeadStartMs,
+    };
 
     public static void EndOverdueCalls(EntityTables tables, in ApplyContext context, int limit)
     {
@@ -62,24 +71,32 @@ internal static class Sends
     /// <summary>Does what follows from the end of a message or call that has left its lane.</summary>
     public static void Conclude(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Settlement end)
     {
-        if (end.Kind == SettlementKind.Dead)
+        if (Questions.IsQuestion(item))
+        {
+            Questions.Conclude(tables, context, entity, item, end);
+        }
+        else if (end.Kind == SettlementKind.Dead)
         {
             DeadLetters.Add(tables, entity, item, end, context.Time);
         }
         else if (end.Answer is { } answer)
         {
             answer.Name = item.Name;
-            var message = new Message { Name = item.Call.Message.Name, Json = item.Call.Message.Json, Answer = answer };
-            tables.Lanes.Add(context, entity, new OwedItem
-            {
-                Id = EffectIds.Derive(item.Id, "answer"),
-                Queue = Queues.Messages,
-                Call = new EntityCall { Key = item.Call.Key, Message = message },
-                Since = context.Time.UnixMilliseconds,
-                HeadStartMs = HeadStart.Of(tables, item, context.Time),
-            });
+            Message request = item.Call.Message;
+            Answer(tables, context, entity, item, new Message { Name = request.Name, Json = request.Json, Answer = answer, Context = request.Context });
         }
     }
+
+    /// <summary>Queues the answer to a call or question for the entity that has made it.</summary>
+    public static void Answer(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, OwedItem item, Message answer) =>
+        tables.Lanes.Add(context, entity, new OwedItem
+        {
+            Id = EffectIds.Derive(item.Id, "answer"),
+            Queue = Queues.Messages,
+            Call = new EntityCall { Key = ByteString.CopyFrom(entity), Message = answer },
+            Since = context.Time.UnixMilliseconds,
+            HeadStartMs = HeadStart.Of(tables, item, context.Time),
+        });
 
     private static void Cancel(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> entity, string name)
     {
@@ -93,6 +110,11 @@ internal static class Sends
     private static void End(EntityTables tables, in ApplyContext context, ReadOnlySpan<byte> itemKey, Ending ending)
     {
         byte[] key = OwedKeys.LaneOfItem(itemKey);
+        if (Questions.TryTimeOut(tables, context, key, itemKey))
+        {
+            return;
+        }
+
         if (tables.Find(itemKey, OwedItem.Parser) is { } follower)
         {
             tables.Lanes.RemoveFollower(key, follower);

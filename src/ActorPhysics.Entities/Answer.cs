@@ -1,0 +1,58 @@
+using System.Collections;
+using System.Text;
+using ActorPhysics.Entities.Services;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>How a call to another system, or a question to another entity, ended.</summary>
+/// <param name="Reply">The default value after a failure, or if the answer had no body.</param>
+/// <param name="Failure">Null on success.</param>
+/// <param name="IsInDoubt">Whether the request may have been carried out despite the failure. Otherwise it was certainly refused.</param>
+public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, string? Failure = null, bool IsInDoubt = false)
+    where TRequest : IRequest<TReply>
+{
+    /// <summary>The HTTP status of a failure; null on success, and if the last attempt got no response.</summary>
+    public int? Status { get; init; }
+
+    /// <summary>The first 64 KiB of a failure's response; null on success, and if the last attempt got no response.</summary>
+    public string? Body { get; init; }
+
+    /// <summary>The call's <see cref="CallOptions.Name"/>; null if it had none.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>
+    /// Whether the call failed because the entity cancelled it. <see cref="IsInDoubt"/> says whether it may have been carried out before.
+    /// </summary>
+    public bool IsCancelled { get; init; }
+
+    /// <summary>The id of the entity that was asked; null for a call to another system.</summary>
+    public string? From { get; init; }
+
+    /// <summary>Whether an entity did not reply in time. The request is still delivered, so this is in doubt.</summary>
+    public bool IsTimedOut { get; init; }
+
+    /// <summary>The body in our own JSON conventions, if the web service has declared its type.</summary>
+    internal string? Error { get; init; }
+
+    /// <summary>
+    /// Reads the body of a failure: by the web service's own JSON conventions if that declares its <c>ErrorType</c>, and otherwise in camel case.
+    /// Returns null if there is none, or it is no such JSON, as with the page of a gateway.
+    /// </summary>
+    public TError? ErrorAs<TError>()
+        where TError : class => (Error ?? Body) is { } json ? (TError?)ServiceJson.Default.TryRead(Encoding.UTF8.GetBytes(json), typeof(TError)) : null;
+}
+
+/// <summary>The answers of the entities that were asked together, in the order of the requests.</summary>
+public sealed class Answers<TRequest, TReply>(IEnumerable<Answer<TRequest, TReply>> answers) : IReadOnlyList<Answer<TRequest, TReply>>
+    where TRequest : IRequest<TReply>
+{
+    private readonly List<Answer<TRequest, TReply>> _all = [.. answers];
+
+    public int Count => _all.Count;
+
+    public Answer<TRequest, TReply> this[int index] => _all[index];
+
+    public IEnumerator<Answer<TRequest, TReply>> GetEnumerator() => _all.GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+}

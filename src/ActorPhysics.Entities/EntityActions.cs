@@ -1,0 +1,50 @@
+namespace ActorPhysics.Entities;
+
+/// <summary>
+/// What else a handler can do, as in <c>this.Record(new Shipped())</c>. These are extension methods, so that they hide no member of an existing entity.
+/// </summary>
+public static class EntityActions
+{
+    /// <summary>
+    /// Sends a request to another entity once this call is committed. Its reply, refusal or time-out comes back as one
+    /// <see cref="Answer{TRequest, TReply}"/>. See docs/entities-asking.md.
+    /// </summary>
+    /// <param name="request">An <see cref="IRequest{TReply}"/>. It takes effect once, in order with this entity's messages to that one.</param>
+    /// <param name="timeout">Ends the wait. The request is still delivered, before any later message.</param>
+    public static void Ask<TEntity>(this Entity asker, string id, object request, TimeSpan timeout)
+        where TEntity : Entity
+    {
+        ArgumentNullException.ThrowIfNull(asker);
+        asker.Context.Ask(typeof(TEntity), id, request, timeout);
+    }
+
+    /// <summary>Asks up to 256 entities. One <see cref="Answers{TRequest, TReply}"/> comes back when all have answered, or the time is up.</summary>
+    /// <inheritdoc cref="Ask"/>
+    public static void AskAll<TEntity, TRequest>(this Entity asker, IEnumerable<(string Id, TRequest Request)> requests, TimeSpan timeout)
+        where TEntity : Entity
+        where TRequest : notnull
+    {
+        ArgumentNullException.ThrowIfNull(asker);
+        ArgumentNullException.ThrowIfNull(requests);
+        asker.Context.AskAll(typeof(TEntity), typeof(TRequest), [.. requests.Select(each => (each.Id, (object)each.Request))], timeout);
+    }
+
+    /// <summary>Adds an event to the entity's history, committed with this call. It outlasts <c>Delete</c>. See docs/entities-events.md.</summary>
+    /// <param name="happened">It is stored under the name of its class.</param>
+    public static void Record(this Entity entity, object happened)
+    {
+        ArgumentNullException.ThrowIfNull(entity);
+        ArgumentNullException.ThrowIfNull(happened);
+        entity.Context.Record(happened);
+    }
+
+    /// <summary>
+    /// As <c>Delete</c>, and also removes the entity's events, past states and stored replies. A repeated request still takes effect only once.
+    /// See docs/entities-erasure.md.
+    /// </summary>
+    public static void Erase(this Entity entity)
+    {
+        ArgumentNullException.ThrowIfNull(entity);
+        entity.Context.Erase();
+    }
+}

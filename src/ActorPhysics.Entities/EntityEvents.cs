@@ -1,0 +1,167 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Events;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>Something that an entity has recorded, or the mark that it was erased.</summary>
+/// <param name="Number">Its place in the entity's history, from 1. No number is used twice.</param>
+/// <param name="Time">When it was committed.</param>
+/// <param name="Value">Null if the entity was erased here. Its earlier events are gone, so remove what you have made of them.</param>
+public sealed record EntityEvent<TEvent>(string Id, long Number, DateTimeOffset Time, TEvent? Value)
+    where TEvent : class
+{
+    public bool IsErasure => Value is null;
+
+    /// <summary>The <see cref="RequestValues"/> under which it was recorded.</summary>
+    public IReadOnlyDictionary<string, string> Values { get; init; } = RequestValues.None;
+
+    /// <summary>Resumes <see cref="EntityEvents{TEvent}.FollowAsync"/> after this event. It is empty in a history.</summary>
+    public string Token { get; init; } = "";
+}
+
+/// <summary>
+/// The events of one entity type. They are kept until their entity is erased, so a reader may be behind for any time. Each entity's events come in
+/// order. Thread-safe. See docs/entities-events.md.
+/// </summary>
+public sealed class EntityEvents<TEvent>
+    where TEvent : class
+{
+    private readonly EntityClient _entities;
+    private readonly EntityType _type;
+
+    internal EntityEvents(EntityClient entities, EntityType type)
+    {
+        if (typeof(TEvent).Assembly == typeof(object).Assembly)
+        {
+            throw new ArgumentException($"{typeof(TEvent).Name} does not say where the events' classes are. Give them a base type or an interface.");
+        }
+
+        _entities = entities;
+        _type = type;
+        Feed = new EventFeed(entities, type.Prefix);
+    }
+
+    internal EventFeed Feed { get; }
+
+    internal string TypeName => _type.Name;
+
+    /// <summary>Yields one entity's events, oldest first, and ends after the last.</summary>
+    /// <param name="after">An <see cref="EntityEvent{TEvent}.Number"/>, to go on from there.</param>
+    public async IAsyncEnumerable<EntityEvent<TEvent>> HistoryAsync(
+        string id, long after = 0, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(after);
+        ByteString key = _type.KeyOf(id);
+        for (bool hasMore = after < long.MaxValue; hasMore;)
+        {
+            var query = new EntityRequest { Key = key, History = new ReadHistory { After = after } };
+            Reply<ReadOnlyMemory<byte>> reply = await _entities.Caller.AskShardAsync(query, _entities.Timeout, cancellation).ConfigureAwait(false);
+            HistoryPage page = HistoryPage.Parser.ParseFrom(reply.Result.Span);
+            hasMore = page.HasMore;
+            foreach (EventRow row in page.Events)
+            {
+                after = row.Number;
+                if (Decode(key, row, token: "") is { } happened)
+                {
+                    yield return happened;
+                }
+            }
+        }
+    }
+
+    /// <summary>Yields the events of all entities from the first on, and then waits for new ones. It outlasts failovers and splits.</summary>
+    /// <param name="after">An <see cref="EntityEvent{TEvent}.Token"/>, to go on from there without a gap or a repeat.</param>
+    /// <exception cref="EntityException">This build cannot read an event, or the token is from before a restore.</exception>
+    public async IAsyncEnumerable<EntityEvent<TEvent>> FollowAsync(string? after = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+    {
+        FeedOffset offset = await Feed.ParseAsync(after, cancellation).ConfigureAwait(false);
+        while (true)
+        {
+            foreach (StoredEvent stored in await WaitForEventsAsync(offset, cancellation).ConfigureAwait(false))
+            {
+                offset = stored.After;
+                if (Decode(stored) is { } happened)
+                {
+                    yield return happened;
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Hands each event to a function at least once, from where the consumer of this name has stopped. Any number of processes may run it, and
+    /// one works at a time. It ends only by an exception. See also <c>AddEventConsumer</c>, which starts it again.
+    /// </summary>
+    /// <param name="handle">If it throws, the position stays before that event. Its token is cancelled if another process may take over.</param>
+    public Task ConsumeAsync(string name, Func<EntityEvent<TEvent>, CancellationToken, Task> handle, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(handle);
+        return ConsumerOf(name).RunAsync((stored, token) => HandleAsync(name, stored, happened => handle(happened, token)), cancellation);
+    }
+
+    internal NamedConsumer ConsumerOf(string name) =>
+        new(_entities, Feed, ByteString.CopyFromUtf8($"$consumer/{_type.Name}/{Names.Require(name, "consumer's name")}"));
+
+    /// <summary>Runs a consumer's function under the event's values, in a span that links to its trace.</summary>
+    internal async Task HandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)
+    {
+        if (Decode(stored) is not { } happened)
+        {
+            return;
+        }
+
+        using RequestValues.Scope values = stored.Row.Event.Context.Enter();
+        using Activity? span = EntitySpans.StartConsumer(consumer, _type.Name, happened.Id, stored.Row.Event);
+        try
+        {
+            await handle(happened).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (span is not null)
+        {
+            span.Fail(fault);
+            throw;
+        }
+    }
+
+    private async Task<List<StoredEvent>> WaitForEventsAsync(FeedOffset after, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                return await Feed.ReadAsync(after, waits: true, cancellation).ConfigureAwait(false);
+            }
+            catch (RequestTimedOutException) when (!cancellation.IsCancellationRequested)
+            {
+                // The cluster has answered before, so this is an outage.
+            }
+        }
+    }
+
+    private EntityEvent<TEvent>? Decode(StoredEvent stored) => Decode(stored.Key, stored.Row, Feed.TokenOf(stored.After));
+
+    /// <summary>Null if the event is not wanted.</summary>
+    private EntityEvent<TEvent>? Decode(ByteString key, EventRow row, string token)
+    {
+        string id = _type.IdOf(key);
+        try
+        {
+            bool isErasure = row.Event.Name.Length == 0;
+            Type? type = isErasure ? null : EventClasses<TEvent>.Find(row.Event.Name);
+            TEvent? value = type is null ? null : (TEvent)EventCodec.Decode(type, row.Event);
+            var time = DateTimeOffset.FromUnixTimeMilliseconds((long)row.Time);
+            return isErasure || value is not null ? new(id, row.Number, time, value) { Values = row.Event.Context.ToValues(), Token = token } : null;
+        }
+        catch (EntityException fault)
+        {
+            throw new EntityException(fault.Failure, $"Event {row.Number} of '{_type.Name}/{id}': {fault.Message}", fault);
+        }
+    }
+}

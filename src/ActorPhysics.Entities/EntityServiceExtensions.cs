@@ -1,0 +1,92 @@
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Events;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Types;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>Adds clients and consumers of entities to an application.</summary>
+public static class EntityServiceExtensions
+{
+    /// <summary>
+    /// Adds a <see cref="EntityClient.Remote"/> client for a front end that is no node. It connects when it is first used, so the application starts
+    /// while the cluster is down. See docs/entities-front-end.md.
+    /// </summary>
+    /// <param name="nodes">The client addresses of some nodes, each as <c>host:port</c>.</param>
+    /// <exception cref="FormatException">An address is malformed.</exception>
+    public static IServiceCollection AddRemoteEntityClient(this IServiceCollection services, params IEnumerable<string> nodes) =>
+        services.AddRemoteEntityClient(new ClientOptions { Nodes = [.. nodes.Select(NodeAddress.Parse)] });
+
+    /// <summary>As the other overload, with options for TLS and time-outs.</summary>
+    public static IServiceCollection AddRemoteEntityClient(this IServiceCollection services, ClientOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.WithFiniteTimeouts().Validate();
+        return services
+            .AddSingleton(_ => new RemoteConnection(new ActorPhysicsClient(ActorPhysicsClient.CreateCore(options))))
+            .AddSingleton(provider => EntityClient.Remote(provider.GetRequiredService<RemoteConnection>().Client));
+    }
+
+    /// <summary>
+    /// Runs <see cref="EntityEvents{TEvent}.ConsumeAsync"/> in the background. After a failure it logs, pauses and goes on from the same event.
+    /// </summary>
+    /// <param name="type">The name under which the entity is registered.</param>
+    /// <param name="handle">Gets a new scope of services for each event.</param>
+    public static IServiceCollection AddEventConsumer<TEvent>(
+        this IServiceCollection services, string type, string name, Func<EntityEvent<TEvent>, IServiceProvider, CancellationToken, Task> handle)
+        where TEvent : class
+    {
+        ArgumentNullException.ThrowIfNull(handle);
+        Names.Require(name, "consumer's name");
+        return services.AddWorker(provider => new EventWorker(
+            provider,
+            $"The consumer '{name}' of '{type}'",
+            cancellation => EventsOf<TEvent>(provider, type).ConsumeAsync(name, (happened, token) => InScopeAsync(provider, happened, token), cancellation),
+            cancellation => EventsOf<TEvent>(provider, type).ConsumerOf(name).IsBehindAsync(cancellation)));
+
+        async Task InScopeAsync(IServiceProvider provider, EntityEvent<TEvent> happened, CancellationToken cancellation)
+        {
+            AsyncServiceScope scope = provider.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
+            {
+                await handle(happened, scope.ServiceProvider, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Keeps SQL tables in step with events, in the background. After a failure it logs, pauses and goes on from the same event.</summary>
+    /// <param name="type">The name under which the entity is registered.</param>
+    public static IServiceCollection AddSqlProjection<TEvent>(this IServiceCollection services, string type, string name, SqlProjection<TEvent> projection)
+        where TEvent : class
+    {
+        ArgumentNullException.ThrowIfNull(projection);
+        Names.Require(name, "projection's name");
+        return services.AddWorker(provider => new EventWorker(
+            provider,
+            $"The projection '{name}' of '{type}'",
+            cancellation => EventsOf<TEvent>(provider, type).ProjectAsync(name, projection, cancellation),
+            cancellation => new Projector<TEvent>(EventsOf<TEvent>(provider, type), name, projection).IsBehindAsync(cancellation)));
+    }
+
+    private static EntityEvents<TEvent> EventsOf<TEvent>(IServiceProvider provider, string type)
+        where TEvent : class => provider.GetRequiredService<EntityClient>().Events<TEvent>(type);
+
+    private static IServiceCollection AddWorker(this IServiceCollection services, Func<IServiceProvider, EventWorker> create)
+    {
+        object key = new();
+        return services
+            .AddKeyedSingleton(key, (provider, _) => create(provider))
+            .AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<EventWorker>(key))
+            .AddSingleton<IOwesWork>(provider => provider.GetRequiredKeyedService<EventWorker>(key));
+    }
+
+    /// <summary>Lets the container close the connection, also one that is disposed of without an await.</summary>
+    private sealed record RemoteConnection(ActorPhysicsClient Client) : IAsyncDisposable, IDisposable
+    {
+        public ValueTask DisposeAsync() => Client.DisposeAsync();
+
+        public void Dispose() => _ = DisposeAsync().AsTask();
+    }
+}

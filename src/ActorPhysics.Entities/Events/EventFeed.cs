@@ -1,0 +1,68 @@
+using ActorPhysics.Client.Streams;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Protos.Streams;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Events;
+
+/// <param name="After">Resumes the feed after this event.</param>
+internal sealed record StoredEvent(ByteString Key, EventRow Row, FeedOffset After);
+
+/// <summary>The events of one entity type, from all shards. It is read as the feed of a stream is, so it outlasts splits and merges.</summary>
+/// <param name="type">"type/".</param>
+internal sealed class EventFeed(EntityClient entities, ByteString type)
+{
+    public const int BatchEvents = 256;
+
+    private EntityCaller Caller => entities.Caller;
+
+    /// <summary>Returns the next events. It is empty only at the end, unless it waits there for more.</summary>
+    public async Task<List<StoredEvent>> ReadAsync(FeedOffset after, bool waits, CancellationToken cancellation)
+    {
+        await Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+        var source = new FeedSource(Caller.Client, Caller.Space, entities.Timeout, BatchEvents)
+        {
+            Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request, ReadsEvents = request.ReadFeed is not null }),
+        };
+        var reader = new FeedReader(source, new ReadFeed { Tag = type }, after, isLive: waits);
+        List<StoredEvent> events = [];
+        while (true)
+        {
+            await reader.BeginPassAsync(cancellation).ConfigureAwait(false);
+            while (events.Count < BatchEvents && await reader.TakeAsync(cancellation).ConfigureAwait(false) is { } entry)
+            {
+                events.Add(new StoredEvent(entry.Stream, EventRow.Parser.ParseFrom(entry.Event.Data), reader.Offset));
+            }
+
+            if (events.Count > 0 || !waits)
+            {
+                return events;
+            }
+
+            await reader.WaitAsync(hadNews: false, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A position outside the cluster names it, because a restore takes events back.</summary>
+    public string TokenOf(FeedOffset offset) => $"{offset}~{Caller.Client.GetCore().Cluster}";
+
+    /// <exception cref="EntityException">The token is malformed, or of another cluster.</exception>
+    public async Task<FeedOffset> ParseAsync(string? token, CancellationToken cancellation)
+    {
+        await Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+        if (string.IsNullOrEmpty(token))
+        {
+            return FeedOffset.Start;
+        }
+
+        if (!FeedOffset.TryParse(token.Split('~')[0], out FeedOffset? offset))
+        {
+            throw new EntityException(EntityFailure.InvalidRequest, "The token is not one of an event.");
+        }
+
+        return token == TokenOf(offset) ? offset : throw new EntityException(
+            EntityFailure.Cliff, "The position is of another cluster, or from before a restore, which may have taken events back. Begin anew.");
+    }
+}

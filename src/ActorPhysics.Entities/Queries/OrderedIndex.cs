@@ -1,0 +1,65 @@
+using System.Globalization;
+using System.Reflection;
+using System.Text;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Migration;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Queries;
+
+/// <summary>An <see cref="OrderedIndexAttribute"/> of a state.</summary>
+internal sealed class OrderedIndex
+{
+    private const int MaxMembers = 4;
+
+    private OrderedIndex(ValueCodec codec, OrderedIndexAttribute declared)
+    {
+        if (declared.Members is not { Count: > 0 and <= MaxMembers } names || names.Distinct(StringComparer.Ordinal).Count() < names.Count)
+        {
+            throw new NotSupportedException($"An ordered index has from 1 to {MaxMembers} different members.");
+        }
+
+        Members = [.. names.Select(name => StateIndex.Describe(codec, name, isOrdered: true))];
+        IsUnique = declared.IsUnique;
+        StoredName = SortKeys.NameOf(Members.Select(member => (member.Kind, member.StoredName)));
+        if (StoredName.Length > EntityRequests.MaxNameBytes)
+        {
+            throw new NotSupportedException($"The names of an ordered index's members have more than {EntityRequests.MaxNameBytes} characters.");
+        }
+    }
+
+    public StateIndex[] Members { get; }
+
+    public bool IsUnique { get; }
+
+    public string StoredName { get; }
+
+    /// <exception cref="NotSupportedException">An index cannot be kept.</exception>
+    public static OrderedIndex[] Of(ValueCodec codec) =>
+    [
+        .. codec.Type.GetCustomAttributes<OrderedIndexAttribute>()
+            .Select(declared => new OrderedIndex(codec, declared))
+            .OrderBy(index => index.StoredName, StringComparer.Ordinal),
+    ];
+
+    /// <summary>The <see cref="SortKeys"/> of a value that a query compares with a member.</summary>
+    public static byte[] KeyOf(StateIndex member, object? value) => (member.Kind, value) switch
+    {
+        (_, null) => SortKeys.Null,
+        (SortKind.Token, _) => SortKeys.OfText(member.Encode(member.ValueType.IsEnum ? Enum.ToObject(member.ValueType, value) : value)),
+        (SortKind.Text, DateOnly date) => SortKeys.OfText(Encoding.UTF8.GetBytes(date.ToString("O", CultureInfo.InvariantCulture))),
+        (SortKind.Text, _) => SortKeys.OfText(Encoding.UTF8.GetBytes((string)value)),
+        (SortKind.Time, DateTimeOffset time) => SortKeys.OfTicks(time.UtcTicks),
+        (SortKind.Time, DateTime time) => SortKeys.OfTicks((time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).Ticks),
+        (SortKind.Duration, _) => SortKeys.OfTicks(((TimeSpan)value).Ticks),
+        (SortKind.Real, _) => SortKeys.OfReal((double)value),
+        _ => SortKeys.OfNumber(Convert.ToDecimal(value, CultureInfo.InvariantCulture)),
+    };
+
+    /// <summary>Whether the rows of the states with this stamp are right for this build.</summary>
+    public bool Trusts(StampRow stamp) => Array.TrueForAll(Members, member => stamp.Fits(member.Meaning));
+
+    public override string ToString() => string.Join(", ", Members.Select(member => member.Name));
+}

@@ -1,0 +1,115 @@
+using System.Linq.Expressions;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Queries;
+
+/// <summary>The part of one ordered index that answers a query.</summary>
+internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
+{
+    /// <summary>Where a build would have stored a compared value of an enum that it had no name for.</summary>
+    public PositionRange[] UnnamedRanges { get; private init; } = [];
+
+    /// <summary>All states with these values in all members.</summary>
+    public static QueryPlan OfValue(OrderedIndex index, byte[] sortKey) => new(index, RangeOf(sortKey, EntityKeys.After(sortKey), isDescending: false));
+
+    /// <param name="order">A member; null for the order of the index.</param>
+    /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
+    public static QueryPlan For(EntityType type, IReadOnlyList<Condition> conditions, string? order, bool isDescending)
+    {
+        Condition[] equal = [.. conditions.Where(each => each.Comparison == ExpressionType.Equal)];
+        Condition[] bounds = [.. conditions.Where(each => each.Comparison != ExpressionType.Equal)];
+        string[] fixedMembers = [.. equal.Select(each => each.Member)];
+        IEnumerable<string> ordered = order is null || fixedMembers.Contains(order, StringComparer.Ordinal) ? [] : [order];
+        string[] ranged = [.. bounds.Select(each => each.Member).Union(ordered, StringComparer.Ordinal)];
+        string[] needed = [.. fixedMembers, .. ranged];
+        if (ranged.Length > 1 || needed.Distinct(StringComparer.Ordinal).Count() < needed.Length)
+        {
+            throw new ArgumentException(
+                "A query compares any members for equality, once each, and has its range and its order on one further member.", nameof(conditions));
+        }
+
+        OrderedIndex index = type.OrderedIndexes.Where(Fits).MinBy(each => each.Members.Length) ?? throw new ArgumentException(
+            $"{type.State.Name} has no index for this query. Put [OrderedIndex({string.Join(", ", needed.Select(name => $"nameof({name})"))})] on it.",
+            nameof(conditions));
+        StateIndex? last = ranged is [] ? null : index.Members[equal.Length];
+        if (last is { Kind: SortKind.Token } && last.ValueType != typeof(bool))
+        {
+            throw new ArgumentException($"{last.Name} is a {last.ValueType.Name}, which an index compares for equality only.", nameof(conditions));
+        }
+
+        (StateIndex Member, object? Value)[] values =
+            [.. index.Members.Take(equal.Length).Select(member => (member, Array.Find(equal, each => each.Member == member.Name)!.Value))];
+        byte[][] keys = [.. values.Select(each => OrderedIndex.KeyOf(each.Member, each.Value))];
+        return new QueryPlan(index, RangeOf([.. keys.SelectMany(key => key)], last, bounds, isDescending))
+        {
+            UnnamedRanges = [.. values.Index().Select(each => UnnamedRangeOf(keys[..each.Index], each.Item.Member, each.Item.Value)).OfType<PositionRange>()],
+        };
+
+        bool Fits(OrderedIndex candidate) => candidate.Members.Length >= needed.Length
+            && candidate.Members.Take(equal.Length).All(member => fixedMembers.Contains(member.Name, StringComparer.Ordinal))
+            && (ranged is [] || candidate.Members[equal.Length].Name == ranged[0]);
+    }
+
+    /// <summary>The plan for what follows a position.</summary>
+    public QueryPlan After(ByteString position) => this with
+    {
+        Range = new PositionRange(Range) { From = Later(Range.From, ByteString.CopyFrom(EntityKeys.After(position.Span))) },
+    };
+
+    public bool Contains(ByteString position) =>
+        EntityScan.KeyOrder.Compare(Range.From, position) <= 0 && EntityScan.KeyOrder.Compare(position, Range.To) < 0;
+
+    private static PositionRange? UnnamedRangeOf(byte[][] before, StateIndex member, object? value)
+    {
+        if (value is null || !member.ValueType.IsEnum || member.AsNumber(Enum.ToObject(member.ValueType, value)) is not { } number
+            || SortKeys.OfText(number).AsSpan().SequenceEqual(OrderedIndex.KeyOf(member, value)))
+        {
+            return null;
+        }
+
+        byte[] prefix = [.. before.SelectMany(key => key), .. SortKeys.OfText(number)];
+        return RangeOf(prefix, EntityKeys.After(prefix), isDescending: false);
+    }
+
+    private static PositionRange RangeOf(byte[] from, byte[] to, bool isDescending) =>
+        new() { From = ByteString.CopyFrom(from), To = ByteString.CopyFrom(to), IsDescending = isDescending };
+
+    private static PositionRange RangeOf(byte[] prefix, StateIndex? member, Condition[] bounds, bool isDescending)
+    {
+        // As in C#, null is neither below nor above anything.
+        byte[] start = Directed(bounds is [] ? prefix : [.. prefix, .. SortKeys.AnyValue]);
+        byte[] end = bounds is [] ? EntityKeys.After(start) : [.. start[..^1], (byte)(start[^1] + 1)];
+        PositionRange range = RangeOf(start, end, isDescending);
+        foreach (Condition bound in bounds)
+        {
+            byte[] key = OrderedIndex.KeyOf(member!, bound.Value);
+            byte[] at = Directed([.. prefix, .. key]);
+            bool isInclusive = bound.Comparison is ExpressionType.LessThanOrEqual or ExpressionType.GreaterThanOrEqual;
+            bool isLower = bound.Comparison is ExpressionType.GreaterThan or ExpressionType.GreaterThanOrEqual;
+            bool isStart = isLower != isDescending;
+            var edge = ByteString.CopyFrom(isInclusive == isStart ? at : EntityKeys.After(at));
+            if (key.AsSpan().SequenceEqual(SortKeys.Null))
+            {
+                range.To = ByteString.Empty;
+            }
+            else if (isStart)
+            {
+                range.From = Later(range.From, edge);
+            }
+            else if (Later(range.To, edge) == range.To)
+            {
+                range.To = edge;
+            }
+        }
+
+        return range;
+
+        byte[] Directed(byte[] key) => isDescending ? SortKeys.Invert(key) : key;
+    }
+
+    private static ByteString Later(ByteString one, ByteString other) => EntityScan.KeyOrder.Compare(one, other) >= 0 ? one : other;
+}

@@ -1,0 +1,65 @@
+using System.IO.Hashing;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Client;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Queries;
+
+/// <summary>
+/// Finds out whether a state may take a value of a unique index. The index itself says who has it. Invariant: whoever takes a value reads its lock
+/// before that search, and changes the lock in the same transaction as the state. See docs/design/queries.md.
+/// </summary>
+internal static class UniqueValues
+{
+    /// <summary>Of a node's search for one value.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(8);
+
+    // Builds must agree on it.
+    private const uint Locks = 4096;
+
+    /// <summary>The values that the later state has and the earlier one has not.</summary>
+    public static (OrderedIndex Index, byte[] Value)[] GainedBy(EntityType type, ByteString before, ByteString after) =>
+        type.OrderedIndexes is [] || ReferenceEquals(before, after)
+            ? []
+            : [.. from index in type.OrderedIndexes
+                  where index.IsUnique
+                  let value = ValueIn(index.StoredName, after)
+                  where value is not null && !Has(index.StoredName, before, value)
+                  select (index, value)];
+
+    public static bool Has(string index, ByteString state, ReadOnlySpan<byte> value) => value.SequenceEqual(ValueIn(index, state));
+
+    /// <exception cref="RequestException">A shard did not answer.</exception>
+    public static async Task<UniqueClaim[]> ClaimAsync(
+        EntityCaller caller, EntityType type, ByteString entity, (OrderedIndex Index, byte[] Value)[] gained, TimeSpan timeout)
+    {
+        List<UniqueClaim> claims = [];
+        foreach ((OrderedIndex index, byte[] value) in gained)
+        {
+            var lockKey = ByteString.CopyFromUtf8($"$unique/{type.Name}/{XxHash32.HashToUInt32(value) % Locks}");
+            EntityRow lockRow = await caller.LoadAsync(lockKey, timeout, CancellationToken.None).ConfigureAwait(false);
+
+            // A state that this build cannot read keeps the value that its JSON shows.
+            var search = new OrderedSearch(caller, type, timeout, static (row, _) => row.State);
+            claims.Add(new UniqueClaim
+            {
+                Index = index.StoredName,
+                Value = ByteString.CopyFrom(value),
+                Lock = lockKey,
+                LockVersion = lockRow.Version,
+                Holders = { await search.FindOthersAsync(index, value, entity, CancellationToken.None).ConfigureAwait(false) },
+                Refusal = $"Another {type.Name} has the same {string.Join(" and ", index.Members.Select(member => member.Name))}.",
+            });
+        }
+
+        return [.. claims];
+    }
+
+    /// <summary>An outcome that gives a lock a new version.</summary>
+    public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };
+
+    private static byte[]? ValueIn(string index, ByteString state) => SortKeys.Of(index, state.Span, out bool hasNull) is var key && hasNull ? null : key;
+}

@@ -1,0 +1,62 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Client.Transactions;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Queries;
+using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Commits an outcome that takes unique values, in one transaction with their locks.</summary>
+internal static class ClaimingCommit
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <param name="answer">Is called on the shard's loop, with what the replica would have answered to the commit alone.</param>
+    public static async Task RunAsync(EntityShard shard, EntityRequest request, UniqueClaim[] claims, Action<PeerAnswer> answer)
+    {
+        EntityCaller caller = shard.Runtime.Caller;
+        List<TransactionStep> steps = [StepOf(request.Key, request.Commit)];
+        foreach (UniqueClaim claim in claims.DistinctBy(each => each.Lock))
+        {
+            var change = new Commit { ExpectedVersion = claim.LockVersion, Version = shard.Runtime.NewVersion(), Outcomes = { UniqueValues.ChangeOfLock() } };
+            steps.Add(StepOf(claim.Lock, change));
+        }
+
+        try
+        {
+            TransactionOutcome outcome = await caller.Transactions.ExecuteAsync(steps, Timeout, CancellationToken.None).ConfigureAwait(false);
+            shard.Post(() => Conclude(shard, request, outcome, answer));
+        }
+        catch (Exception fault)
+        {
+            shard.Post(() => answer(PeerAnswer.Failed(ResponseOutcome.Unknown, fault.Message)));
+        }
+    }
+
+    private static TransactionStep StepOf(ByteString key, Commit commit) =>
+        TransactionStep.Do(EntityRequests.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
+
+    private static PeerAnswer AnswerOf(Verdict verdict) => new(ResponseOutcome.Ok, new[] { (byte)verdict }, "");
+
+    private static void Conclude(EntityShard shard, EntityRequest request, TransactionOutcome outcome, Action<PeerAnswer> answer)
+    {
+        if (outcome.Fate != TransactionFate.Aborted)
+        {
+            answer(outcome.IsCommitted ? AnswerOf(Verdict.Done) : PeerAnswer.Failed(ResponseOutcome.Unknown, outcome.Detail));
+        }
+        else if (outcome.Reason == AbortReason.Refused)
+        {
+            answer(PeerAnswer.Failed(ResponseOutcome.Refused, outcome.Detail));
+        }
+        else
+        {
+            // An abort does not say whether the call's timer is gone. If nothing is wrong here, a lock has changed.
+            var check = new EntityRequest { Key = request.Key, Check = request.Commit };
+            shard.Ask(check, own => answer(own is { IsDone: true, Result.Span: [(byte)Verdict.Done] } ? AnswerOf(Verdict.Conflict) : own));
+        }
+    }
+}

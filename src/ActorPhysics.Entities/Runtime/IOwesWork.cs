@@ -1,0 +1,6 @@
+namespace ActorPhysics.Entities.Runtime;
+
+internal interface IOwesWork
+{
+    Task<bool> CatchUpAsync(CancellationToken cancellation);
+}

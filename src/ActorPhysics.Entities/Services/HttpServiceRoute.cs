@@ -1,0 +1,63 @@
+using System.Globalization;
+using System.Text.Json;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Effects;
+using ActorPhysics.Protocol.Outbox;
+
+namespace ActorPhysics.Entities.Services;
+
+/// <summary>Makes the attempts of a <see cref="HttpService{TRequest}"/>. Thread-safe.</summary>
+internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> service)
+{
+    private readonly ServiceJson? _json = service.Json is { } options ? new ServiceJson(options) : null;
+
+    private bool HasBody => service.Method != HttpMethod.Get && service.Method != HttpMethod.Head && service.Method != HttpMethod.Delete;
+
+    public async Task<DeliveryResult> DeliverAsync(TRequest call, EffectDelivery delivery, CancellationToken cancellation)
+    {
+        if (!TryFormatPath(call, out string path))
+        {
+            // Every attempt, under any leader, meets the same value.
+            return DeliveryResult.Refused("A value in the path is empty, '.' or '..', and would lead to another address.");
+        }
+
+        using var request = new HttpRequestMessage(service.Method, service.Address ?? AddressOf(path));
+        if (HasBody)
+        {
+            request.Content = HttpEffectDeliverer.JsonOf(_json is null ? delivery.Effect.Payload : JsonSerializer.SerializeToUtf8Bytes(call, _json.Options));
+        }
+
+        service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);
+        DeliveryResult result = await HttpEffectDeliverer.SendAsync(service.Client(), request, delivery, cancellation).ConfigureAwait(false);
+        return result.Outcome != DeliveryOutcome.Delivered ? result with { Error = ErrorIn(result.Answer.Span) }
+            : _json is null ? result
+            : ServiceAnswers.Translate<TReply>(result, _json);
+    }
+
+    /// <summary>On Unix, a path that begins with a slash would pass for that of a file.</summary>
+    private static Uri AddressOf(string path) => new(path, path.StartsWith('/') ? UriKind.Relative : UriKind.RelativeOrAbsolute);
+
+    private bool TryFormatPath(TRequest call, out string path)
+    {
+        FormattableString? template = service.Path?.Invoke(call);
+        path = template?.ToString(new Escaper()) ?? "";
+
+        // No escape protects these from being resolved as a step through the folders.
+        return !SegmentsOf(path).Zip(SegmentsOf(template?.Format ?? "")).Any(each => each.First is "" or "." or ".." && each.First != each.Second);
+
+        static string[] SegmentsOf(string text) => text.Split('?')[0].Split('/');
+    }
+
+    private string? ErrorIn(ReadOnlySpan<byte> body) =>
+        service.ErrorType is { } type && _json?.TryRead(body, type) is { } error
+            ? JsonSerializer.Serialize(error, type, ServiceJson.Default.Options)
+            : null;
+
+    private sealed class Escaper : IFormatProvider, ICustomFormatter
+    {
+        public object? GetFormat(Type? formatType) => formatType == typeof(ICustomFormatter) ? this : null;
+
+        public string Format(string? format, object? arg, IFormatProvider? formatProvider) =>
+            Uri.EscapeDataString((arg is IFormattable value ? value.ToString(format, CultureInfo.InvariantCulture) : arg?.ToString()) ?? "");
+    }
+}

@@ -1,0 +1,85 @@
+using System.Data.Common;
+using System.Globalization;
+using ActorPhysics.Entities.Events;
+
+namespace ActorPhysics.Entities;
+
+/// <summary>SQL tables that follow from events, exactly once. It works with PostgreSQL and SQLite. See docs/entities-events.md.</summary>
+public sealed class SqlProjection<TEvent>
+    where TEvent : class
+{
+    /// <summary>Also gets the table <c>actorphysics_projections</c>, which holds the position.</summary>
+    public required DbDataSource Database { get; init; }
+
+    /// <summary>SQL that leaves the tables empty, whether or not they exist. It runs at the first start, and before each rebuild.</summary>
+    public required string Reset { get; init; }
+
+    /// <summary>Changes the tables for one event, in the transaction that also moves the position.</summary>
+    public required Func<EntityEvent<TEvent>, ProjectionTransaction, Task> Apply { get; init; }
+
+    /// <summary>Raise it to rebuild the tables from the first event. Builds with a lower one then leave them alone.</summary>
+    public int Version { get; init; } = 1;
+}
+
+/// <summary>The SQL transaction of a batch of events.</summary>
+public sealed class ProjectionTransaction
+{
+    private readonly CancellationToken _cancellation;
+
+    internal ProjectionTransaction(DbTransaction transaction, CancellationToken cancellation)
+    {
+        Transaction = transaction;
+        _cancellation = cancellation;
+    }
+
+    /// <summary>For Dapper or Entity Framework. Do not commit it.</summary>
+    public DbTransaction Transaction { get; }
+
+    /// <summary>Runs a statement, and returns how many rows it has changed. Each inserted value becomes a parameter.</summary>
+    public async Task<int> ExecuteAsync(FormattableString sql)
+    {
+        ArgumentNullException.ThrowIfNull(sql);
+        DbCommand command = CommandOf(sql);
+        await using (command.ConfigureAwait(false))
+        {
+            return await command.ExecuteNonQueryAsync(_cancellation).ConfigureAwait(false);
+        }
+    }
+
+    internal DbCommand CommandOf(FormattableString sql)
+    {
+        DbCommand command = Transaction.Connection!.CreateCommand();
+        command.Transaction = Transaction;
+        foreach (object? value in sql.GetArguments())
+        {
+            DbParameter parameter = command.CreateParameter();
+            parameter.ParameterName = $"@p{command.Parameters.Count}";
+            parameter.Value = value is Enum named ? named.ToString() : value ?? DBNull.Value;
+            command.Parameters.Add(parameter);
+        }
+
+        object[] names = [.. command.Parameters.Cast<DbParameter>().Select(parameter => parameter.ParameterName)];
+#pragma warning disable CA2100 // Only the names of parameters are inserted.
+        command.CommandText = string.Format(CultureInfo.InvariantCulture, sql.Format, names);
+#pragma warning restore CA2100
+        return command;
+    }
+}
+
+/// <summary>Runs a <see cref="SqlProjection{TEvent}"/>.</summary>
+public static class SqlProjections
+{
+    /// <summary>
+    /// Keeps the tables in step. Any number of processes may run it. It ends only by an exception. See also <c>AddSqlProjection</c>, which starts
+    /// it again.
+    /// </summary>
+    /// <param name="name">Of its position in the database.</param>
+    public static Task ProjectAsync<TEvent>(
+        this EntityEvents<TEvent> events, string name, SqlProjection<TEvent> projection, CancellationToken cancellation = default)
+        where TEvent : class
+    {
+        ArgumentNullException.ThrowIfNull(events);
+        ArgumentNullException.ThrowIfNull(projection);
+        return new Projector<TEvent>(events, name, projection).RunAsync(cancellation);
+    }
+}

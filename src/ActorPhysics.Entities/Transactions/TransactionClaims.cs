@@ -1,0 +1,77 @@
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Transactions;
+
+/// <summary>Decides whether a call of a transaction may take unique values, by what is stored and what the transaction has changed.</summary>
+/// <param name="copies">Those of the attempt. The caller holds their lock.</param>
+internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary<string, EntityCopy> copies)
+{
+    /// <summary>Makes the locks part of the transaction, or else the entity that has a value.</summary>
+    /// <exception cref="RefusedException">A value is taken.</exception>
+    public void Take(EntityCopy taker, UniqueClaim[] claims)
+    {
+        foreach (UniqueClaim claim in claims)
+        {
+            RequireFree(taker, claim);
+        }
+
+        foreach (UniqueClaim claim in claims)
+        {
+            // A copy from before the search serves as well. It differs afterwards, so that a round takes one such transaction only.
+            EntityCopy copy = Read(new EntityRow { Key = claim.Lock, Version = claim.LockVersion }, taker);
+            copy.State = new StoredState(taker.Key);
+            copy.Add(UniqueValues.ChangeOfLock());
+        }
+    }
+
+    private static bool HasChangedState(EntityCopy copy) => copy.Row is not null && copy.State.Bytes != copy.Row.State;
+
+    private void RequireFree(EntityCopy taker, UniqueClaim claim)
+    {
+        foreach (EntityCopy other in copies.Values)
+        {
+            bool isRival = other != taker && EntityRequests.TypeOf(other.Key.Span).SequenceEqual(EntityRequests.TypeOf(taker.Key.Span));
+            if (isRival && HasChangedState(other) && UniqueValues.Has(claim.Index, other.State.Bytes, claim.Value.Span))
+            {
+                throw new RefusedException(claim.Refusal);
+            }
+        }
+
+        // The search may have stopped before it had found all.
+        if (claim.Holders.Count > 1)
+        {
+            throw new RefusedException(claim.Refusal);
+        }
+
+        foreach (EntityRow holder in claim.Holders)
+        {
+            // The transaction may have taken the value from it. Otherwise the refusal counts only if the holder stays as it is.
+            if (!HasChangedState(Read(holder, taker)))
+            {
+                throw new RefusedException(claim.Refusal);
+            }
+        }
+    }
+
+    /// <summary>Returns the transaction's copy of a row, which its commit checks.</summary>
+    private EntityCopy Read(EntityRow row, EntityCopy taker)
+    {
+        string name = row.Key.ToStringUtf8();
+        EntityCopy copy = copies.GetValueOrDefault(name) ?? (copies[name] = new EntityCopy(row.Key));
+        if (copy.Row is null && copy.LastCall.IsCompleted)
+        {
+            copy.Begin(caller, new EntityRow(row) { MachineVersion = taker.Row!.MachineVersion });
+        }
+
+        if (copy.Row is not null)
+        {
+            copy.Commit ??= new Commit { ExpectedVersion = copy.Row.Version };
+        }
+
+        return copy;
+    }
+}

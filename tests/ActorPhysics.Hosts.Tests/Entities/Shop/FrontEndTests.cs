@@ -1,0 +1,48 @@
+using ActorPhysics.Client;
+using ActorPhysics.Entities;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Shop;
+
+public sealed class FrontEndTests
+{
+    [Theory]
+    [BothHosts]
+    public async Task A_client_without_entity_code_starts_first_and_is_the_only_kind_that_a_strict_cluster_serves(Host host)
+    {
+        await using HostCluster cluster = await Customers.StartAsync(host, settings: "entities.handlers-on-nodes-only = on");
+        await cluster.StopAsync(1);
+        await using ServiceProvider services = new ServiceCollection().AddRemoteEntityClient($"{cluster.AddressOf(1)}").BuildServiceProvider();
+        EntityClient front = services.GetRequiredService<EntityClient>();
+        RequestException down = await Assert.ThrowsAnyAsync<RequestException>(
+            () => front.WithTimeout(TimeSpan.FromMilliseconds(100)).Get("customer", "a").AskAsync(new Rename("Early")));
+        Assert.False(down.MayHaveTakenEffect);
+        await cluster.StartAsync(1);
+        front = front.WithTimeout(Customers.Patience);
+
+        Assert.Equal("Hello Anna", await front.Get("customer", "a").AskAsync(new Rename("Anna")));
+        using IDisposable tenant = RequestValues.Set("tenant", "acme");
+        string seen = await front.TransactAsync("key", "request", async transaction =>
+        {
+            EntityRef anna = transaction.Get("customer", "a");
+            string stored = await anna.AskAsync(new Reveal("last line"));
+            await anna.AskAsync(new Rename("Anne"));
+            await Assert.ThrowsAsync<RefusedException>(() => anna.AskAsync(new Rename("bad")));
+            long lines = await anna.AskAsync(new Note(From: 0, Count: 1, NumberedLines: 2));
+            return $"{stored} {lines} {await anna.AskAsync(new Reveal("last line"))} {await anna.AskAsync(new Reveal("tenant"))}";
+        });
+
+        Assert.Equal("Anna 4 1 acme", seen);
+        Assert.Equal(["a"], (await front.States<CustomerState>("customer").FindAsync(customer => customer.Name, "Anne")).Items.Keys);
+        Assert.Equal(3, await front.Events<ICustomerEvent>("customer").HistoryAsync("a").CountAsync());
+        await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => front.Get("costumer", "a").AskAsync(new Rename("Anna")));
+        await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => front.TransactAsync(each => each.Get("customer", "a").AskAsync(new Noted(1))));
+        Assert.Contains("needs the name of the type", Assert.Throws<EntityException>(() => front.States<CustomerState>()).Message);
+
+        static Task RenameAsync(EntityClient entities) => entities.TransactAsync(each => each.Get<Customer>("a").AskAsync(new Rename("Old rules")));
+        var withCode = new EntityClient(await cluster.ConnectAsync(), machines => machines.AddEntity<Customer>("customer"));
+        Assert.Contains("only on its nodes", (await Assert.ThrowsAsync<RequestRefusedException>(() => RenameAsync(withCode))).Message);
+        Assert.Equal("Anne", (await front.States<CustomerState>("customer").GetAsync("a"))!.Name);
+        await RenameAsync(cluster.EntitiesOf(1));
+    }
+}
