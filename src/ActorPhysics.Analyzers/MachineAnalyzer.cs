@@ -15,25 +15,7 @@ public sealed class MachineAnalyzer : DiagnosticAnalyzer
     {
         context.EnableConcurrentExecution();
         context.ConfigureGeneratedCodeAnalysis(GeneratedCodeAnalysisFlags.None);
-        context.RegisterCompilationStartAction(start =>
-        {
-            // A machine's code spans files, but an editor shows at once only what is reported while it analyzes the open file.
-            // So the first file checks all machines, and each file reports its share.
-            object gate = new();
-            Findings? findings = null;
-            start.RegisterSemanticModelAction(file =>
-            {
-                lock (gate)
-                {
-                    findings ??= Check(new SourceCode(file.SemanticModel.Compilation, file.CancellationToken));
-                }
-
-                foreach (Diagnostic diagnostic in findings.In(file.SemanticModel.SyntaxTree))
-                {
-                    file.ReportDiagnostic(diagnostic);
-                }
-            });
-        });
+        context.RegisterCompilationStartAction(start => WholeProject.Register(start, Check));
     }
 
     private static Findings Check(SourceCode code)
@@ -42,18 +24,13 @@ public sealed class MachineAnalyzer : DiagnosticAnalyzer
         var statics = new MutableStatics(code);
         foreach (INamedTypeSymbol type in code.Types.Where(Machine.IsMachine))
         {
-            try
+            findings.Guard(type.Name, type.Locations[0], () =>
             {
                 var machine = new Machine(type, code);
                 new DeterminismCheck(machine, statics, findings).Run();
                 new StateCheck(machine, findings).Run();
                 new ForkCheck(machine, findings).Run();
-            }
-            catch (Exception fault) when (fault is not OperationCanceledException)
-            {
-                // The compiler would turn the exception into a warning, which breaks builds.
-                findings.Add(Rules.Failed, type.Locations[0], type.Name, fault.ToString());
-            }
+            });
         }
 
         return findings;

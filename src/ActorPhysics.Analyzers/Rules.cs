@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace ActorPhysics.Analyzers;
 
-/// <summary>The diagnostics. All are suggestions, so that an upgrade of the package breaks no build.</summary>
+/// <summary>The diagnostics of state machines. All are suggestions, so that an upgrade of the package breaks no build.</summary>
 internal static class Rules
 {
     private const string Page = "docs/writing-a-machine.md#rules";
@@ -49,7 +49,7 @@ internal static class Rules
 
     /// <summary>It has a category of its own, so that a program that raises the rules does not fail for a bug of ours.</summary>
     public static readonly DiagnosticDescriptor Failed = new(
-        "AP0000", "A state machine was not checked", "{0} was not checked, because of a bug in the analyzer: {1}", "ActorPhysicsInternal",
+        "AP0000", "Code was not checked", "{0} was not checked, because of a bug in the analyzer: {1}", "ActorPhysicsInternal",
         DiagnosticSeverity.Info, isEnabledByDefault: true);
 
     public static ImmutableArray<DiagnosticDescriptor> All =>

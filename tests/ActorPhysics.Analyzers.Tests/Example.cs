@@ -1,5 +1,4 @@
 using ActorPhysics.Testing;
-using Microsoft.CodeAnalysis;
 
 namespace ActorPhysics.Analyzers.Tests;
 
@@ -42,15 +41,8 @@ internal static class Example
             """;
     }
 
-    public static string Source(string marked) => $"{Usings}\n{marked.Replace("[|", "", StringComparison.Ordinal).Replace("|]", "", StringComparison.Ordinal)}";
+    public static string Source(string marked) => $"{Usings}\n{Marks.Remove(marked)}";
 
-    public static async Task VerifyAsync(string rule, params string[] files)
-    {
-        IEnumerable<string> expected = files.SelectMany(file => file.Split("[|").Skip(1)).Select(rest => $"{rule} at {rest[..rest.IndexOf("|]", StringComparison.Ordinal)]}");
-        Diagnostic[] found = await MachineSource.AnalyzeAsync([.. files.Select(Source)]);
-        Assert.Equal(string.Join('\n', expected.Order(StringComparer.Ordinal)), string.Join('\n', found.Select(Describe).Order(StringComparer.Ordinal)));
-    }
-
-    private static string Describe(Diagnostic found) =>
-        found.Id is "AP0000" or "AD0001" ? found.ToString() : $"{found.Id} at {found.Location.SourceTree!.GetText().ToString(found.Location.SourceSpan)}";
+    public static async Task VerifyAsync(string rule, params string[] files) =>
+        Marks.AssertFound(rule, files, await MachineSource.AnalyzeAsync([.. files.Select(Source)]));
 }
