@@ -14,7 +14,7 @@ internal sealed class StateFields(Machine machine)
         if (!_known.TryGetValue(field, out bool isState))
         {
             _known[field] = isState = !field.IsStatic && !field.IsMarkedNotState() && (machine.Call("Capture")?.ReferencesTo(field).Any() == true
-                || !(IsNamedAsCache(field) || IsFilledByQuery(field) || IsClearedBeforeEachUse(field) || IsService(field)));
+                || !(IsCache(field) || IsFilledByQuery(field) || IsClearedBeforeEachUse(field) || IsService(field)));
         }
 
         return isState;
@@ -25,8 +25,7 @@ internal sealed class StateFields(Machine machine)
         && !site.Walk().Any(each => ImpureMembers.RuleFor(each) is not null
             || (each.Variable() is { } variable && !SourceCode.IsPrimaryConstructor(variable.ContainingSymbol) && !site.Syntax.Span.Contains(variable.Locations.FirstOrDefault()?.SourceSpan ?? default)));
 
-    private static bool IsNamedAsCache(ISymbol field) => field.HasAttribute("JsonIgnoreAttribute")
-        || field.Name.IndexOf("cache", StringComparison.OrdinalIgnoreCase) >= 0 || field.Name.IndexOf("scratch", StringComparison.OrdinalIgnoreCase) >= 0;
+    private static bool IsCache(ISymbol field) => field.HasAttribute("JsonIgnoreAttribute") || field.IsNamedAsCache();
 
     private bool IsFilledByQuery(ISymbol field) => machine.Call("Query")?.Writes.Exists(write => write.Field.Is(field) && !write.IsInPlace && IsLazyFill(write.Site)) == true;
 

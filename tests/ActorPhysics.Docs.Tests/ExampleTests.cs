@@ -59,6 +59,20 @@ public sealed class ExampleTests
     }
 
     [Fact]
+    public async Task The_entities_of_the_pages_and_the_template_keep_the_rules()
+    {
+        string[] template = ["Account.cs", "Program.cs", "tests/AccountTests.cs"];
+        IEnumerable<CSharpCompilation> projects = Pages.All
+            .Where(page => Blocks(page).Any(block => block.ToString().Contains("Entity", StringComparison.Ordinal)))
+            .Select(page => (page == "README.md" ? EmptyProject : ProjectWithContext).AddSyntaxTrees(Blocks(page)))
+            .Append(EmptyProject.AddSyntaxTrees(template.Select(file => Parse(Pages.Read($"{Template}/entity/{file}")))));
+        foreach (CSharpCompilation project in projects)
+        {
+            Assert.Empty(await project.WithAnalyzers([new EntityAnalyzer()], new AnalyzerOptions([])).GetAnalyzerDiagnosticsAsync());
+        }
+    }
+
+    [Fact]
     public void The_template_references_this_version() => Assert.Equal(
         XDocument.Parse(Pages.Read("Directory.Build.props")).Descendants("Version").Single().Value,
         XDocument.Parse(Pages.Read($"{Template}/Directory.Build.props")).Descendants("ActorPhysicsVersion").Single().Value);

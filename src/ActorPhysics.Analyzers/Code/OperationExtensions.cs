@@ -48,6 +48,20 @@ internal static class OperationExtensions
         return operation;
     }
 
+    /// <summary>Leaves out the implicit conversions that keep the object, such as boxing.</summary>
+    public static IOperation WithoutUpcasts(this IOperation operation)
+    {
+        while (operation is IConversionOperation { Conversion: { IsImplicit: true, IsUserDefined: false, IsNumeric: false } } conversion)
+        {
+            operation = conversion.Operand;
+        }
+
+        return operation;
+    }
+
+    public static IOperation? Argument(this IInvocationOperation call, string parameter) =>
+        call.Arguments.FirstOrDefault(argument => argument.Parameter?.Name == parameter)?.Value;
+
     /// <summary>The method that is called, or the member that is referenced.</summary>
     public static ISymbol? Member(this IOperation operation) => operation switch
     {

@@ -16,7 +16,7 @@ internal sealed class SourceCode(Compilation compilation, CancellationToken canc
 
     public CancellationToken Cancellation => cancellation;
 
-    public IReadOnlyList<INamedTypeSymbol> Types { get; } = [.. TypesIn(compilation.Assembly.GlobalNamespace)];
+    public IReadOnlyList<INamedTypeSymbol> Types => field ??= [.. TypesIn(compilation.Assembly.GlobalNamespace)];
 
     /// <summary>A method's body, or the initializer of a field or property; empty if there is none to be seen.</summary>
     public IReadOnlyList<IOperation> BodiesOf(ISymbol? symbol)
@@ -87,12 +87,50 @@ internal sealed class SourceCode(Compilation compilation, CancellationToken canc
             .OfType<IOperation>()
             .Where(reference => member.Is(reference.Member()));
 
+    /// <summary>Whether anything in the compilation may call the method or refer to it.</summary>
+    public bool IsUsed(IMethodSymbol method) => NamesLike(method.Name).Any(name =>
+        ModelOf(name.SyntaxTree)?.GetSymbolInfo(name, cancellation) is not { } meant
+        || meant.CandidateSymbols.Append(meant.Symbol).Any(method.Is));
+
+    /// <summary>The calls of all methods of this name.</summary>
+    public IEnumerable<IInvocationOperation> CallsOf(string method) => NamesLike(method)
+        .Select(name => OperationOf(name.FirstAncestorOrSelf<InvocationExpressionSyntax>()))
+        .OfType<IInvocationOperation>()
+        .Where(call => call.TargetMethod.Name == method);
+
+    /// <summary>For a local that is assigned only where it is declared, that value. Any other expression is returned as it is.</summary>
+    public IOperation Origin(IOperation value)
+    {
+        while (value.WithoutUpcasts() is ILocalReferenceOperation { Local: { IsRef: false } local } use
+            && use.Root().Descendants().OfType<IVariableDeclaratorOperation>().FirstOrDefault(each => each.Symbol.Is(local))
+                is { Initializer.Value: { } initial }
+            && initial.Syntax.Span.End <= use.Syntax.SpanStart
+            && !ReferencesTo(local, use).Any(MayBeAssigned))
+        {
+            value = initial;
+        }
+
+        return value.WithoutUpcasts();
+    }
+
+    /// <summary>Whether the runtime sees one type in both, whatever their nullable annotations and tuple names.</summary>
+    public bool AreSame(ITypeSymbol one, ITypeSymbol other) => compilation.ClassifyCommonConversion(one, other).IsIdentity;
+
     /// <summary>The operation that declares a local.</summary>
     public IOperation? DeclarationOf(ILocalSymbol local) => local.DeclaringSyntaxReferences.Select(reference => reference.GetSyntax(cancellation))
         .SelectMany(node => node.AncestorsAndSelf()).Select(OperationOf).FirstOrDefault(operation => operation is not null);
 
     public static bool IsPrimaryConstructor(ISymbol symbol) => symbol is IMethodSymbol { MethodKind: MethodKind.Constructor }
         && symbol.DeclaringSyntaxReferences.Any(reference => reference.GetSyntax() is TypeDeclarationSyntax);
+
+    private static bool MayBeAssigned(IOperation variable) => variable.Assignment() is not null
+        || variable.Parent is IArgumentOperation { Parameter.RefKind: RefKind.Ref or RefKind.Out }
+        || variable.Syntax.Parent is RefExpressionSyntax;
+
+    private IEnumerable<SimpleNameSyntax> NamesLike(string text) => compilation.SyntaxTrees
+        .Where(tree => tree.GetText(cancellation).ToString().Contains(text))
+        .SelectMany(tree => tree.GetRoot(cancellation).DescendantNodes().OfType<SimpleNameSyntax>())
+        .Where(name => name.Identifier.ValueText == text);
 
     private IOperation? BodyOf(SyntaxNode declaration, ISymbol symbol) => declaration switch
     {

@@ -10,6 +10,25 @@ internal static class SymbolExtensions
     /// <summary>The namespace and name, without type arguments.</summary>
     public static string FullName(this ITypeSymbol type) => $"{type.Namespace()}.{type.Name}";
 
+    /// <summary>The name with its type arguments, as a program writes it.</summary>
+    public static string ShortName(this ITypeSymbol type) => type.ToDisplayString(SymbolDisplayFormat.MinimallyQualifiedFormat);
+
+    public static string NameWithoutAsync(this IMethodSymbol method) =>
+        method.Name.EndsWith("Async", StringComparison.Ordinal) ? method.Name.Remove(method.Name.Length - "Async".Length) : method.Name;
+
+    /// <summary>Whether neither it nor a part of it is a type parameter or unknown to the compiler.</summary>
+    public static bool IsKnown(this ITypeSymbol type) => type switch
+    {
+        { TypeKind: TypeKind.Error or TypeKind.TypeParameter or TypeKind.Dynamic } => false,
+        IArrayTypeSymbol array => array.ElementType.IsKnown(),
+        INamedTypeSymbol named => named.TypeArguments.All(IsKnown) && named.ContainingType?.IsKnown() != false
+            && named.AndBases().Concat(named.AllInterfaces).All(each => each.TypeKind != TypeKind.Error),
+        _ => true,
+    };
+
+    public static bool IsNamedAsCache(this ISymbol symbol) => symbol.Name.IndexOf("cache", StringComparison.OrdinalIgnoreCase) >= 0
+        || symbol.Name.IndexOf("scratch", StringComparison.OrdinalIgnoreCase) >= 0;
+
     public static bool IsIn(this ISymbol symbol, string root) =>
         symbol.Namespace() is var name && name.StartsWith(root, StringComparison.Ordinal) && (name.Length == root.Length || name[root.Length] == '.');
 

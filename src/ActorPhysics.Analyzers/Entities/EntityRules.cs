@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+
+namespace ActorPhysics.Analyzers.Entities;
+
+/// <summary>
+/// The diagnostics of entities. They are suggestions in a category of their own, so that an upgrade breaks no build, even if that has raised the
+/// <see cref="Rules"/> of state machines.
+/// </summary>
+internal static class EntityRules
+{
+    private const string Page = "docs/entities-analyzer.md";
+
+    public static readonly DiagnosticDescriptor NoHandler = Rule(
+        "AP0101", "A method looks like a handler, but is none",
+        "{0} looks like the handler of {1}, but nothing calls it. {2}");
+
+    public static readonly DiagnosticDescriptor BadHandler = Rule(
+        "AP0102", "A handler has a wrong signature",
+        "{0} cannot be a handler, so the node will not start. {1}");
+
+    public static readonly DiagnosticDescriptor Unhandled = Rule(
+        "AP0103", "An entity does not handle a message",
+        "{0} does not handle {1}. Add a method Handle({1}) to it, or correct the entity or the message");
+
+    public static readonly DiagnosticDescriptor Unanswered = Rule(
+        "AP0104", "An entity cannot take the answer to its request",
+        "{0} cannot take the answer to {1}. {2}");
+
+    public static readonly DiagnosticDescriptor Forgotten = Rule(
+        "AP0105", "An entity keeps data outside its state",
+        "'{0}' will not last, because {1}. {2}");
+
+    public static readonly DiagnosticDescriptor SideEffect = Rule(
+        "AP0106", "A handler or transaction has a side effect",
+        "{0} may run more than once or be discarded, so it must not use {1}. {2}");
+
+    public static readonly DiagnosticDescriptor NotAwaited = Rule(
+        "AP0107", "A handler or transaction does not await a task",
+        "{0} does not await {1}, so it may end before that work does. {2}");
+
+    public static ImmutableArray<DiagnosticDescriptor> All =>
+        [Rules.Failed, NoHandler, BadHandler, Unhandled, Unanswered, Forgotten, SideEffect, NotAwaited];
+
+    private static DiagnosticDescriptor Rule(string id, string title, string message) =>
+        new(id, title, $"{message} ({Page}).", "ActorPhysicsEntities", DiagnosticSeverity.Info, isEnabledByDefault: true);
+}
