@@ -80,6 +80,29 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
         Assert.Contains("warning AP0001", Assert.Single(await application.CompileAsync(property)), StringComparison.Ordinal);
     }
 
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_mistake_in_an_entity_breaks_only_a_build_that_asks_for_it()
+    {
+        Application application = await feed.RestoreAsync(["ActorPhysics.Akka"]);
+        await application.WriteAsync("Program.cs", """
+            return;
+
+            sealed class Lamp : ActorPhysics.Entities.Entity<object>
+            {
+                public void Handle(int level) => CancelTimer("off");
+                public void Handle(long level) => SetTimer("off", TimeSpan.Zero, "off");
+            }
+            """);
+
+        await application.WriteAsync(".editorconfig", "[*.cs]\ndotnet_analyzer_diagnostic.severity = warning");
+        Assert.Empty(await application.CompileAsync("-p:ActorPhysicsWarnings=true"));
+
+        await application.WriteAsync(".editorconfig", "");
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => application.CompileAsync("-p:ActorPhysicsEntityErrors=true"));
+        Assert.Contains("error AP0103", failure.Message, StringComparison.Ordinal);
+    }
+
     private async Task AssertSameVersionsAsync(string[] withoutOurs, string[] withOurs)
     {
         Dictionary<string, string> before = (await feed.RestoreAsync(withoutOurs)).Versions;
