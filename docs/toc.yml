@@ -18,6 +18,7 @@
 - { name: "Call a web service", href: entities-web-services.md }
 - { name: "A separate front end", href: entities-front-end.md }
 - { name: Change an entity's code, href: entities-changes.md }
+- { name: Mistakes at compile time, href: entities-analyzer.md }
 - { name: Entities behind HTTP, href: entities-http.md }
 - { name: Simulate entities, href: entities-simulation.md }
 - { name: Write a machine, href: writing-a-machine.md }

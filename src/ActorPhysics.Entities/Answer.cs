@@ -39,7 +39,8 @@ public sealed record Answer<TRequest, TReply>(TRequest Request, TReply? Reply, s
     /// Returns null if there is none, or it is no such JSON, as with the page of a gateway.
     /// </summary>
     public TError? ErrorAs<TError>()
-        where TError : class => (Error ?? Body) is { } json ? (TError?)ServiceJson.Default.TryRead(Encoding.UTF8.GetBytes(json), typeof(TError)) : null;
+        where TError : class =>
+            (Error ?? Body) is { } json ? (TError?)ServiceJson.Default.TryRead(Encoding.UTF8.GetBytes(json), typeof(TError)) : null;
 }
 
 /// <summary>The answers of the entities that were asked together, in the order of the requests.</summary>

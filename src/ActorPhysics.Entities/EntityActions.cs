@@ -1,7 +1,8 @@
 namespace ActorPhysics.Entities;
 
 /// <summary>
-/// What else a handler can do, as in <c>this.Record(new Shipped())</c>. These are extension methods, so that they hide no member of an existing entity.
+/// What else a handler can do, as in <c>this.Record(new Shipped())</c>. These are extension methods, so that they hide no
+/// member of an existing entity.
 /// </summary>
 public static class EntityActions
 {

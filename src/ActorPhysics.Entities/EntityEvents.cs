@@ -79,7 +79,8 @@ public sealed class EntityEvents<TEvent>
     /// <summary>Yields the events of all entities from the first on, and then waits for new ones. It outlasts failovers and splits.</summary>
     /// <param name="after">An <see cref="EntityEvent{TEvent}.Token"/>, to go on from there without a gap or a repeat.</param>
     /// <exception cref="EntityException">This build cannot read an event, or the token is from before a restore.</exception>
-    public async IAsyncEnumerable<EntityEvent<TEvent>> FollowAsync(string? after = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public async IAsyncEnumerable<EntityEvent<TEvent>> FollowAsync(
+        string? after = null, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         FeedOffset offset = await Feed.ParseAsync(after, cancellation).ConfigureAwait(false);
         while (true)

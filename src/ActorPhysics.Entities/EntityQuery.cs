@@ -68,7 +68,8 @@ public sealed class EntityQuery<TState>
     private static string NameOf(Expression<Func<TState, object?>> member)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return Conditions.MemberIn(member.Body) ?? throw new ArgumentException($"{member.Body} is no member of {typeof(TState).Name}.", nameof(member));
+        return Conditions.MemberIn(member.Body)
+            ?? throw new ArgumentException($"{member.Body} is no member of {typeof(TState).Name}.", nameof(member));
     }
 
     /// <summary>The bounds are no part of it, since one such as "an hour ago" moves between pages.</summary>

@@ -43,7 +43,8 @@ public static class EntityServiceExtensions
         return services.AddWorker(provider => new EventWorker(
             provider,
             $"The consumer '{name}' of '{type}'",
-            cancellation => EventsOf<TEvent>(provider, type).ConsumeAsync(name, (happened, token) => InScopeAsync(provider, happened, token), cancellation),
+            cancellation =>
+                EventsOf<TEvent>(provider, type).ConsumeAsync(name, (happened, token) => InScopeAsync(provider, happened, token), cancellation),
             cancellation => EventsOf<TEvent>(provider, type).ConsumerOf(name).IsBehindAsync(cancellation)));
 
         async Task InScopeAsync(IServiceProvider provider, EntityEvent<TEvent> happened, CancellationToken cancellation)
@@ -58,7 +59,8 @@ public static class EntityServiceExtensions
 
     /// <summary>Keeps SQL tables in step with events, in the background. After a failure it logs, pauses and goes on from the same event.</summary>
     /// <param name="type">The name under which the entity is registered.</param>
-    public static IServiceCollection AddSqlProjection<TEvent>(this IServiceCollection services, string type, string name, SqlProjection<TEvent> projection)
+    public static IServiceCollection AddSqlProjection<TEvent>(
+        this IServiceCollection services, string type, string name, SqlProjection<TEvent> projection)
         where TEvent : class
     {
         ArgumentNullException.ThrowIfNull(projection);

@@ -89,7 +89,9 @@ public sealed class EntityStates<TState>
     }
 
     /// <summary>Begins a query that an <see cref="OrderedIndexAttribute"/> answers.</summary>
-    /// <param name="filter">Compares members with values by ==, &lt;, &lt;=, &gt; or &gt;=, joined by &amp;&amp;. The values are computed now.</param>
+    /// <param name="filter">
+    /// Compares members with values by ==, &lt;, &lt;=, &gt; or &gt;=, joined by &amp;&amp;. The values are computed now.
+    /// </param>
     /// <exception cref="ArgumentException">The filter has another form.</exception>
     public EntityQuery<TState> Where(Expression<Func<TState, bool>> filter) => new EntityQuery<TState>(this, []).Where(filter);
 
@@ -97,7 +99,8 @@ public sealed class EntityStates<TState>
     public EntityQuery<TState> OrderBy(Expression<Func<TState, object?>> member) => new EntityQuery<TState>(this, []).OrderBy(member);
 
     /// <summary>Orders by a member of an <see cref="OrderedIndexAttribute"/>, from the highest value down. Null comes last.</summary>
-    public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) => new EntityQuery<TState>(this, []).OrderByDescending(member);
+    public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) =>
+        new EntityQuery<TState>(this, []).OrderByDescending(member);
 
     /// <summary>
     /// Has the shards remove the indexes of this type that this build does not declare, and returns their members. Call it once no other build runs,

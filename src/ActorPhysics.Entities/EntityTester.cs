@@ -143,7 +143,8 @@ public sealed class EntityTester<TEntity, TState>
     {
         var copies = new HandlerRecord();
         var stored = new StoredState(_stored, Items: _items);
-        (Outcome outcome, (_stored, _, _items)) = await _type.RunAsync(_id, stored, message, _services with { Cause = cause }, copies).ConfigureAwait(false);
+        (Outcome outcome, (_stored, _, _items)) =
+            await _type.RunAsync(_id, stored, message, _services with { Cause = cause }, copies).ConfigureAwait(false);
         if (outcome.Erases)
         {
             _events.Clear();

@@ -8,7 +8,9 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities;
 
-/// <summary>One attempt of a transaction. Its calls run on copies of the entities, and see each other's changes. They may be awaited together.</summary>
+/// <summary>
+/// One attempt of a transaction. Its calls run on copies of the entities, and see each other's changes. They may be awaited together.
+/// </summary>
 public sealed class EntityTransaction
 {
     private readonly SortedDictionary<string, EntityCopy> _copies = new(StringComparer.Ordinal);

@@ -18,7 +18,8 @@ public static class RequestValues
     /// <summary>All values of the present request.</summary>
     public static IReadOnlyDictionary<string, string> All => Current ?? None;
 
-    internal static ImmutableSortedDictionary<string, string> None { get; } = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+    internal static ImmutableSortedDictionary<string, string> None { get; } =
+        ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
     /// <summary>Null if there are none.</summary>
     internal static ImmutableSortedDictionary<string, string>? Current => Ambient.Value;
@@ -38,7 +39,8 @@ public static class RequestValues
         {
             throw new EntityException(
                 EntityFailure.TooLarge,
-                $"With '{name}' the request would have {values.Count} values of {bytes} bytes. The limits are {MaxValues} values and {MaxBytes} bytes.");
+                $"With '{name}' the request would have {values.Count} values of {bytes} bytes. "
+                + $"The limits are {MaxValues} values and {MaxBytes} bytes.");
         }
 
         // Half a surrogate pair would arrive as the replacement character, and two tenants as one.

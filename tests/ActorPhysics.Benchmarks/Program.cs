@@ -49,6 +49,13 @@ if (args is ["entities", "fill", var entities])
     return 0;
 }
 
+if (args is ["entities", var cost and ("queries" or "calls"), var size])
+{
+    int count = int.Parse(size, CultureInfo.InvariantCulture);
+    await (cost == "queries" ? EntityCosts.QueriesAsync(count) : EntityCosts.CallsAsync(count));
+    return 0;
+}
+
 if (args is ["backlog", "calls", var calls, var provider and ("hangs" or "fails")])
 {
     await BacklogBenchmark.OweCallsAsync(int.Parse(calls, CultureInfo.InvariantCulture), provider);

@@ -117,7 +117,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>A linearizable read of an entity's row, past its activation.</summary>
     public async Task<EntityRow> LoadAsync(ByteString key, TimeSpan timeout, CancellationToken cancellation)
     {
-        Reply<ReadOnlyMemory<byte>> row = await AskShardAsync(new EntityRequest { Key = key, Load = true }, timeout, cancellation).ConfigureAwait(false);
+        Reply<ReadOnlyMemory<byte>> row =
+            await AskShardAsync(new EntityRequest { Key = key, Load = true }, timeout, cancellation).ConfigureAwait(false);
         return EntityRow.Parser.ParseFrom(row.Result.Span);
     }
 

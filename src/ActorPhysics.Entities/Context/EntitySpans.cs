@@ -5,7 +5,9 @@ using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Entities.Context;
 
-/// <summary>The spans of calls, handlers and consumers, by OpenTelemetry's conventions for RPC and messaging. Each is null while nobody listens.</summary>
+/// <summary>
+/// The spans of calls, handlers and consumers, by OpenTelemetry's conventions for RPC and messaging. Each is null while nobody listens.
+/// </summary>
 internal static class EntitySpans
 {
     private const string SystemName = "actorphysics";
@@ -47,7 +49,8 @@ internal static class EntitySpans
 
     private static Activity? StartRpc(ActivityKind kind, ActivityContext parent, string type, string id, string request) =>
         Telemetry.Source.StartActivity(
-            $"{type}/{request}", kind, parent, tags: [new("rpc.system", SystemName), new("rpc.service", type), new("rpc.method", request), new(IdTag, id)]);
+            $"{type}/{request}", kind, parent,
+            tags: [new("rpc.system", SystemName), new("rpc.service", type), new("rpc.method", request), new(IdTag, id)]);
 
     private static Activity? StartProcess(string type, string id, string message, ActivityContext cause, bool isLinked)
     {

@@ -42,7 +42,8 @@ internal static class MessageContexts
     /// <summary><c>default</c> if it has no trace.</summary>
     public static ActivityContext ToTrace(this MessageContext? context) =>
         context is { TraceParent.Length: > 0 }
-        && ActivityContext.TryParse(context.TraceParent, context.TraceState is "" ? null : context.TraceState, isRemote: true, out ActivityContext trace)
+        && ActivityContext.TryParse(
+            context.TraceParent, context.TraceState is "" ? null : context.TraceState, isRemote: true, out ActivityContext trace)
             ? trace
             : default;
 

@@ -19,7 +19,8 @@ internal static class EventClasses<TEvent>
         [] => null,
         [var only] => only,
         null => throw new EntityException(
-            EntityFailure.UnknownRequest, $"The assembly {Name.Name}, which holds {typeof(TEvent).Name}, has no class for the event {name} in this build."),
+            EntityFailure.UnknownRequest,
+            $"The assembly {Name.Name}, which holds {typeof(TEvent).Name}, has no class for the event {name} in this build."),
         _ => throw new EntityException(EntityFailure.IncompatibleState, $"Several kinds of {typeof(TEvent).Name} have the name {name}."),
     };
 

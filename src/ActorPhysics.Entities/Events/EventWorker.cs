@@ -44,7 +44,8 @@ internal sealed partial class EventWorker(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, application.ApplicationStopping);
         using (var starting = CancellationTokenSource.CreateLinkedTokenSource(ending.Token, application.ApplicationStarted))
         {
-            await Task.Delay(Timeout.InfiniteTimeSpan, starting.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            await Task.Delay(Timeout.InfiniteTimeSpan, starting.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         }
 
         for (TimeSpan pause = ShortestPause; !ending.IsCancellationRequested; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)

@@ -21,8 +21,11 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
 
     private EntityCaller Caller => entities.Caller;
 
-    public async Task<bool> IsBehindAsync(CancellationToken cancellation) =>
-        await feed.ReadAsync((await LoadAsync(cancellation).ConfigureAwait(false)).Position, waits: false, cancellation).ConfigureAwait(false) is not [];
+    public async Task<bool> IsBehindAsync(CancellationToken cancellation)
+    {
+        Row row = await LoadAsync(cancellation).ConfigureAwait(false);
+        return await feed.ReadAsync(row.Position, waits: false, cancellation).ConfigureAwait(false) is not [];
+    }
 
     /// <summary>Ends only by an exception: of the function, of the token, or of a cluster that does not answer.</summary>
     public async Task RunAsync(Func<StoredEvent, CancellationToken, Task> handle, CancellationToken cancellation)
@@ -111,11 +114,13 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
     private async Task<Row?> TrySaveAsync(Row row)
     {
         var state = ByteString.CopyFromUtf8($$"""{"position":"{{row.Position}}","holder":{{row.Holder}}}""");
-        var commit = new Commit { ExpectedVersion = row.Version, Version = Caller.Runtime.NextId() | 1, Outcomes = { new Outcome { State = state } } };
+        var commit =
+            new Commit { ExpectedVersion = row.Version, Version = Caller.Runtime.NextId() | 1, Outcomes = { new Outcome { State = state } } };
         try
         {
             Reply<ReadOnlyMemory<byte>> verdict =
-                await Caller.AskShardAsync(new EntityRequest { Key = key, Commit = commit }, Takeover / 2, CancellationToken.None).ConfigureAwait(false);
+                await Caller.AskShardAsync(
+                    new EntityRequest { Key = key, Commit = commit }, Takeover / 2, CancellationToken.None).ConfigureAwait(false);
             return verdict.Result.Span is [(byte)Verdict.Done] ? row with { Version = commit.Version } : null;
         }
         catch (RequestException fault) when (fault is RequestTimedOutException or OutcomeUnknownException)

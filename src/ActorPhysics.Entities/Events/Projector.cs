@@ -20,8 +20,11 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
 
     private readonly string _name = $"{events.TypeName}/{Names.Require(name, "projection's name")}";
 
+    private int Version => projection.Version;
+
     public async Task<bool> IsBehindAsync(CancellationToken cancellation) =>
-        await PrepareAsync(cancellation).ConfigureAwait(false) is { } token && await ReadAsync(token, waits: false, cancellation).ConfigureAwait(false) is not [];
+        await PrepareAsync(cancellation).ConfigureAwait(false) is { } token
+            && await ReadAsync(token, waits: false, cancellation).ConfigureAwait(false) is not [];
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -79,16 +82,17 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
         async sql =>
         {
             await sql.ExecuteAsync(Plain(CreateTable)).ConfigureAwait(false);
-            await sql.ExecuteAsync($"insert into actorphysics_projections values ({_name}, {int.MinValue}, '') on conflict do nothing").ConfigureAwait(false);
-            int raised = await sql.ExecuteAsync(
-                $"update actorphysics_projections set version = {projection.Version}, resume_after = '' where name = {_name} and version < {projection.Version}")
+            await sql.ExecuteAsync($"insert into actorphysics_projections values ({_name}, {int.MinValue}, '') on conflict do nothing")
                 .ConfigureAwait(false);
+            FormattableString raise =
+                $"update actorphysics_projections set version = {Version}, resume_after = '' where name = {_name} and version < {Version}";
+            int raised = await sql.ExecuteAsync(raise).ConfigureAwait(false);
             if (raised > 0)
             {
                 await sql.ExecuteAsync(Plain(projection.Reset)).ConfigureAwait(false);
             }
 
-            DbCommand read = sql.CommandOf($"select resume_after from actorphysics_projections where name = {_name} and version = {projection.Version}");
+            DbCommand read = sql.CommandOf($"select resume_after from actorphysics_projections where name = {_name} and version = {Version}");
             await using (read.ConfigureAwait(false))
             {
                 return await read.ExecuteScalarAsync(cancellation).ConfigureAwait(false) as string;
@@ -101,9 +105,9 @@ internal sealed class Projector<TEvent>(EntityEvents<TEvent> events, string name
         async sql =>
         {
             string to = events.Feed.TokenOf(batch[^1].After);
-            int moved = await sql.ExecuteAsync(
-                $"update actorphysics_projections set resume_after = {to} where name = {_name} and version = {projection.Version} and resume_after = {from}")
-                .ConfigureAwait(false);
+            FormattableString move =
+                $"update actorphysics_projections set resume_after = {to} where name = {_name} and version = {Version} and resume_after = {from}";
+            int moved = await sql.ExecuteAsync(move).ConfigureAwait(false);
             foreach (StoredEvent stored in moved > 0 ? batch : [])
             {
                 await events.HandleAsync(name, stored, happened => projection.Apply(happened, sql)).ConfigureAwait(false);

@@ -14,7 +14,8 @@ internal static class Conditions
     {
         BinaryExpression { NodeType: ExpressionType.AndAlso } both => [.. In(both.Left), .. In(both.Right)],
         BinaryExpression binary when Mirror(binary.NodeType) is { } mirrored => [Compare(binary, mirrored)],
-        UnaryExpression { NodeType: ExpressionType.Not } negated when MemberIn(negated.Operand) is { } member => [new(member, ExpressionType.Equal, false)],
+        UnaryExpression { NodeType: ExpressionType.Not } negated when MemberIn(negated.Operand) is { } member =>
+            [new(member, ExpressionType.Equal, false)],
         _ when MemberIn(filter) is { } member => [new(member, ExpressionType.Equal, true)],
         _ => throw Unsupported(filter),
     };

@@ -20,7 +20,8 @@ internal static class IndexNames
     /// <summary>Returns what it has dropped, for people.</summary>
     public static async Task<string[]> DropUndeclaredAsync(EntityCaller caller, EntityType type, TimeSpan timeout, CancellationToken cancellation)
     {
-        string[] kept = [StateStamp.IndexName, .. type.Indexes.Select(each => each.StoredName), .. type.OrderedIndexes.Select(each => each.StoredName)];
+        string[] kept =
+            [StateStamp.IndexName, .. type.Indexes.Select(each => each.StoredName), .. type.OrderedIndexes.Select(each => each.StoredName)];
         ShardingKind kind = (await caller.MapAsync(timeout, cancellation).ConfigureAwait(false)).Kind;
         IReadOnlyList<ShardAnswer> shards = await caller.Space
             .ReadShardsAsync(KeyRange.All, EntityCounts.Query(caller.Clock), ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false);
@@ -34,7 +35,8 @@ internal static class IndexNames
                 from index in row.Indexes
                 where !index.IsDropped && !kept.Contains(index.Member, StringComparer.Ordinal)
                 select index.Member);
-            if (commit.DroppedIndexes.Count > 0 && await AnyKeyInAsync(caller, type, shard.Range, kind, timeout, cancellation).ConfigureAwait(false) is { } key)
+            if (commit.DroppedIndexes.Count > 0
+                && await AnyKeyInAsync(caller, type, shard.Range, kind, timeout, cancellation).ConfigureAwait(false) is { } key)
             {
                 await caller.AskShardAsync(new EntityRequest { Key = key, Commit = commit }, timeout, cancellation).ConfigureAwait(false);
                 dropped.UnionWith(commit.DroppedIndexes.Select(Describe));
@@ -50,7 +52,8 @@ internal static class IndexNames
     {
         const int MaxGuesses = 10_000;
         byte[] first = EntityRequests.Encode(new EntityRequest { Scan = new Scan { Prefix = type.Prefix, Limit = 1, PassesLocks = true } });
-        IReadOnlyList<ShardAnswer> pages = await caller.Space.ReadShardsAsync(range, first, ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false);
+        IReadOnlyList<ShardAnswer> pages =
+            await caller.Space.ReadShardsAsync(range, first, ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false);
         return pages.SelectMany(page => ScanPage.Parser.ParseFrom(page.Reply.Result.Span).Rows).Select(row => row.Key)
             .Concat(Enumerable.Range(0, MaxGuesses).Select(number => type.KeyOf($"{number}")))
             .FirstOrDefault(key => range.Contains(kind, key.Span));

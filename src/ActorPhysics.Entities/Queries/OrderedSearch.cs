@@ -15,7 +15,8 @@ namespace ActorPhysics.Entities.Queries;
 /// members. While there are others, it reads all states instead. See docs/design/queries.md.
 /// </summary>
 /// <param name="onUnreadable">Decides about a state that has to be read, and cannot. It returns the JSON to go by, or null to skip it.</param>
-internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSpan timeout, Func<EntityRow, EntityException, ByteString?> onUnreadable)
+internal sealed class OrderedSearch(
+    EntityCaller caller, EntityType type, TimeSpan timeout, Func<EntityRow, EntityException, ByteString?> onUnreadable)
 {
     private readonly EntityScan _shards = new(caller, timeout);
 
@@ -87,8 +88,10 @@ internal sealed class OrderedSearch(EntityCaller caller, EntityType type, TimeSp
         return await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
     }
 
-    private Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(OrderedIndex index, PositionRange range, int limit, CancellationToken cancellation) =>
-        _shards.ReadShardsAsync(new Scan { Prefix = type.Prefix, Index = index.StoredName, Range = range, Limit = limit }, ReadLevel.Strong, cancellation);
+    private Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(
+        OrderedIndex index, PositionRange range, int limit, CancellationToken cancellation) =>
+        _shards.ReadShardsAsync(
+            new Scan { Prefix = type.Prefix, Index = index.StoredName, Range = range, Limit = limit }, ReadLevel.Strong, cancellation);
 
     private async Task<(List<EntityRow> Rows, ByteString? Next)> ReadAllStatesAsync(QueryPlan plan, int limit, CancellationToken cancellation)
     {

@@ -14,7 +14,8 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
     public PositionRange[] UnnamedRanges { get; private init; } = [];
 
     /// <summary>All states with these values in all members.</summary>
-    public static QueryPlan OfValue(OrderedIndex index, byte[] sortKey) => new(index, RangeOf(sortKey, EntityKeys.After(sortKey), isDescending: false));
+    public static QueryPlan OfValue(OrderedIndex index, byte[] sortKey) =>
+        new(index, RangeOf(sortKey, EntityKeys.After(sortKey), isDescending: false));
 
     /// <param name="order">A member; null for the order of the index.</param>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
@@ -33,7 +34,8 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
         }
 
         OrderedIndex index = type.OrderedIndexes.Where(Fits).MinBy(each => each.Members.Length) ?? throw new ArgumentException(
-            $"{type.State.Name} has no index for this query. Put [OrderedIndex({string.Join(", ", needed.Select(name => $"nameof({name})"))})] on it.",
+            $"{type.State.Name} has no index for this query. "
+            + $"Put [OrderedIndex({string.Join(", ", needed.Select(name => $"nameof({name})"))})] on it.",
             nameof(conditions));
         StateIndex? last = ranged is [] ? null : index.Members[equal.Length];
         if (last is { Kind: SortKind.Token } && last.ValueType != typeof(bool))
@@ -46,7 +48,8 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
         byte[][] keys = [.. values.Select(each => OrderedIndex.KeyOf(each.Member, each.Value))];
         return new QueryPlan(index, RangeOf([.. keys.SelectMany(key => key)], last, bounds, isDescending))
         {
-            UnnamedRanges = [.. values.Index().Select(each => UnnamedRangeOf(keys[..each.Index], each.Item.Member, each.Item.Value)).OfType<PositionRange>()],
+            UnnamedRanges =
+                [.. values.Index().Select(each => UnnamedRangeOf(keys[..each.Index], each.Item.Member, each.Item.Value)).OfType<PositionRange>()],
         };
 
         bool Fits(OrderedIndex candidate) => candidate.Members.Length >= needed.Length

@@ -61,5 +61,6 @@ internal static class UniqueValues
     /// <summary>An outcome that gives a lock a new version.</summary>
     public static Outcome ChangeOfLock() => new() { State = ByteString.CopyFromUtf8("{}") };
 
-    private static byte[]? ValueIn(string index, ByteString state) => SortKeys.Of(index, state.Span, out bool hasNull) is var key && hasNull ? null : key;
+    private static byte[]? ValueIn(string index, ByteString state) =>
+        SortKeys.Of(index, state.Span, out bool hasNull) is var key && hasNull ? null : key;
 }

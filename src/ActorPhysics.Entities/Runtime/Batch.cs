@@ -137,7 +137,8 @@ internal sealed class Batch(
     {
         try
         {
-            UniqueClaim[] claims = await UniqueValues.ClaimAsync(runtime.Caller, known, owner.Key, gained, UniqueValues.Timeout).ConfigureAwait(false);
+            UniqueClaim[] claims =
+                await UniqueValues.ClaimAsync(runtime.Caller, known, owner.Key, gained, UniqueValues.Timeout).ConfigureAwait(false);
             if (Array.Find(claims, claim => claim.Holders.Count > 0) is { } taken)
             {
                 return new RefusedException(taken.Refusal);

@@ -22,7 +22,8 @@ internal static class ClaimingCommit
         List<TransactionStep> steps = [StepOf(request.Key, request.Commit)];
         foreach (UniqueClaim claim in claims.DistinctBy(each => each.Lock))
         {
-            var change = new Commit { ExpectedVersion = claim.LockVersion, Version = shard.Runtime.NewVersion(), Outcomes = { UniqueValues.ChangeOfLock() } };
+            var change =
+                new Commit { ExpectedVersion = claim.LockVersion, Version = shard.Runtime.NewVersion(), Outcomes = { UniqueValues.ChangeOfLock() } };
             steps.Add(StepOf(claim.Lock, change));
         }
 

@@ -24,7 +24,8 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
         using var request = new HttpRequestMessage(service.Method, service.Address ?? AddressOf(path));
         if (HasBody)
         {
-            request.Content = HttpEffectDeliverer.JsonOf(_json is null ? delivery.Effect.Payload : JsonSerializer.SerializeToUtf8Bytes(call, _json.Options));
+            request.Content =
+                HttpEffectDeliverer.JsonOf(_json is null ? delivery.Effect.Payload : JsonSerializer.SerializeToUtf8Bytes(call, _json.Options));
         }
 
         service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);

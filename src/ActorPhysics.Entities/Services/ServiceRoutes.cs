@@ -34,7 +34,8 @@ internal sealed class ServiceRoutes(string destination) : IEffectDeliverer
 
         // Such a service gets the body as it is, even if this build cannot read the request.
         bool needsRequest = service is not { Json: null, Path: null, Configure: null };
-        Add(typeof(TRequest), (delivery, cancellation) => route.DeliverAsync(needsRequest ? RequestOf<TRequest>(delivery) : default!, delivery, cancellation));
+        Add(typeof(TRequest), (delivery, cancellation) =>
+            route.DeliverAsync(needsRequest ? RequestOf<TRequest>(delivery) : default!, delivery, cancellation));
     }
 
     public Task<DeliveryResult> DeliverAsync(EffectDelivery delivery, CancellationToken cancellation)

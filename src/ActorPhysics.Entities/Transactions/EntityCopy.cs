@@ -54,7 +54,10 @@ internal sealed class EntityCopy(ByteString key)
     }
 
     public void Begin(EntityCaller caller, EntityRow row) =>
-        Begin(row, new StoredState(row.State, Items: row.Collections.Count == 0 ? null : EntityItems.Of(row, read => ReadItemsAsync(caller, key, read))));
+        Begin(row, new StoredState(row.State)
+        {
+            Items = row.Collections.Count == 0 ? null : EntityItems.Of(row, read => ReadItemsAsync(caller, key, read)),
+        });
 
     public void Begin(EntityRow row, StoredState state)
     {

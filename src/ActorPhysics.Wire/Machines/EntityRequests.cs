@@ -36,7 +36,9 @@ internal static class EntityRequests
     /// <summary>The version of the machine that takes patches of states, and collections.</summary>
     public const int PatchVersion = 4;
 
-    /// <summary>The version of the machine that takes events, erasures, ordered indexes, questions to entities and the contexts of messages.</summary>
+    /// <summary>
+    /// The version of the machine that takes events, erasures, ordered indexes, questions to entities and the contexts of messages.
+    /// </summary>
     public const int EventsVersion = 5;
 
     /// <summary>How many entities one handler can ask for one message of answers.</summary>
@@ -86,7 +88,9 @@ internal static class EntityRequests
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
             Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
-            Operation.Feed => request.Key.IsEmpty && (request.Feed!.OperationCase == StreamRequest.OperationOneofCase.ReadClock || (request.Feed.ReadFeed is { } feed && IsKey(feed.Tag.Span))),
+            Operation.Feed => request.Key.IsEmpty
+                && (request.Feed!.OperationCase == StreamRequest.OperationOneofCase.ReadClock
+                    || (request.Feed.ReadFeed is { } feed && IsKey(feed.Tag.Span))),
             _ => false,
         };
     }
@@ -169,7 +173,8 @@ internal static class EntityRequests
         }
 
         return (commit.Indexes.Count == 0 || commit.Indexes.All(static member => member.Length is > 0 and <= MaxNameBytes))
-            && (commit.OrderedIndexes.Count == 0 || commit.OrderedIndexes.All(static name => name is [OrderedMark, _, ..] and { Length: <= MaxNameBytes }))
+            && (commit.OrderedIndexes.Count == 0
+                || commit.OrderedIndexes.All(static name => name is [OrderedMark, _, ..] and { Length: <= MaxNameBytes }))
             && !commit.DroppedIndexes.Contains(StateStamp.IndexName);
     }
 

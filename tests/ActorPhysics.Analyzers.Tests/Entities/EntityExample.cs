@@ -25,21 +25,6 @@ internal static class EntityExample
             public void Handle(Restock restock) => State.Count += restock.Count;
             private Task<int> HandleAsync(Reserve reserve) => Task.FromResult(State.Count -= reserve.Count);
         }
-
-        // Stands in for EntityActions and Answers. Delete this namespace once ActorPhysics.Entities declares them.
-        namespace ActorPhysics.Entities
-        {
-            public sealed record Answers<TRequest, TReply> where TRequest : IRequest<TReply>;
-
-            public static class EntityActions
-            {
-                public static void Ask<TEntity>(this Entity asker, string id, object request, TimeSpan timeout) where TEntity : Entity { }
-                public static void AskAll<TEntity, TRequest>(this Entity asker, IEnumerable<(string Id, TRequest Request)> requests, TimeSpan timeout)
-                    where TEntity : Entity where TRequest : notnull { }
-                public static void Record(this Entity entity, object happened) { }
-                public static void Erase(this Entity entity) { }
-            }
-        }
         """;
 
     /// <summary>An entity with these members, which handles Go.</summary>

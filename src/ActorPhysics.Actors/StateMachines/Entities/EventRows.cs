@@ -78,7 +78,8 @@ internal static class EventRows
         ReadOnlySpan<byte> type = read.Tag.Span;
         bool isErasing = tables.Erasures.Earliest != ulong.MaxValue;
         StoreCursor cursor = tables.Store.Scan(
-            EntityKeys.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)), EntityKeys.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));
+            EntityKeys.After(FeedKeyOf(type, read.AfterClock, read.AfterGroup)),
+            EntityKeys.After(FeedKeyOf(type, read.ThroughClock, ulong.MaxValue)));
         for (int bytes = 0; !reply.HasMore && cursor.MoveNext();)
         {
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);

@@ -84,12 +84,14 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
         Tally.Add("QuestionAnswered", _judge.Pollsters.Values.Sum(state => state.Answers.Count(answer => answer.Reply is not null)));
     }
 
-    private static StateMachineRegistry Register() => StateMachineRegistry.WithBuiltIns().AddEntity<Member>(Member.Name).AddEntity<Pollster>(Pollster.Name);
+    private static StateMachineRegistry Register() =>
+        StateMachineRegistry.WithBuiltIns().AddEntity<Member>(Member.Name).AddEntity<Pollster>(Pollster.Name);
 
     private static EntityEvents<Enrolled> EventsOf(EntityClient client) => client.Events<Enrolled>(Member.Name);
 
     private bool IsAtRest(SimulatedGroup group) =>
-        Run.LeaderOf(group.Founding.Group)?.Actor is { } leader && (leader.Engine.State.Machine is not EntityMachine || leader.Engine.State.OwesNothing);
+        Run.LeaderOf(group.Founding.Group)?.Actor is { } leader
+            && (leader.Engine.State.Machine is not EntityMachine || leader.Engine.State.OwesNothing);
 
     private EntityClient MaybeRemote(EntityClient client) => Random.OneIn(2) ? EntityClient.Remote(client.Caller.Client) : client;
 
@@ -176,7 +178,8 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
     {
         try
         {
-            EntityPage<MemberState> page = await client.States<MemberState>().ListAsync(limit: 1000, asOfOneMoment: asOfOneMoment).ConfigureAwait(false);
+            EntityPage<MemberState> page =
+                await client.States<MemberState>().ListAsync(limit: 1000, asOfOneMoment: asOfOneMoment).ConfigureAwait(false);
             _judge.JudgeMoment(page.Items);
             return page.Items;
         }
@@ -265,9 +268,11 @@ internal sealed class MemberWorkload(SpaceRun run, SeededRandom random) : Entity
             string[] expected = [.. _judge.Members.Where(each => each.Value.Team == wanted).Select(each => each.Key)];
             List<(string Id, MemberState State)> found = await QueryAsync(client, team, lowest: -100, isDescending: team == 0).ConfigureAwait(false);
             long count = await client.States<MemberState>().Where(member => member.Team == wanted).CountAsync().ConfigureAwait(false);
-            if (count != expected.Length || !found.Select(each => each.Id).Order(StringComparer.Ordinal).SequenceEqual(expected, StringComparer.Ordinal))
+            if (count != expected.Length
+                || !found.Select(each => each.Id).Order(StringComparer.Ordinal).SequenceEqual(expected, StringComparer.Ordinal))
             {
-                _judge.Faults.Add((Symptom.WrongResult, $"team {team} has {expected.Length} members, and its index counts {count} and shows {found.Count}"));
+                _judge.Faults.Add(
+                    (Symptom.WrongResult, $"team {team} has {expected.Length} members, and its index counts {count} and shows {found.Count}"));
             }
         }
     }

@@ -30,7 +30,8 @@ public sealed class AskingTests
         Assert.DoesNotContain("Take", await cluster.SucceedsAsync("outbox", "--dead"));
 
         Line[] tooMany = [.. Enumerable.Repeat(new Line("a", 1), 257)];
-        Assert.Contains("up to 256", await EntityCluster.FailsAsync(EntityFailure.TooLarge, () => entities.Get<Buyer>("x").AskAsync(new BuyAll(tooMany))));
+        Assert.Contains(
+            "up to 256", await EntityCluster.FailsAsync(EntityFailure.TooLarge, () => entities.Get<Buyer>("x").AskAsync(new BuyAll(tooMany))));
         Assert.Null(await entities.States<Heard>().GetAsync("x"));
     }
 

@@ -40,7 +40,8 @@ public sealed class ContextTests
             BaseAddress = new Uri($"{provider.Urls.Single()}/v1/"),
             DefaultRequestHeaders = { { "Api-Key", "k" } },
         };
-        await using HostCluster cluster = await new HostCluster(host, nodes: 3, "effects { min-backoff = 20 ms, max-backoff = 100 ms, max-attempts = 100000 }")
+        await using HostCluster cluster =
+            await new HostCluster(host, nodes: 3, "effects { min-backoff = 20 ms, max-backoff = 100 ms, max-attempts = 100000 }")
         {
             Machines = (_, machines) => machines.AddEntity<Bill>("bill"),
             Effects = (_, effects) => effects.AddHttpService<Debit, string>("cards", new HttpService<Debit>
@@ -76,7 +77,8 @@ public sealed class ContextTests
         BillState paid = await cluster.EntitiesOf(1).States<BillState>().WaitUntilAsync("payer", state => state.Result is not null);
 
         Assert.Equal("acme 402 no_funds", paid.Result);
-        Activity firing = Assert.Single(spans.Where(span => span.DisplayName == "process bill/Due" && span.Links.Any(link => link.Context.TraceId == trace))
+        Activity firing =
+            Assert.Single(spans.Where(span => span.DisplayName == "process bill/Due" && span.Links.Any(link => link.Context.TraceId == trace))
             .Where(span => requests.Last().Contains($"{span.TraceId}", StringComparison.Ordinal)));
         Assert.StartsWith("""/v1/cards/a%2Fb? k acme {"card_id":"a/b?"} 00-""", requests.Last());
         Assert.Equal(
@@ -86,7 +88,8 @@ public sealed class ContextTests
         Assert.Contains(spans, span => span.TraceId == firing.TraceId && span.DisplayName == "process bill/Answer<Debit>");
 
         await cluster.EntitiesOf(1).Get<Bill>("other").AskAsync(new Due(".."));
-        Assert.Contains("another address", (await cluster.EntitiesOf(1).States<BillState>().WaitUntilAsync("other", state => state.Result is not null)).Result);
+        Assert.Contains(
+            "another address", (await cluster.EntitiesOf(1).States<BillState>().WaitUntilAsync("other", state => state.Result is not null)).Result);
     }
 
     [Fact]

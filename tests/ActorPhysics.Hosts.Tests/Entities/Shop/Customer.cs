@@ -58,7 +58,8 @@ public sealed class Customer : Entity<CustomerState>
         return Lines.Count;
     }
 
-    public async Task<string> HandleAsync(Reveal reveal) => reveal.Value == "last line" ? await Lines.GetAsync(Lines.Count - 1) : RequestValues.Get(reveal.Value) ?? "";
+    public async Task<string> HandleAsync(Reveal reveal) =>
+        reveal.Value == "last line" ? await Lines.GetAsync(Lines.Count - 1) : RequestValues.Get(reveal.Value) ?? "";
 
     public void Handle(Leave leave)
     {

@@ -55,7 +55,8 @@ public sealed class EventTests
         ConcurrentQueue<int> handled = [];
         using var done = new CancellationTokenSource();
 
-        await Assert.ThrowsAsync<IOException>(() => notes.ConsumeAsync("mail", (each, _) => each.Number == 300 ? throw new IOException() : HandleAsync(each)));
+        await Assert.ThrowsAsync<IOException>(
+            () => notes.ConsumeAsync("mail", (each, _) => each.Number == 300 ? throw new IOException() : HandleAsync(each)));
         Task[] consumers = [.. Enumerable.Range(0, 3).Select(_ => notes.ConsumeAsync("mail", (each, _) => HandleAsync(each), done.Token))];
         await HostCluster.UntilAsync(async () => !await notes.ConsumerOf("mail").IsBehindAsync(default));
         await done.CancelAsync();
@@ -100,7 +101,8 @@ public sealed class EventTests
         {
             using var done = new CancellationTokenSource();
             Task[] running = [.. projections.Select(each => Task.Run(() => notes.ProjectAsync("sums", each, done.Token)))];
-            await HostCluster.UntilAsync(async () => !await new ActorPhysics.Entities.Events.Projector<Noted>(notes, "sums", projections[^1]).IsBehindAsync(default));
+            await HostCluster.UntilAsync(
+                async () => !await new ActorPhysics.Entities.Events.Projector<Noted>(notes, "sums", projections[^1]).IsBehindAsync(default));
             await done.CancelAsync();
             await Assert.ThrowsAnyAsync<Exception>(() => Task.WhenAll(running));
             await using DbCommand sum = database.CreateCommand("select sum(number) from sums");

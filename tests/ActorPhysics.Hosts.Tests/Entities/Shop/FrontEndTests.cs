@@ -36,7 +36,8 @@ public sealed class FrontEndTests
         Assert.Equal(["a"], (await front.States<CustomerState>("customer").FindAsync(customer => customer.Name, "Anne")).Items.Keys);
         Assert.Equal(3, await front.Events<ICustomerEvent>("customer").HistoryAsync("a").CountAsync());
         await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => front.Get("costumer", "a").AskAsync(new Rename("Anna")));
-        await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => front.TransactAsync(each => each.Get("customer", "a").AskAsync(new Noted(1))));
+        await EntityCluster.FailsAsync(
+            EntityFailure.UnknownRequest, () => front.TransactAsync(each => each.Get("customer", "a").AskAsync(new Noted(1))));
         Assert.Contains("needs the name of the type", Assert.Throws<EntityException>(() => front.States<CustomerState>()).Message);
 
         static Task RenameAsync(EntityClient entities) => entities.TransactAsync(each => each.Get<Customer>("a").AskAsync(new Rename("Old rules")));

@@ -44,7 +44,8 @@ public sealed class QueryTests
 
         async Task AgreeAsync(Expression<Func<Sale, bool>> filter, Expression<Func<Sale, object?>> order)
         {
-            KeyValuePair<string, Sale>[] matches = [.. sales.Where(sale => filter.Compile()(sale.Value)).OrderBy(sale => sale.Key, StringComparer.Ordinal)];
+            KeyValuePair<string, Sale>[] matches =
+                [.. sales.Where(sale => filter.Compile()(sale.Value)).OrderBy(sale => sale.Key, StringComparer.Ordinal)];
             Func<Sale, object?> key = order.Compile();
             EntityQuery<Sale> query = states.Where(filter);
             Assert.Equal(matches.OrderBy(sale => key(sale.Value)).Select(sale => sale.Key), await IdsAsync(query.OrderBy(order)));
@@ -61,14 +62,16 @@ public sealed class QueryTests
         static async Task<string> ProblemAsync(Func<EntityQuery<Sale>> query) =>
             (await Assert.ThrowsAsync<ArgumentException>(() => query().ReadAsync())).Message;
 
-        Assert.Contains("[OrderedIndex(nameof(Customer), nameof(Total))]", await ProblemAsync(() => sales.Where(sale => sale.Customer == "a" && sale.Total > 1)));
+        Assert.Contains(
+            "[OrderedIndex(nameof(Customer), nameof(Total))]", await ProblemAsync(() => sales.Where(sale => sale.Customer == "a" && sale.Total > 1)));
         Assert.Contains("one further member", await ProblemAsync(() => sales.Where(sale => sale.Total > 1).OrderBy(sale => sale.At)));
         Assert.Contains("equality only", await ProblemAsync(() => sales.OrderBy(sale => sale.Tier)));
         Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => sale.Customer != "a")));
         Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => (int)sale.Total == 1)));
         Assert.Contains("No index can answer", await ProblemAsync(() => sales.Where(sale => sale.Total > sale.Items)));
         await EntityCluster.FailsAsync(EntityFailure.InvalidRequest, () => sales.OrderBy(sale => sale.Day).ReadAsync("AAAAAAAAAAAA"));
-        Assert.Contains("Tags cannot be in an ordered index", Assert.Throws<ArgumentException>(() => new StateMachineRegistry().AddEntity<Holder<Tagged>>("t")).Message);
+        Assert.Contains("Tags cannot be in an ordered index", Assert.Throws<ArgumentException>(
+            () => new StateMachineRegistry().AddEntity<Holder<Tagged>>("t")).Message);
     }
 
     [Fact]
@@ -78,7 +81,8 @@ public sealed class QueryTests
         await using HostCluster cluster = await Customers.StartAsync(
             Host.Standalone, machines => _ = isDeployed ? machines.AddEntity<Holder<Priced>>("item") : machines.AddEntity<Holder<Costed>>("item"));
         await cluster.UntilEntitiesAreCurrentAsync();
-        await Task.WhenAll(Enumerable.Range(0, 40).Select(i => cluster.EntitiesOf(1).Get<Holder<Costed>>($"{i:00}").AskAsync(new Costed { Cost = 100 - i })));
+        await Task.WhenAll(
+            Enumerable.Range(0, 40).Select(i => cluster.EntitiesOf(1).Get<Holder<Costed>>($"{i:00}").AskAsync(new Costed { Cost = 100 - i })));
         string[] cheapest = ["39", "38", "37", "36", "35", "34", "33", "32", "31"];
 
         EntityStates<Priced> early = EntityClient.Remote(await cluster.ConnectAsync()).WithTimeout(Customers.Patience).States<Priced>("item");
@@ -97,7 +101,8 @@ public sealed class QueryTests
         await HostCluster.UntilAsync(async () =>
         {
             var query = ActorPhysics.Entities.Calls.EntityCounts.Query(TimeProvider.System);
-            var shards = await entities.Caller.Space.ReadShardsAsync(Core.Space.KeyRange.All, query, Client.ReadLevel.Strong, Customers.Patience, default);
+            var shards =
+                await entities.Caller.Space.ReadShardsAsync(Core.Space.KeyRange.All, query, Client.ReadLevel.Strong, Customers.Patience, default);
             return shards.SelectMany(shard => Catalog.Parser.ParseFrom(shard.Reply.Result.Span).Rows).All(type => type.Indexes.Count == 2);
         });
         Assert.Empty(await items.DropUndeclaredIndexesAsync());
@@ -122,7 +127,8 @@ public sealed class QueryTests
         await Task.WhenAll(claims).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
         string holder = Assert.Single((await entities.States<CustomerState>().ListAsync()).Items).Key;
-        Assert.Equal(23, claims.Count(each => each.Exception?.InnerException is RefusedException { Message: "Another customer has the same Tenant and Email." }));
+        Assert.Equal(23, claims.Count(
+            each => each.Exception?.InnerException is RefusedException { Message: "Another customer has the same Tenant and Email." }));
         await entities.Get<Customer>(holder).AskAsync(claim with { Name = "Anne" });
         using (RequestValues.Set("tenant", "other"))
         {

@@ -83,7 +83,8 @@ internal static class Sends
         {
             answer.Name = item.Name;
             Message request = item.Call.Message;
-            Answer(tables, context, entity, item, new Message { Name = request.Name, Json = request.Json, Answer = answer, Context = request.Context });
+            var message = new Message { Name = request.Name, Json = request.Json, Answer = answer, Context = request.Context };
+            Answer(tables, context, entity, item, message);
         }
     }
 

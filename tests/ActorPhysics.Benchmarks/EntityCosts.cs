@@ -1,0 +1,164 @@
+using System.Diagnostics;
+using ActorPhysics.Akka;
+using ActorPhysics.Akka.Testing;
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Benchmarks;
+
+/// <summary>Shows what an operation costs as the data grows, on one Akka.NET node with the write-ahead log and four shards on disk.</summary>
+internal static class EntityCosts
+{
+    private const int Customers = 1000;
+    private const int Repeats = 2000;
+
+    private static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    /// <summary>A page of 20, a count of 1,000 and a call that takes a unique value, at a tenth of the entities and at all of them.</summary>
+    public static async Task QueriesAsync(int count)
+    {
+        await using TestCluster cluster = await StartAsync();
+        EntityClient entities = EntitiesOf(cluster);
+        EntityStates<OrderState> orders = entities.States<OrderState>();
+        int stored = 0;
+        int coupons = 0;
+        foreach (int size in (int[])[count / 10, count])
+        {
+            await Parallel.ForAsync(stored, size, new ParallelOptions { MaxDegreeOfParallelism = 1024 }, async (number, cancellation) =>
+                await entities.Get<Order>($"{number}").AskAsync(new Place(number), cancellation: cancellation));
+            stored = size;
+            await MeasureAsync($"{size} entities, a page", async () =>
+            {
+                int customer = Random.Shared.Next(Customers);
+                EntityQuery<OrderState> newest = orders.Where(order => order.Customer == customer).OrderByDescending(order => order.PlacedAt);
+                Require(Math.Min(20, size / Customers), (await newest.ReadAsync(limit: 20)).Items.Count);
+            });
+            await MeasureAsync($"{size} entities, a count", async () =>
+            {
+                DateTimeOffset from = Start.AddSeconds(Random.Shared.Next(size - 1000));
+                Require(1000, await orders.Where(order => order.PlacedAt >= from && order.PlacedAt < from.AddSeconds(1000)).CountAsync());
+            });
+            await MeasureAsync(
+                $"{size} entities, a unique value", () => entities.Get<Order>($"{Random.Shared.Next(size)}").AskAsync(new Redeem(++coupons)));
+        }
+    }
+
+    /// <summary>One more item in a list of ten and in one of this many, and changes and reads of states of three sizes.</summary>
+    public static async Task CallsAsync(int items)
+    {
+        await using TestCluster cluster = await StartAsync();
+        EntityClient entities = EntitiesOf(cluster);
+        foreach (int size in (int[])[10, items])
+        {
+            EntityRef order = entities.Get<Order>($"list-{size}");
+            for (int left = size; left > 0; left -= 5000)
+            {
+                await order.AskAsync(new Append(Math.Min(left, 5000)));
+            }
+
+            await MeasureAsync($"one more of {size} items", () => order.AskAsync(new Append(1)));
+        }
+
+        foreach (int lines in (int[])[1, 50, 500])
+        {
+            EntityRef order = entities.Get<Order>($"lines-{lines}");
+            await order.AskAsync(new Fill(lines));
+            await MeasureAsync($"a change of {lines} lines", () => order.AskAsync(new Count(By: 1)));
+            await MeasureAsync($"a read of {lines} lines", () => order.AskAsync(new Count(By: 0)));
+        }
+    }
+
+    private static void Require(long expected, long actual)
+    {
+        if (expected != actual)
+        {
+            throw new InvalidOperationException($"The query found {actual} entities, and should find {expected}.");
+        }
+    }
+
+    /// <summary>One caller. The first half warms up.</summary>
+    private static async Task MeasureAsync(string name, Func<Task> operation)
+    {
+        var elapsed = new Stopwatch();
+        TimeSpan cpu = default;
+        long allocated = 0;
+        for (int i = -Repeats / 2; i < Repeats / 2; i++)
+        {
+            if (i == 0)
+            {
+                elapsed.Start();
+                cpu = Environment.CpuUsage.TotalTime;
+                allocated = GC.GetTotalAllocatedBytes();
+            }
+
+            await operation();
+        }
+
+        const double Measured = Repeats / 2;
+        cpu = Environment.CpuUsage.TotalTime - cpu;
+        Console.WriteLine(
+            $"{name}: {elapsed.Elapsed.TotalMilliseconds / Measured:F2} ms, {cpu.TotalMilliseconds / Measured:F2} ms of CPU, "
+            + $"{(GC.GetTotalAllocatedBytes() - allocated) / Measured / 1024:F0} KiB allocated");
+    }
+
+    private static EntityClient EntitiesOf(TestCluster cluster) => cluster[1].GetActorPhysics().Entities.WithTimeout(TimeSpan.FromMinutes(5));
+
+    private static Task<TestCluster> StartAsync() => TestCluster.StartAsync(new TestClusterOptions
+    {
+        Nodes = 1,
+        Machines = (_, machines) => machines.AddEntity<Order>("order"),
+        Config = """
+            actorphysics {
+              groups = [ { id = 1, name = config, machine = config, members = [1] } ]
+              config.group = 1
+              persistence.journal = "actorphysics.wal"
+              spaces = [ { name = entities, machine = entities, storage = disk, shards = 4, replicas = 1 } ]
+            }
+            """,
+    });
+
+    private sealed record Place(int Number);
+
+    private sealed record Redeem(int Coupon);
+
+    private sealed record Append(int Items);
+
+    private sealed record Fill(int Lines);
+
+    private sealed record Count(int By) : IRequest<int>;
+
+    private sealed record Line(string Article, string Text, long Cents);
+
+    [OrderedIndex(nameof(Customer), nameof(PlacedAt))]
+    [OrderedIndex(nameof(PlacedAt))]
+    [OrderedIndex(nameof(Coupon), IsUnique = true)]
+    private sealed class OrderState
+    {
+        public int Customer { get; set; }
+        public DateTimeOffset PlacedAt { get; set; }
+        public int? Coupon { get; set; }
+        public int Changes { get; set; }
+        public List<Line> Lines { get; } = [];
+    }
+
+    private sealed class Order : Entity<OrderState>
+    {
+        private DurableList<long> Ledger => ListOf<long>("ledger");
+
+        public void Handle(Place place) => (State.Customer, State.PlacedAt) = (place.Number % Customers, Start.AddSeconds(place.Number));
+
+        public void Handle(Redeem redeem) => State.Coupon = redeem.Coupon;
+
+        public int Handle(Count count) => State.Changes += count.By;
+
+        public void Handle(Fill fill) =>
+            State.Lines.AddRange(Enumerable.Range(0, fill.Lines).Select(number => new Line($"article-{number}", new string('x', 50), 250)));
+
+        public void Handle(Append append)
+        {
+            for (int i = 0; i < append.Items; i++)
+            {
+                Ledger.Add(i);
+            }
+        }
+    }
+}
