@@ -107,6 +107,11 @@ public interface IReplicaClock
 
     /// <summary>Whether fresh measurements of a majority support <see cref="WallTime"/>. Asking starts them, so a caller asks again.</summary>
     internal bool TryConfirm() => false;
+
+    /// <summary>A read waits until <see cref="WallTime"/> has passed this moment.</summary>
+    internal void NoteAwaited(LogTime moment)
+    {
+    }
 }
 
 /// <summary>Where answers go. Every request that was taken in is answered exactly once through one of these calls.</summary>

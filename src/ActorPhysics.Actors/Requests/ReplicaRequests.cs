@@ -177,6 +177,11 @@ public sealed class ReplicaRequests(int maxCommandBytes, Func<NodeId, bool> know
         }
 
         KeyRange? named = read.Scope.IsEmpty ? null : scope;
+        if (read.Level == ConsistencyLevel.SnapshotRead)
+        {
+            replica.Engine.Ports.Clock.NoteAwaited(read.Moment);
+        }
+
         return Answer(replica, replica.TryOfferRead(token, read.Query, level.Value, read.Level, named, read.Level == ConsistencyLevel.SnapshotRead ? read.Moment : null));
     }
 

@@ -22,6 +22,7 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
     // Nothing is confirmed before the node knows its cluster.
     private int _nodes = int.MaxValue;
     private bool _isConfirmationWanted;
+    private LogTime _leastWallTime;
 
     /// <param name="machine">A program that supplies its own provider may skip time on purpose, so a single node believes it at once.</param>
     public NodeClock(TimeProvider machine)
@@ -45,7 +46,7 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
         {
             lock (_gate)
             {
-                return _judge.Read(Steady, OwnWallTime);
+                return LogTime.Max(_judge.Read(Steady, OwnWallTime), _leastWallTime);
             }
         }
     }
@@ -72,6 +73,12 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
 
     /// <summary>Whether a connected node runs a release that cannot take keys from a group whose time was set back.</summary>
     public bool HasOlderPeer { get; set; }
+
+    /// <summary>
+    /// Whether the machine's time of day is a test's. A moment can be read only once the log's time has passed it, so <see cref="WallTime"/> then
+    /// steps over a moment that a read waits for. Handlers and clients do not see those steps.
+    /// </summary>
+    public bool MayStandStill { get; init; }
 
     public override long TimestampFrequency => _machine.TimestampFrequency;
 
@@ -117,6 +124,22 @@ internal sealed class NodeClock : TimeProvider, IReplicaClock
         {
             _isConfirmationWanted = true;
             return !HasOlderPeer && Verdict.IsConfirmed;
+        }
+    }
+
+    void IReplicaClock.NoteAwaited(LogTime moment)
+    {
+        if (!MayStandStill)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (moment == ReadMoments.AtOrAfter(WallTime))
+            {
+                _leastWallTime = new LogTime(moment.UnixMilliseconds + 1);
+            }
         }
     }
 
