@@ -2,6 +2,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Akka.Clustering;
 using ActorPhysics.Akka.Persistence;
 using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Monitoring;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Remote.Transport.DotNetty;
@@ -18,6 +19,12 @@ public sealed class PhysicsSetup(StateMachineRegistry machines, EffectDeliverers
 
     /// <summary>The clocks of the machine. Tests give each node its own.</summary>
     internal TimeProvider Time { get; set; } = TimeProvider.System;
+
+    /// <summary>The node is a test's. It ignores data that lies on disk, and its time of day may stand still.</summary>
+    internal bool IsInMemory { get; init; }
+
+    /// <inheritdoc cref="FailureLog.Listener"/>
+    internal Action<ReportedFailure>? OnFailure { get; init; }
 
     /// <summary>Registers what needs the system's services, just before the node starts.</summary>
     internal Action<PhysicsSetup, ActorSystem>? Complete { get; init; }

@@ -39,6 +39,7 @@ public static class ActorPhysicsHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
+        OptionsOverride.ApplyTo(builder, options);
         HostedNode? replaced = builder.Setups.OfType<HostedNode>().FirstOrDefault(node => node.IsDefault);
         if (replaced is null && builder.Setups.OfType<PhysicsSetup>().Any())
         {

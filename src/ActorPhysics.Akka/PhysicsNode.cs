@@ -61,7 +61,11 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         SystemChecks.Run(system, Settings);
         SingleNode = SingleNodeGuard.StartIfNeeded(system, Settings);
         NodeDiscovery.StartIfConfigured(system, Settings.Options);
-        Wal.OtherStoreCheck.Run(system, Settings);
+        if (!setup.IsInMemory)
+        {
+            Wal.OtherStoreCheck.Run(system, Settings);
+        }
+
         if (Settings.Journal == Wal.WalSettings.Plugin)
         {
             Settings = Settings with { Wal = Wal.WalStore.Open(system, Settings) };
@@ -80,7 +84,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         var client = new TaskCompletionSource<ActorPhysicsClient>();
         IServiceProvider? services = system.Settings.Setup.Get<DependencyResolverSetup>().HasValue ? ActorPhysicsHostingExtensions.ServicesOf(system) : null;
         EntityHost entities = _entities = new EntityHost(setup.Machines, services, () => client.Task.Result);
-        var clock = new NodeClock(setup.Time);
+        var clock = new NodeClock(setup.Time) { MayStandStill = setup.IsInMemory && setup.Time != TimeProvider.System };
         Props actor = Props.Create(() => new NodeActor(settings, setup, clock, entities, rules, findings, started, ended));
         _actor = system.ActorOf(actor.WithDispatcher(PhysicsDispatcher.Id), ActorName);
         _client = new SystemClient(system, Settings, _actor, clock);

@@ -295,6 +295,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
             StoreFolder = file is null ? _settings.Wal?.StoreFolder : file + PluginDatabase.StoreSuffix,
             ClusterSplit = _findings.ClusterSplit,
             HostProblem = _findings.Problem,
+            OnFailure = _setup.OnFailure,
             Entities = _entities.Attach,
         };
         _core = new NodeCore(_entities.Prepare(options, ports.StoreFolder), NodeCore.NewRun(options), _setup.Machines, _setup.Effects, ActorEffectDeliverer.Of(_settings.Destinations, Context.System), ports);

@@ -85,6 +85,9 @@ internal sealed class EntityRuntime : IEntityRuntime
         scheduler.OnReplicaMoved();
     }
 
+    /// <summary>Has the shard's scheduler read the time of day now, and not only within a second.</summary>
+    public void WakeScheduler(ReplicaActor replica) => (_schedulers.TryGetValue(replica, out ShardScheduler? scheduler) ? scheduler : null)?.Post();
+
     public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas { Rows = { Types.All.Select(type => type.Schema) } });
 
     /// <summary>Callable on any loop.</summary>

@@ -1,6 +1,9 @@
 namespace ActorPhysics.Entities.Runtime;
 
+/// <summary>A service that works in the background. A test that waits for owed work waits for every registered one too.</summary>
 internal interface IOwesWork
 {
+    /// <summary>Ends when the service has caught up.</summary>
+    /// <returns>Whether it had anything to do.</returns>
     Task<bool> CatchUpAsync(CancellationToken cancellation);
 }

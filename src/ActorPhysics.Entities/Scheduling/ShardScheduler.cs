@@ -77,7 +77,8 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         Run();
     }
 
-    private void Post()
+    /// <summary>Plans again soon.</summary>
+    public void Post()
     {
         if (!_isPosted)
         {

@@ -18,6 +18,9 @@ internal sealed partial class FailureLog(IEventLoop loop, ILogger logger) : IFai
 
     private readonly Dictionary<Topic, Repeats> _topics = [];
 
+    /// <summary>Hears every failure, also those that are only counted.</summary>
+    public Action<ReportedFailure>? Listener { get; init; }
+
     public void Report(string subject, string kind, string detail, Exception? fault) =>
         Add(new Topic(subject, kind, IsGivenUp: false), detail, fault);
 
@@ -25,6 +28,7 @@ internal sealed partial class FailureLog(IEventLoop loop, ILogger logger) : IFai
 
     private void Add(Topic topic, string detail, Exception? fault)
     {
+        Listener?.Invoke(new ReportedFailure(topic.Subject, detail, fault, topic.IsGivenUp));
         if (_topics.Count >= MaxTopics && !_topics.ContainsKey(topic))
         {
             detail = $"{topic.Subject}: {detail}";
@@ -97,3 +101,6 @@ internal sealed partial class FailureLog(IEventLoop loop, ILogger logger) : IFai
         public void TimerFired(TimerHandle timer, ulong tag) => log.Summarize(topic, this);
     }
 }
+
+/// <param name="Subject">What failed, or the queue of an item that was given up.</param>
+internal sealed record ReportedFailure(string Subject, string Detail, Exception? Fault, bool IsGivenUp);

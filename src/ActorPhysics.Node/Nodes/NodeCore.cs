@@ -85,7 +85,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
         Policies = NodePolicies.Of(this, registered);
-        Failures = new FailureLog(Loop, Logger);
+        Failures = new FailureLog(Loop, Logger) { Listener = ports.OnFailure };
         IEffectCarrier carrier = ports.Effects?.Carrier
             ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time) { Policies = Policies };
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, new ReportingCarrier(carrier, Failures), Loop, Clock);

@@ -13,6 +13,7 @@ using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Transport;
 using ActorPhysics.Protocol.Causal;
 using ActorPhysics.Protocol.Line.Inputs;
@@ -83,6 +84,9 @@ internal sealed record NodePorts(
 
     /// <summary>Why the host cannot serve, whatever its replicas say; the result is null while it can.</summary>
     public Func<string?>? HostProblem { get; init; }
+
+    /// <inheritdoc cref="FailureLog.Listener"/>
+    public Action<ReportedFailure>? OnFailure { get; init; }
 
     /// <summary>Called once, on the loop, when the node first meets an entity. Null in a host without entities.</summary>
     public Func<NodeCore, IEntityRuntime>? Entities { get; init; }
