@@ -1,0 +1,74 @@
+using System.Collections.Concurrent;
+using ActorPhysics.Akka.Configuration;
+using ActorPhysics.Akka.Persistence;
+using ActorPhysics.Hosting.Nodes;
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorPhysics.Akka.Testing.InMemory;
+
+/// <summary>Turns an application's node into a test's, and keeps its failures. There is one for each host. Thread-safe.</summary>
+internal sealed class InMemoryNode(IServiceProvider services)
+{
+    /// <summary>Between two looks at the node.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(1);
+
+    private readonly ConcurrentQueue<WorkFailure> _failures = [];
+
+    public TestDestinations Destinations { get; } = new();
+
+    /// <param name="configure">Runs the application's callback of <c>AddAkka</c>.</param>
+    /// <exception cref="InvalidOperationException">That callback adds no node.</exception>
+    public AkkaConfigurationBuilder Configure(Func<AkkaConfigurationBuilder> configure)
+    {
+        AkkaConfigurationBuilder builder = OptionsOverride.During(InMemorySettings.OverrideOptions, configure);
+        HostedNode hosted = builder.Setups.OfType<HostedNode>().FirstOrDefault()
+            ?? throw new InvalidOperationException("UseActorPhysicsInMemory needs an application that calls WithActorPhysics in AddAkka.");
+        InMemorySettings.OverrideHocon(builder, hasEntities: hosted.Options.EntityActors.Count > 0);
+        InMemoryRemoting.Configure(builder);
+        hosted.FormsCluster = false;
+
+        PhysicsSetup application = builder.Setups.OfType<PhysicsSetup>().Single();
+        builder.Setups.RemoveWhere(setup => setup is PhysicsSetup or DatabaseSetup);
+        return builder.AddSetup(SetupFrom(application)).StartActors((system, _) => new NodeStart().RunAsync(system.GetActorPhysics()));
+    }
+
+    /// <summary>Runs on the node's loop.</summary>
+    public Task<T> LookAsync<T>(Func<NodeCore, T> look, CancellationToken cancellation)
+    {
+        PhysicsNode node = services.GetRequiredService<ActorSystem>().GetActorPhysics();
+        return node.AskCoreAsync<T>((core, answer) => answer(look(core)), Timeout.InfiniteTimeSpan).WaitAsync(cancellation);
+    }
+
+    /// <summary>Those since the last call, oldest first.</summary>
+    public IReadOnlyList<WorkFailure> TakeFailures()
+    {
+        List<WorkFailure> taken = [];
+        while (_failures.TryDequeue(out WorkFailure? failure))
+        {
+            taken.Add(failure);
+        }
+
+        return taken;
+    }
+
+    private PhysicsSetup SetupFrom(PhysicsSetup application) => new(application.Machines)
+    {
+        IsInMemory = true,
+        Time = services.GetService<TimeProvider>() is { } time && time != TimeProvider.System ? new TestTime(time) : TimeProvider.System,
+        OnFailure = failure =>
+        {
+            if (!TestDestinations.IsDeadline(failure.Fault))
+            {
+                _failures.Enqueue(new WorkFailure(failure));
+            }
+        },
+        Complete = (setup, system) =>
+        {
+            application.Complete?.Invoke(application, system);
+            Destinations.Fill(setup.Effects, [application.Effects, .. services.GetServices<StandIns>().Select(each => each.Deliverers)]);
+            InMemoryRemoting.JoinItself(system);
+        },
+    };
+}

@@ -1,0 +1,149 @@
+using System.Text;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Commands;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Akka.Testing.InMemory;
+
+/// <summary>
+/// Finds what a single node owes by now, and wakes whoever would notice a jump of the clock only within a second. It sees all groups in one turn of
+/// the node's only loop, and an item leaves its lane only after what follows from it is committed. So no work can slip between two groups.
+/// </summary>
+internal sealed class OwedWorkSurvey
+{
+    private const int MaxLanesOfQueue = 32;
+
+    private readonly NodeCore _node;
+    private readonly TestDestinations _destinations;
+    private readonly LogTime _logTime;
+    private readonly ulong _handlerTimeMs;
+    private readonly List<string> _owed = [];
+
+    private OwedWorkSurvey(NodeCore node, TestDestinations destinations)
+    {
+        _node = node;
+        _destinations = destinations;
+        _logTime = node.Clock.WallTime;
+        _handlerTimeMs = node.Clock.OwnWallTime.UnixMilliseconds;
+    }
+
+    /// <summary>One sentence for each item. Of a long queue only the first are listed.</summary>
+    public IReadOnlyList<string> Owed => _owed;
+
+    /// <summary>Changes whenever an entity comes to owe something.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>Call it on the node's loop.</summary>
+    public static OwedWorkSurvey Take(NodeCore node, TestDestinations destinations)
+    {
+        var survey = new OwedWorkSurvey(node, destinations);
+        foreach (HostedGroup group in node.Replicas.All.Where(group => group.RetiredBecause is null))
+        {
+            survey.AddGroup(group);
+        }
+
+        return survey;
+    }
+
+    private static string Describe(ByteString lane, OwedItem item)
+    {
+        string owner = Encoding.UTF8.GetString(EntityKeys.EntityOf(lane.Span));
+        return item.Queue switch
+        {
+            Queues.Timers => $"The timer '{item.Call.Origin?.Timer}' of {owner} is not handled yet.",
+            Queues.Messages => $"{item.Call.Message.Name} from {owner} to {item.Call.Key.ToStringUtf8()} is not handled yet.",
+            _ => $"The call from {owner} to '{item.Queue}' has not ended ({item.Call.Message.Name}).",
+        };
+    }
+
+    private static IEnumerable<(ByteString Key, LaneRow Row)> LanesOf(EntityTables tables, string queue, LaneState state)
+    {
+        for (StoreCursor row = tables.Store.Scan(OwedKeys.IndexPrefix(queue, state), OwedKeys.IndexEnd(queue, state)); row.MoveNext();)
+        {
+            byte[] key = OwedKeys.LaneOfIndex(row.Key);
+            yield return (ByteString.CopyFrom(key), tables.Lanes.Find(key)!);
+        }
+    }
+
+    private void AddGroup(HostedGroup group)
+    {
+        if (group.Leading is not { } replica)
+        {
+            _owed.Add($"The group '{group.Name}' does not serve: {group.StoppedBecause ?? group.Actor?.HaltReason ?? "it has no leader"}");
+            return;
+        }
+
+        if (replica.Boundaries.Applied < replica.Boundaries.Appended)
+        {
+            _owed.Add($"The group '{group.Name}' has not applied its whole log.");
+        }
+
+        _owed.AddRange(replica.Transactions?.Prepared.Select(part => $"The transaction {part.Id.Transaction} has not ended.") ?? []);
+        _owed.AddRange(replica.Outbox.Pending.Values.Select(owed => owed.Effect)
+            .Where(effect => !replica.Outbox.Paused.Contains(Queues.Of(effect)))
+            .Take(MaxLanesOfQueue)
+            .Select(effect => $"The effect {effect.Id} of '{group.Name}' has not reached '{effect.Destination}'."));
+        if (replica.Engine.State.Machine is ITimedMachine timed && timed.NextDue <= _logTime)
+        {
+            _owed.Add($"A timer or deadline of '{group.Name}' is due.");
+            replica.Wake();
+        }
+
+        if (replica.Engine.State.Machine is EntityMachine machine)
+        {
+            Revision += machine.OwedRevision;
+            foreach (QueueRow queue in machine.Tables.Queues.Rows.Where(queue => queue.Pending > 0 && !replica.Outbox.Paused.Contains(queue.Name)))
+            {
+                AddQueue(replica, machine.Tables, queue.Name);
+            }
+        }
+    }
+
+    private void AddQueue(ReplicaActor replica, EntityTables tables, string queue)
+    {
+        var runtime = (EntityRuntime)_node.Entities!;
+        IEnumerable<(ByteString, LaneRow)> due = LanesOf(tables, queue, LaneState.Ending)
+            .Concat(LanesOf(tables, queue, LaneState.Ready).Take(MaxLanesOfQueue))
+            .Concat(LanesOf(tables, queue, LaneState.Waiting).Where(lane => IsRetryDue(lane.Row) || IsOnlyPostponed(lane.Row)).Take(MaxLanesOfQueue));
+        var hastened = new Settlements();
+        foreach ((ByteString key, LaneRow lane) in due)
+        {
+            _owed.Add(Describe(key, lane.Head));
+            if (lane.Head.Ending == Ending.Deadline)
+            {
+                _destinations.EndAtDeadline(EffectIds.Decode(lane.Head.Id));
+            }
+            else if (lane.State == LaneState.Waiting && IsRetryDue(lane))
+            {
+                runtime.WakeScheduler(replica);
+            }
+            else if (lane.State == LaneState.Waiting)
+            {
+                hastened.Rows.Add(new Settlement { Lane = key, Number = lane.Head.Number, Kind = SettlementKind.Retry });
+            }
+        }
+
+        if (hastened.Rows.Count > 0)
+        {
+            runtime.TellShard(replica.Group, CommandKind.SettleOwed, EntityRequests.Encode(hastened), static _ => { });
+        }
+    }
+
+    private bool IsRetryDue(LaneRow lane) => lane.Rank <= _logTime.UnixMilliseconds;
+
+    /// <summary>
+    /// It has not failed, but gave way to others, as behind a slow handler. Its pause would never end on a clock that stands still. An expiry that
+    /// waits for a dead timer has no such end.
+    /// </summary>
+    private bool IsOnlyPostponed(LaneRow lane) =>
+        lane.Head.Attempts == 0 && lane.Head.Call.NotBefore <= _handlerTimeMs && lane.Rank != EntityRequests.MaxTime;
+}

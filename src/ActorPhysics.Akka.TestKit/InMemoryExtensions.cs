@@ -1,0 +1,74 @@
+using ActorPhysics.Akka.Testing.InMemory;
+using ActorPhysics.Effects;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace ActorPhysics.Akka.Testing;
+
+/// <summary>Runs an application's node inside a test, such as one with <c>WebApplicationFactory</c>. See docs/entities-testing.md.</summary>
+public static class InMemoryExtensions
+{
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Makes the node of <c>WithActorPhysics</c> a single one that starts empty and uses no file or port, whatever the application configures.
+    /// Call it after <c>AddAkka</c>. A second call only changes the clock.
+    /// </summary>
+    /// <param name="time">
+    /// The time of day for entities and their timers. It becomes the application's <see cref="TimeProvider"/> too. By default it is the registered
+    /// one, or else the system's. Time-outs always run in real time.
+    /// </param>
+    /// <exception cref="InvalidOperationException"><c>AddAkka</c> has not been called.</exception>
+    public static IServiceCollection UseActorPhysicsInMemory(this IServiceCollection services, TimeProvider? time = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (!services.Any(service => service.ServiceType == typeof(InMemoryNode)))
+        {
+            Func<IServiceProvider, object> configure =
+                services.LastOrDefault(service => service.ServiceType == typeof(AkkaConfigurationBuilder))?.ImplementationFactory
+                ?? throw new InvalidOperationException(
+                    "Call UseActorPhysicsInMemory after AddAkka. If the application has a Startup class, call it in ConfigureTestServices.");
+            services.AddSingleton<InMemoryNode>();
+            services.RemoveAll<AkkaConfigurationBuilder>().AddSingleton(provider =>
+                provider.GetRequiredService<InMemoryNode>().Configure(() => (AkkaConfigurationBuilder)configure(provider)));
+        }
+
+        return time is null ? services : services.RemoveAll<TimeProvider>().AddSingleton(time);
+    }
+
+    /// <summary>
+    /// Gives the node of <see cref="UseActorPhysicsInMemory"/> stand-ins. Each replaces the application's whole destination of that name, but keeps
+    /// its policy unless one is set here. A later call goes before an earlier one.
+    /// </summary>
+    public static IServiceCollection ReplaceDestinations(this IServiceCollection services, Action<EffectDeliverers> configure)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(configure);
+        var standIns = new EffectDeliverers();
+        configure(standIns);
+        return services.AddSingleton(new StandIns(standIns));
+    }
+
+    /// <summary>
+    /// Waits until no timer, message, call, answer or transaction is under way or due by the present time of day. Work that waits for a later time,
+    /// such as a retry, does not count.
+    /// </summary>
+    /// <param name="services">Those of a started application that has called <see cref="UseActorPhysicsInMemory"/>.</param>
+    /// <param name="allowFailures">Returns the failures instead of throwing.</param>
+    /// <param name="timeout">In real time; 30 seconds by default.</param>
+    /// <returns>The failed attempts and the dead letters since the last wait, oldest first.</returns>
+    /// <exception cref="OwedWorkException">There are such failures, and they are not allowed.</exception>
+    /// <exception cref="TimeoutException">The message lists what is still owed.</exception>
+    /// <exception cref="InvalidOperationException">The node is not in memory.</exception>
+    public static async Task<IReadOnlyList<WorkFailure>> WaitForOwedWorkAsync(
+        this IServiceProvider services, bool allowFailures = false, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        InMemoryNode node = services.GetService<InMemoryNode>()
+            ?? throw new InvalidOperationException("WaitForOwedWorkAsync needs services.UseActorPhysicsInMemory().");
+        await new OwedWorkWait(node, services).RunAsync(timeout ?? DefaultTimeout, cancellation).ConfigureAwait(false);
+        IReadOnlyList<WorkFailure> failures = node.TakeFailures();
+        return allowFailures || failures.Count == 0 ? failures : throw new OwedWorkException(failures);
+    }
+}
