@@ -31,7 +31,7 @@ public static class EntityActions
     }
 
     /// <summary>Adds an event to the entity's history, committed with this call. It outlasts <c>Delete</c>. See docs/entities-events.md.</summary>
-    /// <param name="happened">It is stored under the name of its class.</param>
+    /// <param name="happened">It is stored under the full name of its class, or its <see cref="EventNameAttribute"/>.</param>
     public static void Record(this Entity entity, object happened)
     {
         ArgumentNullException.ThrowIfNull(entity);

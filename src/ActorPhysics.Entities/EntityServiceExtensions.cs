@@ -40,9 +40,9 @@ public static class EntityServiceExtensions
     {
         ArgumentNullException.ThrowIfNull(handle);
         Names.Require(name, "consumer's name");
-        return services.AddWorker(provider => new EventWorker(
+        return services.AddWorker($"The consumer '{name}' of '{type}'", (provider, subject) => new EventWorker(
             provider,
-            $"The consumer '{name}' of '{type}'",
+            subject,
             cancellation =>
                 EventsOf<TEvent>(provider, type).ConsumeAsync(name, (happened, token) => InScopeAsync(provider, happened, token), cancellation),
             cancellation => EventsOf<TEvent>(provider, type).ConsumerOf(name).IsBehindAsync(cancellation)));
@@ -65,9 +65,9 @@ public static class EntityServiceExtensions
     {
         ArgumentNullException.ThrowIfNull(projection);
         Names.Require(name, "projection's name");
-        return services.AddWorker(provider => new EventWorker(
+        return services.AddWorker($"The projection '{name}' of '{type}'", (provider, subject) => new EventWorker(
             provider,
-            $"The projection '{name}' of '{type}'",
+            subject,
             cancellation => EventsOf<TEvent>(provider, type).ProjectAsync(name, projection, cancellation),
             cancellation => new Projector<TEvent>(EventsOf<TEvent>(provider, type), name, projection).IsBehindAsync(cancellation)));
     }
@@ -75,13 +75,17 @@ public static class EntityServiceExtensions
     private static EntityEvents<TEvent> EventsOf<TEvent>(IServiceProvider provider, string type)
         where TEvent : class => provider.GetRequiredService<EntityClient>().Events<TEvent>(type);
 
-    private static IServiceCollection AddWorker(this IServiceCollection services, Func<IServiceProvider, EventWorker> create)
+    private static IServiceCollection AddWorker(this IServiceCollection services, string subject, Func<IServiceProvider, string, EventWorker> create)
     {
-        object key = new();
+        if (services.Any(each => each.ServiceType == typeof(EventWorker) && subject.Equals(each.ServiceKey)))
+        {
+            throw new ArgumentException($"{subject} is registered already. Two of one name would share a position, so each would miss events.");
+        }
+
         return services
-            .AddKeyedSingleton(key, (provider, _) => create(provider))
-            .AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<EventWorker>(key))
-            .AddSingleton<IOwesWork>(provider => provider.GetRequiredKeyedService<EventWorker>(key));
+            .AddKeyedSingleton(subject, (provider, _) => create(provider, subject))
+            .AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<EventWorker>(subject))
+            .AddSingleton<IOwesWork>(provider => provider.GetRequiredKeyedService<EventWorker>(subject));
     }
 
     /// <summary>Lets the container close the connection, also one that is disposed of without an await.</summary>

@@ -12,4 +12,9 @@ public sealed class OrderedIndexAttribute(params string[] members) : Attribute
 
     /// <summary>Refuses a call that would give an entity the same values as another, in any shard. States with a null member do not count.</summary>
     public bool IsUnique { get; set; }
+
+    /// <summary>
+    /// Promises that no migration step of the state changes these members. The index then serves on while a new step rewrites the states.
+    /// </summary>
+    public bool IgnoresMigrationSteps { get; set; }
 }

@@ -23,10 +23,11 @@ internal sealed class EventStream(HttpContext http, EntityHttpOptions options)
     }
 
     /// <param name="name">Null for an ordinary message.</param>
-    public Task WriteAsync(string? name, string data, string id) => SendAsync($"{Format(name, data, id)}\n");
+    public Task WriteAsync(string? name, string data, string? id) => SendAsync($"{Format(name, data, id)}\n");
 
     /// <summary>Sends a comment whenever the stream has been quiet for a while.</summary>
-    public async Task<T> KeepAliveUntilAsync<T>(Task<T> next)
+    /// <param name="beforeComment">May write events.</param>
+    public async Task<T> KeepAliveUntilAsync<T>(Task<T> next, Func<Task> beforeComment)
     {
         while (true)
         {
@@ -36,6 +37,7 @@ internal sealed class EventStream(HttpContext http, EntityHttpOptions options)
                 return await next.ConfigureAwait(false);
             }
 
+            await beforeComment().ConfigureAwait(false);
             await SendAsync(":\n\n").ConfigureAwait(false);
         }
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using ActorPhysics.Entities;
 using Microsoft.AspNetCore.Http;
@@ -16,6 +17,8 @@ internal sealed partial class WatchResult<TState>(
     Func<TState, object>? view) : IResult
     where TState : class
 {
+    private const string LeftOutEvent = "omitted";
+
     public async Task ExecuteAsync(HttpContext httpContext)
     {
         // An open response would hold up the shutdown.
@@ -23,7 +26,8 @@ internal sealed partial class WatchResult<TState>(
         CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(httpContext.RequestAborted, stopping);
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("ActorPhysics.Http");
-        EntityStates<TState> readable = states.SkipsUnreadable ? states : states.SkipUnreadable(each => LeftOut(logger, fault: null, $"{each}"));
+        ConcurrentQueue<UnreadableEntity> unreadable = [];
+        EntityStates<TState> readable = states.SkipsUnreadable ? states : states.SkipUnreadable(unreadable.Enqueue);
 
         string? after = httpContext.Request.Headers["Last-Event-ID"];
         IAsyncEnumerator<EntityChange<TState>> changes = watch(readable, after, ending.Token).GetAsyncEnumerator(ending.Token);
@@ -34,8 +38,9 @@ internal sealed partial class WatchResult<TState>(
         {
             // The first event also sends the headers: a browser gives up for good on any other status.
             await output.BeginAsync(string.IsNullOrEmpty(after) ? "reset" : "resumed", after).ConfigureAwait(false);
-            while (await output.KeepAliveUntilAsync(next = changes.MoveNextAsync().AsTask()).ConfigureAwait(false))
+            while (await output.KeepAliveUntilAsync(next = changes.MoveNextAsync().AsTask(), ReportUnreadableAsync).ConfigureAwait(false))
             {
+                await ReportUnreadableAsync().ConfigureAwait(false);
                 (string? name, string data) = Describe(changes.Current, json, logger);
                 await output.WriteAsync(name, data, changes.Current.Token).ConfigureAwait(false);
             }
@@ -55,6 +60,15 @@ internal sealed partial class WatchResult<TState>(
             await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await changes.DisposeAsync().ConfigureAwait(false);
         }
+
+        async Task ReportUnreadableAsync()
+        {
+            while (unreadable.TryDequeue(out UnreadableEntity? each))
+            {
+                LeftOut(logger, fault: null, $"{each}");
+                await output.WriteAsync(LeftOutEvent, JsonSerializer.Serialize(new { id = each.Id }, json), id: null).ConfigureAwait(false);
+            }
+        }
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A state was left out of a stream of events: {State}")]
@@ -70,7 +84,7 @@ internal sealed partial class WatchResult<TState>(
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             LeftOut(logger, fault, change.Id);
-            return ("unwritable", JsonSerializer.Serialize(new { id = change.Id }, json));
+            return (LeftOutEvent, JsonSerializer.Serialize(new { id = change.Id }, json));
         }
     }
 }

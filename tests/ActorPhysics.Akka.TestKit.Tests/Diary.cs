@@ -11,6 +11,7 @@ public sealed record Pay(DateTimeOffset? Deadline = null);
 public sealed record Charge(long Cents) : IRequest<string>;
 public sealed record SendRisky(string To);
 public sealed record Risky;
+public sealed record Written(string Text);
 
 public sealed record Entry(string Text, DateTimeOffset At);
 
@@ -60,5 +61,9 @@ public sealed class Diary(Risk risk) : Entity<DiaryState>
         Write("risky");
     }
 
-    private void Write(string text) => State.Entries.Add(new Entry(text, Now));
+    private void Write(string text)
+    {
+        State.Entries.Add(new Entry(text, Now));
+        this.Record(new Written(text));
+    }
 }

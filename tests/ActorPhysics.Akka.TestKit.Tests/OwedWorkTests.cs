@@ -19,6 +19,22 @@ public sealed class OwedWorkTests
     }
 
     [Fact]
+    public async Task The_wait_follows_a_consumer_and_what_that_starts_and_shows_its_failure()
+    {
+        await using DiaryApp app = await DiaryApp.StartAsync(services => services.AddEventConsumer<Written>("diary", "copy", (happened, scope, _) =>
+            happened.Value!.Text == "poison" ? throw new IOException("no disk")
+            : happened.Id == "anna" ? scope.GetRequiredService<EntityClient>().Get<Diary>("ben").AskAsync(new Relay(Hops: 1))
+            : Task.CompletedTask));
+
+        await app["anna"].AskAsync(new Note("hello"));
+        await app.WaitAsync();
+        Assert.Equal("real receipt", await app.TextAsync("relay-0"));
+
+        await app["anna"].AskAsync(new Note("poison"));
+        Assert.Contains("no disk", (await Assert.ThrowsAsync<InvalidOperationException>(() => app.WaitAsync())).Message);
+    }
+
+    [Fact]
     public async Task The_wait_follows_the_messages_of_a_transaction()
     {
         await using DiaryApp app = await DiaryApp.StartAsync();

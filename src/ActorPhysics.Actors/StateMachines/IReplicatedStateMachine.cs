@@ -107,6 +107,11 @@ public readonly record struct ApplyContext(Coordinate Coordinate, EntryOrdinal O
     /// <summary>The latest time that the log had before its time was set back.</summary>
     internal LogTime HighWater { get; init; }
 
+    /// <summary>
+    /// Whether the command belongs to a transaction that has committed. The machine has agreed to it before, and must not object now.
+    /// </summary>
+    internal bool IsDecided { get; init; }
+
     /// <summary>Where <see cref="Emit"/> puts effects; null where nothing takes effect, as when a transaction only asks what a command would result in.</summary>
     public EffectBuffer? Effects { get; init; }
 

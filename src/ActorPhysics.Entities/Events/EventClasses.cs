@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using System.Reflection;
-using ActorPhysics.Wire.Machines.Json;
 
 namespace ActorPhysics.Entities.Events;
 
@@ -9,7 +8,7 @@ internal static class EventClasses<TEvent>
 {
     private static readonly FrozenDictionary<string, Type[]> ByName = typeof(TEvent).Assembly.GetTypes()
         .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false })
-        .GroupBy(TypeShape.NameOf, StringComparer.Ordinal)
+        .GroupBy(EventCodec.NameOf, StringComparer.Ordinal)
         .ToFrozenDictionary(same => same.Key, same => same.Where(typeof(TEvent).IsAssignableFrom).ToArray(), StringComparer.Ordinal);
 
     /// <summary>Null if the reader does not want this class.</summary>
@@ -20,7 +19,8 @@ internal static class EventClasses<TEvent>
         [var only] => only,
         null => throw new EntityException(
             EntityFailure.UnknownRequest,
-            $"The assembly {Name.Name}, which holds {typeof(TEvent).Name}, has no class for the event {name} in this build."),
+            $"The assembly {Name.Name}, which holds {typeof(TEvent).Name}, has no class for the event {name} in this build. "
+            + $"If it was renamed or moved, put [EventName(\"{name}\")] on it."),
         _ => throw new EntityException(EntityFailure.IncompatibleState, $"Several kinds of {typeof(TEvent).Name} have the name {name}."),
     };
 

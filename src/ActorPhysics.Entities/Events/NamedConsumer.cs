@@ -63,7 +63,7 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
         Row? held = row;
         while (held is not null && !await HasEndedWithinAsync(work, Heartbeat).ConfigureAwait(false))
         {
-            held = await TrySaveAsync(held with { Position = done }).ConfigureAwait(false);
+            held = await TrySaveAsync(held with { Position = done }, isHeartbeat: true).ConfigureAwait(false);
         }
 
         if (held is null)
@@ -111,7 +111,8 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
     }
 
     /// <summary>Null unless the row is certainly stored, well before another process would take over.</summary>
-    private async Task<Row?> TrySaveAsync(Row row)
+    /// <param name="isHeartbeat">The function is running, and must be cancelled whatever the failure is.</param>
+    private async Task<Row?> TrySaveAsync(Row row, bool isHeartbeat = false)
     {
         var state = ByteString.CopyFromUtf8($$"""{"position":"{{row.Position}}","holder":{{row.Holder}}}""");
         var commit =
@@ -123,7 +124,7 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
                     new EntityRequest { Key = key, Commit = commit }, Takeover / 2, CancellationToken.None).ConfigureAwait(false);
             return verdict.Result.Span is [(byte)Verdict.Done] ? row with { Version = commit.Version } : null;
         }
-        catch (RequestException fault) when (fault is RequestTimedOutException or OutcomeUnknownException)
+        catch (Exception fault) when (isHeartbeat || fault is RequestTimedOutException or OutcomeUnknownException)
         {
             return null;
         }

@@ -21,7 +21,7 @@ internal sealed class OrderedIndex
             throw new NotSupportedException($"An ordered index has from 1 to {MaxMembers} different members.");
         }
 
-        Members = [.. names.Select(name => StateIndex.Describe(codec, name, isOrdered: true))];
+        Members = [.. names.Select(name => StateIndex.Describe(codec, name, declared))];
         IsUnique = declared.IsUnique;
         StoredName = SortKeys.NameOf(Members.Select(member => (member.Kind, member.StoredName)));
         if (StoredName.Length > EntityRequests.MaxNameBytes)

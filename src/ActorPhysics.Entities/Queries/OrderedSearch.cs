@@ -76,8 +76,7 @@ internal sealed class OrderedSearch(
             return null;
         }
 
-        bool mayLackNames = !plan.Index.Members.All(member => Array.TrueForAll(stamps, stamp => stamp.Has(member.Meaning.Hashes[0])));
-        foreach (PositionRange unnamed in mayLackNames ? plan.UnnamedRanges : [])
+        foreach (PositionRange unnamed in plan.UnnamedRanges)
         {
             if ((await ReadShardsAsync(plan.Index, unnamed, limit: 1, cancellation).ConfigureAwait(false)).Any(each => each.Page.Rows.Count > 0))
             {
@@ -116,7 +115,7 @@ internal sealed class OrderedSearch(
             (List<EntityRow> rows, after) = await _shards.JoinAsync(pages, cancellation).ConfigureAwait(false);
             foreach (EntityRow row in rows)
             {
-                if (InOwnForm(plan.Index, row) is { } state && SortKeys.Of(plan.Index.StoredName, state.Span, out _) is { } key)
+                if (InOwnForm(plan, row) is { } state && SortKeys.Of(plan.Index.StoredName, state.Span, out _) is { } key)
                 {
                     row.Position = ByteString.CopyFrom(OrderedRows.PositionOf(key, row.Key.Span, plan.Range.IsDescending));
                     if (plan.Contains(row.Position))
@@ -129,16 +128,16 @@ internal sealed class OrderedSearch(
             RequireTime(
                 after is not null,
                 $"The query by {plan.Index} had to read the states that another build stored, and ran out of time. It is fast again once every "
-                + "node has this build and those states are rewritten: see 'actorphysics entities list'.");
+                + "node and this client have one build, and those states are rewritten: see 'actorphysics entities list'.");
         }
     }
 
-    private ByteString? InOwnForm(OrderedIndex index, EntityRow row)
+    private ByteString? InOwnForm(QueryPlan plan, EntityRow row)
     {
         var stamp = new StampRow { Stamp = ByteString.CopyFrom(StateStamp.Of(row.State.Span)) };
         try
         {
-            return Array.TrueForAll(index.Members, member => stamp.Has(member.Meaning.Hashes[0]))
+            return plan.UnnamedRanges is [] && plan.Index.Trusts(stamp)
                 ? row.State
                 : type.StateCodec.Encode(type.Read(type.IdOf(row.Key), row.State), maxBytes: int.MaxValue);
         }

@@ -2,9 +2,11 @@ using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Entities.Scheduling;
 
@@ -28,7 +30,7 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         AttemptResult result;
         try
         {
-            Reply<ReadOnlyMemory<byte>> response = await caller.SendAsync(call, attempt.Policy.Timeout, CancellationToken.None).ConfigureAwait(false);
+            Reply<ReadOnlyMemory<byte>> response = await SendAsync(call, attempt.Policy.Timeout).ConfigureAwait(false);
             result = ResultOf(attempt, CallReply.Parser.ParseFrom(response.Result.Span));
         }
         catch (Exception fault)
@@ -99,6 +101,20 @@ internal sealed class EntityDeliverer(EntityCaller caller)
         }
 
         return dead;
+    }
+
+    private async ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(EntityCall call, TimeSpan timeout)
+    {
+        try
+        {
+            return await caller.SendAsync(call, timeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal)
+            when (refusal.Outcome == ResponseOutcome.BadRequest && call.Clone() is var plain && plain.Message.DropMereTrace())
+        {
+            // The receiver's leader does not know contexts yet.
+            return await caller.SendAsync(plain, timeout, CancellationToken.None).ConfigureAwait(false);
+        }
     }
 
     /// <summary>A message is given up only once its receiver has ruled out every copy. A requeue can then deliver it at any age.</summary>

@@ -20,7 +20,7 @@ internal sealed class StateIndex
     // Whether the member's own JSON decides its value, with no migration step or other code of the user's on the way.
     private readonly bool _isDirect;
 
-    private StateIndex(StoredObject state, StoredProperty property, bool isOrdered)
+    private StateIndex(StoredObject state, StoredProperty property, OrderedIndexAttribute? ordered)
     {
         _property = property;
         Type? item = property.Member.Value?.Items is [var only] ? only.Shape.Type : null;
@@ -29,7 +29,7 @@ internal sealed class StateIndex
 
         // Equal decimals and times can have different JSON.
         bool isPrimitive = Type.GetTypeCode(_value) is TypeCode.String or >= TypeCode.Boolean and <= TypeCode.UInt64;
-        if (isOrdered)
+        if (ordered is not null)
         {
             Kind = SortKindOf(state, isCollection: item is not null);
         }
@@ -42,10 +42,13 @@ internal sealed class StateIndex
 
         StoredObject[] classes = [state, .. state.Layout.Subtypes.Select(each => state.Types.Of(each.Layout.Shape.Type)).OfType<StoredObject>()];
         string code = ConverterCode(state) + string.Concat(classes.Select(OwnerCode));
-        int steps = classes.Sum(each => each.Steps.Latest);
+        int steps = ordered is { IgnoresMigrationSteps: true } ? 0 : classes.Sum(each => each.Steps.Latest);
         _isDirect = code.Length == 0 && steps == 0;
         string way = $"{StoredName} {(item is null ? "one" : "many")} {StoredTypes.NumbersOf(property.Member, state.Layout)} {steps} {code}";
-        Meaning = Meanings.Of(DescribeValues().Select(values => $"{way} {values}"));
+
+        // A name means the same in every build that knows it, and a query looks for the value's number as well.
+        bool goesByNames = ordered is not null && _isDirect && _value.IsEnum && !_value.IsDefined(typeof(FlagsAttribute));
+        Meaning = Meanings.Of((goesByNames ? ["names"] : DescribeValues()).Select(values => $"{way} {values}"));
     }
 
     public string Name => _property.Member.Declaration!.Name;
@@ -65,13 +68,13 @@ internal sealed class StateIndex
     [
         .. codec.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
             .Where(each => each.IsDefined(typeof(IndexedAttribute)))
-            .Select(declared => Describe(codec, declared.Name, isOrdered: false)),
+            .Select(declared => Describe(codec, declared.Name, ordered: null)),
     ];
 
     /// <exception cref="NotSupportedException">The member cannot be indexed.</exception>
-    public static StateIndex Describe(ValueCodec codec, string member, bool isOrdered) => codec.Root is StoredObject state
+    public static StateIndex Describe(ValueCodec codec, string member, OrderedIndexAttribute? ordered) => codec.Root is StoredObject state
         && Array.Find(state.Properties, each => each.IsWritten && each.Member.Declaration!.Name == member) is { } property
-            ? new StateIndex(state, property, isOrdered)
+            ? new StateIndex(state, property, ordered)
             : throw new NotSupportedException(
                 $"{member} cannot be indexed, because it is computed or not stored. "
                 + "Store its value in the property itself, as with { get; private set; }.");

@@ -198,8 +198,9 @@ internal static class EntityRequests
     private static bool IsValid(Send send) => send.HasCancel
         ? send.Cancel.Length <= MaxNameBytes
         : send is { Message: not null, Name.Length: <= MaxNameBytes, Deadline: <= MaxTime }
+            and not { HasEntity: true, WantsAnswer: true, Name.Length: > 0 }
             && (send.Destination.Length > 0 || IsKey(send.Entity.Span))
             && (send.Questions.Count == 0 || (send is { HasEntity: true, Questions.Count: <= MaxQuestions } && send.Questions.All(IsQuestion)));
 
-    private static bool IsQuestion(Send send) => send is { HasEntity: true, WantsAnswer: true, Questions.Count: 0, Name: "" } && IsValid(send);
+    private static bool IsQuestion(Send send) => send is { HasEntity: true, WantsAnswer: true, Questions.Count: 0 } && IsValid(send);
 }

@@ -30,7 +30,7 @@ internal static class EntityCommands
             }
         }
 
-        return row.Version == commit.ExpectedVersion ? Verdict.Done : Verdict.Conflict;
+        return CheckVersion(row, commit);
     }
 
     /// <returns><see cref="Verdict.Unspecified"/> if a patch does not fit its state, or the patches give too much.</returns>
@@ -39,8 +39,12 @@ internal static class EntityCommands
         ReadOnlySpan<byte> entity = key.Span;
         EntityRow row = tables.RowOf(entity);
 
-        // A commit without outcomes only declares indexes.
-        if (commit.Outcomes.Count > 0 && Check(tables, entity, row, commit) is var verdict and not Verdict.Done)
+        // A commit without outcomes only declares indexes. While a transaction is undecided, its lock holds the version, but neither the horizon of
+        // receipts nor the token of a timer.
+        Verdict verdict = commit.Outcomes.Count == 0 ? Verdict.Done
+            : context.IsDecided ? CheckVersion(row, commit)
+            : Check(tables, entity, row, commit);
+        if (verdict != Verdict.Done)
         {
             return verdict;
         }
@@ -137,6 +141,8 @@ internal static class EntityCommands
         return Verdict.Done;
     }
 
+    private static Verdict CheckVersion(EntityRow row, Commit commit) => row.Version == commit.ExpectedVersion ? Verdict.Done : Verdict.Conflict;
+
     /// <summary>Gives each outcome with a patch its whole state.</summary>
     /// <param name="patches">By outcome; null if none has one.</param>
     private static bool TryExpandPatches(EntityRow row, Commit commit, out ByteString?[]? patches)
@@ -181,7 +187,7 @@ internal static class EntityCommands
         if (outcome is { Origin: { } origin, Reply: { } reply })
         {
             Receipts.Record(tables, entity, row, origin, reply, context);
-            if (origin.TimerToken != 0)
+            if (origin.TimerToken != 0 && (!context.IsDecided || TimerRows.FindAwaited(tables, entity, origin) is not null))
             {
                 TimerRows.Complete(tables, entity, origin.Timer, context.Time, outcome.NextDue);
             }

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -21,6 +22,11 @@ internal static class Erasures
         foreach (Receipt receipt in row.Callers.SelectMany(caller => caller.Receipts).Where(receipt => HasData(receipt.Reply)))
         {
             receipt.Reply = Erased(receipt.Reply);
+        }
+
+        foreach (TimerRow timer in TimerRows.ReadAll(tables, entity))
+        {
+            DeadLetters.Remove(tables, OwedKeys.Dead((timer.IsDead ? EffectIds.OfFiring(entity, timer) : timer.DeadLetter).Span, entity));
         }
 
         ChangeFeed.Erase(tables, entity);

@@ -291,6 +291,7 @@ internal sealed class TransactionDesk(
         {
             MachineVersion = parts.Version.VersionOf(part.Id),
             HighWater = parts.Rewind.HighWaterOf(part.Id),
+            IsDecided = true,
         };
         ApplyContext[] contexts = KeySharing.ContextsOf(part, voted, finish);
         past.Amend(here, then => _judge.Apply(then, voted, part.Commands, out _, contexts));

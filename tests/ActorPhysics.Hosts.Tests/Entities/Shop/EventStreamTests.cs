@@ -30,7 +30,7 @@ public sealed class EventStreamTests
         }
 
         Assert.Equal(["no"], response.Headers.GetValues("X-Accel-Buffering"));
-        await ReadThroughAsync("event: unwritable");
+        await ReadThroughAsync("event: omitted");
         Assert.Equal("""data: {"id":"a"}""", await lines.ReadLineAsync());
         await ReadThroughAsync(":");
         await entities.Get<Customer>("a").AskAsync(new Rename("Anna"));

@@ -4,9 +4,11 @@ using System.Text;
 using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Events;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
@@ -102,7 +104,7 @@ public sealed class EventTests
             using var done = new CancellationTokenSource();
             Task[] running = [.. projections.Select(each => Task.Run(() => notes.ProjectAsync("sums", each, done.Token)))];
             await HostCluster.UntilAsync(
-                async () => !await new ActorPhysics.Entities.Events.Projector<Noted>(notes, "sums", projections[^1]).IsBehindAsync(default));
+                async () => !await new Projector<Noted>(notes, "sums", projections[^1]).IsBehindAsync(default));
             await done.CancelAsync();
             await Assert.ThrowsAnyAsync<Exception>(() => Task.WhenAll(running));
             await using DbCommand sum = database.CreateCommand("select sum(number) from sums");
@@ -150,6 +152,24 @@ public sealed class EventTests
     }
 
     [Fact]
+    public void An_event_is_found_by_its_full_or_declared_name_and_no_other_is_skipped()
+    {
+        Assert.Equal(typeof(Noted), EventClasses<ICustomerEvent>.Find(EventCodec.Encode(new Noted(1)).Name));
+        Assert.Equal(typeof(Moved), EventClasses<ICustomerEvent>.Find("Shop.Former"));
+        Assert.Null(EventClasses<Noted>.Find("Shop.Former"));
+        Assert.Contains("[EventName(\"Later.Noted\")]", Assert.Throws<EntityException>(() => EventClasses<Renamed>.Find("Later.Noted")).Message);
+        Assert.All<object>([new { Number = 1 }, "text", new List<Noted>()], each => Assert.Throws<EntityException>(() => EventCodec.Encode(each)));
+    }
+
+    [Fact]
+    public void Two_consumers_cannot_share_a_name()
+    {
+        IServiceCollection services = new ServiceCollection().AddEventConsumer<Noted>("customer", "mail", (_, _, _) => Task.CompletedTask);
+
+        Assert.Throws<ArgumentException>(() => services.AddEventConsumer<Renamed>("customer", "mail", (_, _, _) => Task.CompletedTask));
+    }
+
+    [Fact]
     public async Task The_tester_shows_events_until_they_are_erased()
     {
         var customer = new EntityTester<Customer, CustomerState>();
@@ -161,4 +181,7 @@ public sealed class EventTests
 
         Assert.Empty(customer.Events);
     }
+
+    [EventName("Shop.Former")]
+    private sealed record Moved : ICustomerEvent;
 }

@@ -109,6 +109,20 @@ public sealed class QueryTests
         Assert.Equal(cheapest, await IdsAsync(items.Where(item => item.Price < 7000)));
     }
 
+    [Fact]
+    public async Task An_index_serves_on_through_new_values_of_an_enum_and_steps_that_it_ignores()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Holder<Staged<Stage>>>("job"));
+        await cluster.EntitiesOf(1).Get<Holder<Staged<Stage>>>("paid").AskAsync(new Staged<Stage> { Stage = Stage.Paid });
+        EntityStates<Restaged> later = EntityClient.Remote(await cluster.ConnectAsync()).WithTimeout(Customers.Patience).States<Restaged>("job");
+
+        Assert.Equal(
+            cluster.EntitiesOf(1).States<Staged<Stage>>().Type.OrderedIndexes[0].Members[0].Meaning, later.Type.OrderedIndexes[0].Members[0].Meaning);
+        Assert.Equal(["paid"], await IdsAsync(later.Where(job => job.Stage == LongerStage.Paid)));
+        await cluster.EntitiesOf(1).Get<Holder<Staged<Stage>>>("unnamed").AskAsync(new Staged<Stage> { Stage = (Stage)2 });
+        Assert.Equal(["unnamed"], await IdsAsync(later.Where(job => job.Stage == LongerStage.Sent)));
+    }
+
     [Theory]
     [InlineData(Host.SeveralLoops)]
     [InlineData(Host.Akka)]
@@ -196,6 +210,22 @@ public sealed class QueryTests
         public DateOnly Day { get; set; }
         public TimeSpan Wait { get; set; }
         public DateTime Seen { get; set; }
+    }
+
+    [OrderedIndex(nameof(Stage))]
+    public sealed class Staged<TStage>
+    {
+        public TStage Stage { get; set; } = default!;
+    }
+
+    [OrderedIndex(nameof(Stage), IgnoresMigrationSteps = true)]
+    public sealed class Restaged
+    {
+        public LongerStage Stage { get; set; }
+        public int Weight { get; set; }
+
+        [MigrationStep(1)]
+        internal static void Weigh(JsonObject json) => json["weight"] = 1;
     }
 
     [OrderedIndex(nameof(Tags))]
