@@ -57,6 +57,9 @@ internal static class HttpAnswers
             : result with { Status = (int)response.StatusCode, MediaType = type?.MediaType };
     }
 
+    /// <summary>Whether the status says that the request was not carried out.</summary>
+    public static bool TurnsAway(int status) => status is 401 or 403 or 404 or 421 or 425 or 429;
+
     public static string RedirectTo(Uri? target) => $"redirected to {target} (configure the service's final URL)";
 
     private static async Task<ReadOnlyMemory<byte>> ReadStartAsync(HttpContent content, int maxBytes, CancellationToken cancellation)
@@ -144,7 +147,7 @@ internal static class HttpAnswers
         }
 
         bool isRefused = result is { Outcome: DeliveryOutcome.Refused, IsInDoubt: false };
-        bool isTurnedAway = problem is null ? (int)response.StatusCode is 401 or 403 or 404 or 421 or 425 or 429 : !problem.MayHaveTakenEffect;
+        bool isTurnedAway = problem is null ? TurnsAway((int)response.StatusCode) : !problem.MayHaveTakenEffect;
         if (isRefused || isTurnedAway)
         {
             history.Settle();

@@ -74,6 +74,18 @@ public sealed class EntityClient
             var several => throw new ArgumentException($"Name one of the types with this state: {string.Join(", ", several.Select(each => each.Name))}.", nameof(type)),
         };
 
+    /// <summary>A read of a misspelt type would find nothing. So a client without entity code asks a node about each name, once.</summary>
+    /// <exception cref="EntityException">That node has no such type.</exception>
+    internal async ValueTask RequireKnownAsync(EntityType type, CancellationToken cancellation)
+    {
+        if (type is { HasCode: false, IsKnownToNodes: false })
+        {
+            string[] known = [.. (await Caller.ReadSchemasAsync(Timeout, cancellation).ConfigureAwait(false)).Rows.Select(each => each.Name)];
+            type.IsKnownToNodes = known.Contains(type.Name, StringComparer.Ordinal) ? true : throw new EntityException(
+                EntityFailure.UnknownRequest, $"The nodes have no entity type '{type.Name}'. They have: {string.Join(", ", known)}.");
+        }
+    }
+
     /// <summary>Runs calls on any entities as one strictly serializable transaction. If the body throws, nothing changes.</summary>
     /// <param name="body">It runs again after a conflict, so it must have no other side effects.</param>
     /// <exception cref="RequestException">It did not commit in time. Check <see cref="RequestException.MayHaveTakenEffect"/>.</exception>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
@@ -17,6 +18,7 @@ namespace ActorPhysics.Entities;
 public sealed record EntityEvent<TEvent>(string Id, long Number, DateTimeOffset Time, TEvent? Value)
     where TEvent : class
 {
+    [MemberNotNullWhen(false, nameof(Value))]
     public bool IsErasure => Value is null;
 
     /// <summary>The <see cref="RequestValues"/> under which it was recorded.</summary>
@@ -45,7 +47,7 @@ public sealed class EntityEvents<TEvent>
 
         _entities = entities;
         _type = type;
-        Feed = new EventFeed(entities, type.Prefix);
+        Feed = new EventFeed(entities, type);
     }
 
     internal EventFeed Feed { get; }
@@ -59,6 +61,7 @@ public sealed class EntityEvents<TEvent>
     {
         ArgumentOutOfRangeException.ThrowIfNegative(after);
         ByteString key = _type.KeyOf(id);
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         for (bool hasMore = after < long.MaxValue; hasMore;)
         {
             var query = new EntityRequest { Key = key, History = new ReadHistory { After = after } };

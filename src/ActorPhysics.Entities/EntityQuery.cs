@@ -57,13 +57,19 @@ public sealed class EntityQuery<TState>
                 : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this query.");
         }
 
-        (List<EntityRow> rows, ByteString? next) = await _states.NewSearch().ReadAsync(plan, limit, cancellation).ConfigureAwait(false);
+        OrderedSearch search = await _states.NewSearchAsync(cancellation).ConfigureAwait(false);
+        (List<EntityRow> rows, ByteString? next) = await search.ReadAsync(plan, limit, cancellation).ConfigureAwait(false);
         return new EntityPage<TState>(_states.ReadAll(rows), next is null ? null : Base64Url.EncodeToString([.. mark, .. next.Span]));
     }
 
     /// <summary>Counts the matches, at a cost that follows their number. It reads no state.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
-    public Task<long> CountAsync(CancellationToken cancellation = default) => _states.NewSearch().CountAsync(Plan(), cancellation);
+    public async Task<long> CountAsync(CancellationToken cancellation = default)
+    {
+        QueryPlan plan = Plan();
+        OrderedSearch search = await _states.NewSearchAsync(cancellation).ConfigureAwait(false);
+        return await search.CountAsync(plan, cancellation).ConfigureAwait(false);
+    }
 
     private static string NameOf(Expression<Func<TState, object?>> member)
     {
@@ -74,7 +80,7 @@ public sealed class EntityQuery<TState>
 
     /// <summary>The bounds are no part of it, since one such as "an hour ago" moves between pages.</summary>
     private static byte[] MarkOf(QueryPlan plan) =>
-        XxHash32.Hash(Encoding.UTF8.GetBytes($"{plan.Index.StoredName} {plan.Range.IsDescending}"));
+        XxHash32.Hash([.. Encoding.UTF8.GetBytes($"{plan.Index.StoredName} {plan.Range.IsDescending}"), .. plan.EqualValues]);
 
     private QueryPlan Plan() => QueryPlan.For(_states.Type, _conditions, _order, _isDescending);
 }

@@ -14,10 +14,10 @@ public static class EntityServiceExtensions
     /// Adds a <see cref="EntityClient.Remote"/> client for a front end that is no node. It connects when it is first used, so the application starts
     /// while the cluster is down. See docs/entities-front-end.md.
     /// </summary>
-    /// <param name="nodes">The client addresses of some nodes, each as <c>host:port</c>.</param>
+    /// <param name="nodes">The client addresses of some nodes, as <c>host:port</c>. One text may list several, with commas.</param>
     /// <exception cref="FormatException">An address is malformed.</exception>
     public static IServiceCollection AddRemoteEntityClient(this IServiceCollection services, params IEnumerable<string> nodes) =>
-        services.AddRemoteEntityClient(new ClientOptions { Nodes = [.. nodes.Select(NodeAddress.Parse)] });
+        services.AddRemoteEntityClient(new ClientOptions { Nodes = [.. nodes.SelectMany(Split).Select(NodeAddress.Parse)] });
 
     /// <summary>As the other overload, with options for TLS and time-outs.</summary>
     public static IServiceCollection AddRemoteEntityClient(this IServiceCollection services, ClientOptions options)
@@ -71,6 +71,8 @@ public static class EntityServiceExtensions
             cancellation => EventsOf<TEvent>(provider, type).ProjectAsync(name, projection, cancellation),
             cancellation => new Projector<TEvent>(EventsOf<TEvent>(provider, type), name, projection).IsBehindAsync(cancellation)));
     }
+
+    private static string[] Split(string nodes) => nodes.Split(',', StringSplitOptions.TrimEntries);
 
     private static EntityEvents<TEvent> EventsOf<TEvent>(IServiceProvider provider, string type)
         where TEvent : class => provider.GetRequiredService<EntityClient>().Events<TEvent>(type);

@@ -62,7 +62,9 @@ public sealed class EntityStates<TState>
     /// <summary>A linearizable read. Returns null if the entity does not exist.</summary>
     public async Task<TState?> GetAsync(string id, CancellationToken cancellation = default)
     {
-        EntityRow row = await _entities.Caller.LoadAsync(_type.KeyOf(id), _entities.Timeout, cancellation).ConfigureAwait(false);
+        ByteString key = _type.KeyOf(id);
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
+        EntityRow row = await _entities.Caller.LoadAsync(key, _entities.Timeout, cancellation).ConfigureAwait(false);
         return row.State.IsEmpty ? null : (TState)_type.Read(id, row.State);
     }
 
@@ -106,8 +108,10 @@ public sealed class EntityStates<TState>
     /// Has the shards remove the indexes of this type that this build does not declare, and returns their members. Call it once no other build runs,
     /// since one that declares such an index brings it back.
     /// </summary>
-    public async Task<IReadOnlyList<string>> DropUndeclaredIndexesAsync(CancellationToken cancellation = default) =>
-        await IndexNames.DropUndeclaredAsync(_entities.Caller, _type, _entities.Timeout, cancellation).ConfigureAwait(false);
+    /// <exception cref="InvalidOperationException">This client has only the contracts, which may lack indexes that the nodes declare.</exception>
+    public async Task<IReadOnlyList<string>> DropUndeclaredIndexesAsync(CancellationToken cancellation = default) => _type.HasCode
+        ? await IndexNames.DropUndeclaredAsync(_entities.Caller, _type, _entities.Timeout, cancellation).ConfigureAwait(false)
+        : throw new InvalidOperationException("Drop indexes on a node. A front end's classes may lack some that the nodes declare.");
 
     /// <summary>
     /// Waits until the entity exists and a committed state of it meets a condition, and returns that state. It outlasts failovers, and has no
@@ -156,11 +160,15 @@ public sealed class EntityStates<TState>
         }
     }
 
-    internal OrderedSearch NewSearch() => new(_entities.Caller, _type, _entities.Timeout, (row, fault) =>
+    internal async ValueTask<OrderedSearch> NewSearchAsync(CancellationToken cancellation)
     {
-        (_onUnreadable ?? throw fault)(UnreadableEntity.Of(row.Key, "state", fault, row.State));
-        return null;
-    });
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
+        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, (row, fault) =>
+        {
+            (_onUnreadable ?? throw fault)(UnreadableEntity.Of(row.Key, "state", fault, row.State));
+            return null;
+        });
+    }
 
     internal OrderedDictionary<string, TState> ReadAll(List<EntityRow> rows)
     {
@@ -195,6 +203,7 @@ public sealed class EntityStates<TState>
 
     private async IAsyncEnumerable<EntityChange<TState>> FollowAsync(EntityWatch watch, [EnumeratorCancellation] CancellationToken cancellation)
     {
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         await foreach ((ByteString key, ByteString state, string token) in watch.ReadAsync(cancellation).ConfigureAwait(false))
         {
             TState? value = state.IsEmpty ? null : TryRead(key, state);
@@ -211,6 +220,7 @@ public sealed class EntityStates<TState>
     {
         RequirePageSize(limit);
         byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)] : ParseToken(page, first.Prefix);
+        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         first.Limit = limit;
         first.After = ByteString.CopyFrom(token.AsSpan(sizeof(ulong)));
         var scan = new EntityScan(_entities.Caller, _entities.Timeout);

@@ -33,7 +33,7 @@ public static class RequestValues
     public static IDisposable Set(string name, string? value)
     {
         Names.Require(name, "request value's name");
-        ImmutableSortedDictionary<string, string> values = value is null ? (Current ?? None).Remove(name) : (Current ?? None).SetItem(name, value);
+        ImmutableSortedDictionary<string, string> values = With(name, value);
         int bytes = values.Sum(each => Encoding.UTF8.GetByteCount(each.Key) + Encoding.UTF8.GetByteCount(each.Value));
         if (values.Count > MaxValues || bytes > MaxBytes)
         {
@@ -44,9 +44,14 @@ public static class RequestValues
         }
 
         // Half a surrogate pair would arrive as the replacement character, and two tenants as one.
-        return value is null || Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(value)) == value
-            ? Replace(values)
-            : throw new EntityException(EntityFailure.InvalidRequest, $"The request value '{name}' has half a surrogate pair.");
+        if (value is not null && Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(value)) != value)
+        {
+            throw new EntityException(EntityFailure.InvalidRequest, $"The request value '{name}' has half a surrogate pair.");
+        }
+
+        var setting = new Setting(name, Get(name));
+        Replace(values);
+        return setting;
     }
 
     internal static Scope Replace(ImmutableSortedDictionary<string, string>? values)
@@ -54,6 +59,15 @@ public static class RequestValues
         var scope = new Scope(Current);
         Ambient.Value = values is { IsEmpty: false } ? values : null;
         return scope;
+    }
+
+    private static ImmutableSortedDictionary<string, string> With(string name, string? value) =>
+        value is null ? (Current ?? None).Remove(name) : (Current ?? None).SetItem(name, value);
+
+    /// <summary>It puts back its own value only, so several may be disposed of in any order.</summary>
+    private sealed class Setting(string name, string? former) : IDisposable
+    {
+        public void Dispose() => Replace(With(name, former));
     }
 
     internal readonly struct Scope(ImmutableSortedDictionary<string, string>? former) : IDisposable

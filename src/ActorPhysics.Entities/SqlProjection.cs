@@ -36,6 +36,7 @@ public sealed class ProjectionTransaction
     public DbTransaction Transaction { get; }
 
     /// <summary>Runs a statement, and returns how many rows it has changed. Each inserted value becomes a parameter.</summary>
+    /// <exception cref="ArgumentException">A value stands in quotes.</exception>
     public async Task<int> ExecuteAsync(FormattableString sql)
     {
         ArgumentNullException.ThrowIfNull(sql);
@@ -48,6 +49,7 @@ public sealed class ProjectionTransaction
 
     internal DbCommand CommandOf(FormattableString sql)
     {
+        RequireNoQuotedValue(sql);
         DbCommand command = Transaction.Connection!.CreateCommand();
         command.Transaction = Transaction;
         foreach (object? value in sql.GetArguments())
@@ -63,6 +65,16 @@ public sealed class ProjectionTransaction
         command.CommandText = string.Format(CultureInfo.InvariantCulture, sql.Format, names);
 #pragma warning restore CA2100
         return command;
+    }
+
+    /// <summary>The database would store the name of the parameter.</summary>
+    private static void RequireNoQuotedValue(FormattableString sql)
+    {
+        string marked = string.Format(CultureInfo.InvariantCulture, sql.Format, [.. sql.GetArguments().Select(_ => "\0")]);
+        if (marked.Split('\'').Where((_, place) => place % 2 == 1).Any(quoted => quoted.Contains('\0', StringComparison.Ordinal)))
+        {
+            throw new ArgumentException($"Each value becomes a parameter, so it must not stand in quotes: {sql.Format}", nameof(sql));
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
@@ -11,8 +12,7 @@ namespace ActorPhysics.Entities.Events;
 internal sealed record StoredEvent(ByteString Key, EventRow Row, FeedOffset After);
 
 /// <summary>The events of one entity type, from all shards. It is read as the feed of a stream is, so it outlasts splits and merges.</summary>
-/// <param name="type">"type/".</param>
-internal sealed class EventFeed(EntityClient entities, ByteString type)
+internal sealed class EventFeed(EntityClient entities, EntityType type)
 {
     public const int BatchEvents = 256;
 
@@ -21,12 +21,13 @@ internal sealed class EventFeed(EntityClient entities, ByteString type)
     /// <summary>Returns the next events. It is empty only at the end, unless it waits there for more.</summary>
     public async Task<List<StoredEvent>> ReadAsync(FeedOffset after, bool waits, CancellationToken cancellation)
     {
+        await entities.RequireKnownAsync(type, cancellation).ConfigureAwait(false);
         await Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
         var source = new FeedSource(Caller.Client, Caller.Space, entities.Timeout, BatchEvents)
         {
             Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request, ReadsEvents = request.ReadFeed is not null }),
         };
-        var reader = new FeedReader(source, new ReadFeed { Tag = type }, after, isLive: waits);
+        var reader = new FeedReader(source, new ReadFeed { Tag = type.Prefix }, after, isLive: waits);
         List<StoredEvent> events = [];
         while (true)
         {
@@ -46,7 +47,7 @@ internal sealed class EventFeed(EntityClient entities, ByteString type)
     }
 
     /// <summary>A position outside the cluster names it, because a restore takes events back.</summary>
-    public string TokenOf(FeedOffset offset) => $"{offset}~{Caller.Client.GetCore().Cluster}";
+    public string TokenOf(FeedOffset offset) => $"{offset}~{type.Name}~{Caller.Client.GetCore().Cluster}";
 
     /// <exception cref="EntityException">The token is malformed, or of another cluster.</exception>
     public async Task<FeedOffset> ParseAsync(string? token, CancellationToken cancellation)
@@ -57,9 +58,9 @@ internal sealed class EventFeed(EntityClient entities, ByteString type)
             return FeedOffset.Start;
         }
 
-        if (!FeedOffset.TryParse(token.Split('~')[0], out FeedOffset? offset))
+        if (token.Split('~') is not [var position, var name, _] || name != type.Name || !FeedOffset.TryParse(position, out FeedOffset? offset))
         {
-            throw new EntityException(EntityFailure.InvalidRequest, "The token is not one of an event.");
+            throw new EntityException(EntityFailure.InvalidRequest, $"The token is not one of an event of '{type.Name}'.");
         }
 
         return token == TokenOf(offset) ? offset : throw new EntityException(

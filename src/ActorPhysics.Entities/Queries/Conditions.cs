@@ -13,6 +13,7 @@ internal static class Conditions
     public static IEnumerable<Condition> In(Expression filter) => filter switch
     {
         BinaryExpression { NodeType: ExpressionType.AndAlso } both => [.. In(both.Left), .. In(both.Right)],
+        BinaryExpression { NodeType: ExpressionType.NotEqual } other when Compare(other, other.NodeType) is { Value: null } isSet => [isSet],
         BinaryExpression binary when Mirror(binary.NodeType) is { } mirrored => [Compare(binary, mirrored)],
         UnaryExpression { NodeType: ExpressionType.Not } negated when MemberIn(negated.Operand) is { } member =>
             [new(member, ExpressionType.Equal, false)],
@@ -66,7 +67,8 @@ internal static class Conditions
     }
 
     private static ArgumentException Unsupported(Expression filter) =>
-        new($"No index can answer {filter}. Compare members of the state with values by ==, <, <=, > or >=, and join those by &&.", nameof(filter));
+        new($"No index can answer {filter}. Compare members of the state with values by ==, <, <=, >, >= or != null, and join those by &&.",
+            nameof(filter));
 
     private sealed class ParameterFinder : ExpressionVisitor
     {

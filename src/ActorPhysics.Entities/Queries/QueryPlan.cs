@@ -10,6 +10,9 @@ namespace ActorPhysics.Entities.Queries;
 /// <summary>The part of one ordered index that answers a query.</summary>
 internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
 {
+    /// <summary>The sort keys of the members that are compared for equality.</summary>
+    public byte[] EqualValues { get; private init; } = [];
+
     /// <summary>Where a build would have stored a compared value of an enum that it had no name for.</summary>
     public PositionRange[] UnnamedRanges { get; private init; } = [];
 
@@ -46,8 +49,10 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
         (StateIndex Member, object? Value)[] values =
             [.. index.Members.Take(equal.Length).Select(member => (member, Array.Find(equal, each => each.Member == member.Name)!.Value))];
         byte[][] keys = [.. values.Select(each => OrderedIndex.KeyOf(each.Member, each.Value))];
-        return new QueryPlan(index, RangeOf([.. keys.SelectMany(key => key)], last, bounds, isDescending))
+        byte[] prefix = [.. keys.SelectMany(key => key)];
+        return new QueryPlan(index, RangeOf(prefix, last, bounds, isDescending))
         {
+            EqualValues = prefix,
             UnnamedRanges =
                 [.. values.Index().Select(each => UnnamedRangeOf(keys[..each.Index], each.Item.Member, each.Item.Value)).OfType<PositionRange>()],
         };
@@ -87,7 +92,7 @@ internal sealed record QueryPlan(OrderedIndex Index, PositionRange Range)
         byte[] start = Directed(bounds is [] ? prefix : [.. prefix, .. SortKeys.AnyValue]);
         byte[] end = bounds is [] ? EntityKeys.After(start) : [.. start[..^1], (byte)(start[^1] + 1)];
         PositionRange range = RangeOf(start, end, isDescending);
-        foreach (Condition bound in bounds)
+        foreach (Condition bound in bounds.Where(each => each.Comparison != ExpressionType.NotEqual))
         {
             byte[] key = OrderedIndex.KeyOf(member!, bound.Value);
             byte[] at = Directed([.. prefix, .. key]);

@@ -1,3 +1,4 @@
+using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Time;
@@ -17,7 +18,14 @@ internal sealed record ShardView(EntityTables Tables, PausedQueues Paused, Monot
 
     /// <summary>How many deliveries of a queue may run without a slot.</summary>
     public int MaxSlow { get; init; } = 1024;
+
+    /// <summary>What this leader knows of the failed attempts at a call; null if nothing.</summary>
+    public Func<OwedItem, FailedAttempts?> FailuresOf { get; init; } = static _ => null;
 }
+
+/// <param name="IsWhole">Whether the history has every attempt of this cluster.</param>
+/// <param name="WereTurnedAway">Whether the other system has certainly carried out none of those in the history.</param>
+internal sealed record FailedAttempts(AttemptHistory History, bool IsWhole, DeliveryResult Last, bool WereTurnedAway);
 
 /// <summary>One attempt at the head of a lane. The lane is claimed from its start until its settlement is applied.</summary>
 internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy, ShardView view)
@@ -45,6 +53,9 @@ internal sealed class Attempt(ByteString lane, LaneRow row, OutboxPolicy policy,
 
     /// <summary>Whether it is certain that no earlier attempt has taken effect.</summary>
     public bool IsFirst => IsOwn && Item.Attempts == 0;
+
+    /// <inheritdoc cref="ShardView.FailuresOf"/>
+    public FailedAttempts? Failures => view.FailuresOf(Item);
 
     /// <summary>Whether a failure gives the item up.</summary>
     public bool IsLast => Item.Attempts + 1 >= policy.MostAttempts;

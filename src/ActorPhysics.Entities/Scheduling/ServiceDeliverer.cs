@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
 using ActorPhysics.Core.Certificates;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Effects;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
@@ -18,18 +19,21 @@ namespace ActorPhysics.Entities.Scheduling;
 internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carrier, EntityTypes types)
 {
     private const int MaxHistories = 10_000;
+    private const int MaxKeptBodyBytes = 2048;
 
     // Of the calls that have failed and whose entity waits for an answer, by id. One that lacks attempts counts as another leader's.
-    private readonly Dictionary<ByteString, (AttemptHistory History, bool IsWhole)> _histories = [];
+    private readonly Dictionary<ByteString, FailedAttempts> _histories = [];
+
+    public FailedAttempts? FailuresOf(OwedItem call) => _histories.GetValueOrDefault(call.Id);
 
     /// <param name="ended">Called once, on the loop, never from within this call.</param>
     public void Begin(Attempt attempt, Action<AttemptResult> ended)
     {
         OwedItem item = attempt.Item;
         var call = new OutgoingCall(item.Call, types.Find(item.Call.Key.Span));
-        (AttemptHistory history, bool isWhole) = _histories.Remove(item.Id, out (AttemptHistory, bool) known)
-            ? known
-            : (new AttemptHistory(), item.Attempts == 0);
+        _histories.Remove(item.Id, out FailedAttempts? earlier);
+        AttemptHistory history = earlier?.History ?? new AttemptHistory();
+        bool isWhole = earlier?.IsWhole ?? item.Attempts == 0;
 
         TimeSpan? untilDeadline = item.Deadline == 0 ? null : TimeSpan.FromMilliseconds(item.Deadline - attempt.BeganAt.UnixMilliseconds);
         EffectDelivery delivery = call.ToDelivery(Certify(OwedListing.ToEffect(attempt.Owner, item), item.Attempts + 1)) with
@@ -48,7 +52,12 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
             AttemptResult end = ResultOf(attempt, call, result);
             if (end.Settlement.Kind == SettlementKind.Retry && call.WantsAnswer)
             {
-                Remember(item.Id, (history, isWhole));
+                bool isTurnedAway = result.Status is { } status
+                    && HttpAnswers.TurnsAway(status) && history is { HasUnsettled: false, WasAccepted: false };
+                DeliveryResult last = result.Answer.Length <= MaxKeptBodyBytes
+                    ? result with { Answer = result.Answer.ToArray(), Fault = null }
+                    : result with { Answer = result.Answer[..MaxKeptBodyBytes].ToArray(), Fault = null, Error = null };
+                Remember(item.Id, new FailedAttempts(history, isWhole, last, isTurnedAway && earlier?.WereTurnedAway != false));
             }
 
             ended(end);
@@ -71,7 +80,7 @@ internal sealed class ServiceDeliverer(ReplicaActor replica, IEffectCarrier carr
         return result.Outcome == DeliveryOutcome.Delivered ? AttemptResult.Done() : AttemptResult.Dead(reason) with { Outcome = result.Outcome };
     }
 
-    private void Remember(ByteString id, (AttemptHistory, bool) history)
+    private void Remember(ByteString id, FailedAttempts history)
     {
         // Calls that were cancelled, or have moved with their entity, leave their histories behind.
         if (_histories.Count == MaxHistories)

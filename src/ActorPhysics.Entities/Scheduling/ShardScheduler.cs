@@ -149,6 +149,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         var view = new ShardView(tables, _replica.Outbox.Paused, _node.Loop.Now, _node.Clock.WallTime, lane => IsOwn(term, lane))
         {
             HasClients = _runtime.HasClients,
+            FailuresOf = term.Services.FailuresOf,
 
             // Deliveries share the node's own connection with its clients.
             MaxSlow = Math.Max(MinSlow, _node.Options.Limits.MaxPendingRequestsPerConnection / 2 / Math.Max(1, _node.Replicas.All.Count)),

@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
+using ActorPhysics.Entities.Services;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
@@ -37,7 +38,13 @@ internal static class Shortcuts
     {
         if (ending != Ending.Reschedule)
         {
-            return new AttemptResult(Sends.SettlementOf(attempt.Item, ending, mayHaveHappened: !attempt.IsFirst), DeliveryOutcome.Refused);
+            Settlement end = Sends.SettlementOf(attempt.Item, ending, mayHaveHappened: !attempt.IsFirst);
+            if (end.Answer is { } plain && attempt.Failures is { Last.Status: not null } failures)
+            {
+                end.Answer = WithLastResponse(plain, failures, isCertain: attempt.IsOwn && failures is { IsWhole: true, WereTurnedAway: true });
+            }
+
+            return new AttemptResult(end, DeliveryOutcome.Refused);
         }
 
         if (!Calendar.TryFindNext(attempt.Item.Call.Schedule, attempt.Item.Call.NotBefore, out ulong due))
@@ -46,6 +53,17 @@ internal static class Shortcuts
         }
 
         return new AttemptResult(new Settlement { NextDue = due }, DeliveryOutcome.Delivered);
+    }
+
+    private static ServiceAnswer WithLastResponse(ServiceAnswer plain, FailedAttempts failures, bool isCertain)
+    {
+        string ended = plain.IsCancelled ? "The call was cancelled" : "The deadline of the call has passed";
+        DeliveryResult result =
+            isCertain ? DeliveryResult.Refused($"{ended}, and every attempt was turned away.") : DeliveryResult.InDoubt(plain.Failure);
+        DeliveryResult last = failures.Last;
+        ServiceAnswer answer = ServiceAnswers.Encode(result with { Status = last.Status, Answer = last.Answer, Error = last.Error });
+        answer.IsCancelled = plain.IsCancelled;
+        return answer;
     }
 
     /// <summary>An expiry would erase the state that a dead timer needs once it is requeued, and any timer that was due by its own time.</summary>

@@ -21,7 +21,8 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
             return DeliveryResult.Refused("A value in the path is empty, '.' or '..', and would lead to another address.");
         }
 
-        using var request = new HttpRequestMessage(service.Method, service.Address ?? AddressOf(path));
+        HttpClient client = service.Client();
+        using var request = new HttpRequestMessage(service.Method, service.Address ?? AddressOf(client.BaseAddress, path));
         if (HasBody)
         {
             request.Content =
@@ -29,14 +30,18 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
         }
 
         service.Configure?.Invoke(call, delivery.IdempotencyKey.ToString(), request);
-        DeliveryResult result = await HttpEffectDeliverer.SendAsync(service.Client(), request, delivery, cancellation).ConfigureAwait(false);
+        DeliveryResult result = await HttpEffectDeliverer.SendAsync(client, request, delivery, cancellation).ConfigureAwait(false);
         return result.Outcome != DeliveryOutcome.Delivered ? result with { Error = ErrorIn(result.Answer.Span) }
             : _json is null ? result
             : ServiceAnswers.Translate<TReply>(result, _json);
     }
 
-    /// <summary>On Unix, a path that begins with a slash would pass for that of a file.</summary>
-    private static Uri AddressOf(string path) => new(path, path.StartsWith('/') ? UriKind.Relative : UriKind.RelativeOrAbsolute);
+    /// <summary>The rules for URIs would drop a part of the base address if the slash is missing there, or begins the path.</summary>
+    private static Uri AddressOf(Uri? root, string path) =>
+        Uri.TryCreate(path, UriKind.Absolute, out Uri? whole) && whole.Scheme is "http" or "https" ? whole
+        : root is null ? throw new InvalidOperationException("The HttpClient has no BaseAddress, and the service's Path is no whole address.")
+        : path is "" or ['?', ..] ? new Uri(root, path)
+        : new Uri($"{root.GetLeftPart(UriPartial.Path).TrimEnd('/')}/{path.TrimStart('/')}");
 
     private bool TryFormatPath(TRequest call, out string path)
     {
@@ -58,7 +63,12 @@ internal sealed class HttpServiceRoute<TRequest, TReply>(HttpService<TRequest> s
     {
         public object? GetFormat(Type? formatType) => formatType == typeof(ICustomFormatter) ? this : null;
 
-        public string Format(string? format, object? arg, IFormatProvider? formatProvider) =>
-            Uri.EscapeDataString((arg is IFormattable value ? value.ToString(format, CultureInfo.InvariantCulture) : arg?.ToString()) ?? "");
+        public string Format(string? format, object? arg, IFormatProvider? formatProvider) => Uri.EscapeDataString(arg switch
+        {
+            bool flag => flag ? "true" : "false",
+            DateTimeOffset or DateTime or DateOnly => ((IFormattable)arg).ToString(format ?? "O", CultureInfo.InvariantCulture),
+            IFormattable value => value.ToString(format, CultureInfo.InvariantCulture),
+            _ => arg?.ToString() ?? "",
+        });
     }
 }

@@ -87,6 +87,9 @@ internal sealed class EntityType
     /// <summary>False if only the nodes can run its handlers.</summary>
     public bool HasCode => _create is not null;
 
+    /// <summary>Whether a node has confirmed the name of a type without code.</summary>
+    public bool IsKnownToNodes { get; set; }
+
     public TypeSchema Schema { get; }
 
     /// <summary>What all its keys begin with.</summary>

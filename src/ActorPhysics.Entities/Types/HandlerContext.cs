@@ -114,7 +114,9 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     {
         if (Outcome.Timers.Any(timer => timer.Message is not null) || _deleted != type.StateCodec.Encode(State, maxBytes: int.MaxValue))
         {
-            throw new InvalidOperationException("A change of the state or a timer after Delete would be lost. To start afresh, assign a new State instead.");
+            throw new InvalidOperationException(Outcome.Erases
+                ? "A change of the state or a timer after Erase would be lost. To go on with a new state, send this entity a message."
+                : "A change of the state or a timer after Delete would be lost. To start afresh, assign a new State instead.");
         }
     }
 

@@ -37,7 +37,7 @@ public sealed class ContextTests
         }));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
         {
-            BaseAddress = new Uri($"{provider.Urls.Single()}/v1/"),
+            BaseAddress = new Uri($"{provider.Urls.Single()}/v1"),
             DefaultRequestHeaders = { { "Api-Key", "k" } },
         };
         await using HostCluster cluster =
@@ -48,7 +48,7 @@ public sealed class ContextTests
             {
                 Client = () => http,
                 Method = HttpMethod.Put,
-                Path = debit => $"cards/{debit.CardId}",
+                Path = debit => $"/cards/{debit.CardId}",
                 Configure = (_, _, request) => request.Headers.Add("Tenant", RequestValues.Get("tenant")),
                 Json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower },
                 ErrorType = typeof(Declined),
@@ -90,6 +90,32 @@ public sealed class ContextTests
         await cluster.EntitiesOf(1).Get<Bill>("other").AskAsync(new Due(".."));
         Assert.Contains(
             "another address", (await cluster.EntitiesOf(1).States<BillState>().WaitUntilAsync("other", state => state.Result is not null)).Result);
+    }
+
+    [Theory]
+    [InlineData(401, "401 wrong key, certain")]
+    [InlineData(503, "503 wrong key, in doubt")]
+    public async Task A_call_that_ends_without_another_attempt_has_the_last_response(int status, string expected)
+    {
+        var attempted = new TaskCompletionSource();
+        await using WebApplication provider = await LoopbackService.StartAsync(app => app.MapPost("/", () =>
+        {
+            attempted.TrySetResult();
+            return Results.Text("wrong key", statusCode: status);
+        }));
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, "effects { min-backoff = 1 h, max-backoff = 1 h }")
+        {
+            Machines = (_, machines) => machines.AddEntity<Payer>("payer"),
+            Effects = (_, effects) => effects.AddWebService("cards", new Uri(provider.Urls.Single())),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1);
+
+        await entities.Get<Payer>("a").AskAsync(new Pay("visa"));
+        await attempted.Task.WaitAsync(Customers.Patience);
+        await entities.Get<Payer>("a").AskAsync(new Leave(Erases: false));
+
+        Assert.Equal(expected, (await entities.States<BillState>().WaitUntilAsync("a", state => state.Result is not null)).Result);
     }
 
     [Fact]
@@ -134,7 +160,7 @@ public sealed class ContextTests
         Assert.Single(RequestValues.All);
         IDisposable[] more = [.. Enumerable.Range(0, 15).Select(number => RequestValues.Set($"{number}", ""))];
         Assert.Equal(EntityFailure.TooLarge, Assert.Throws<EntityException>(() => RequestValues.Set("user", "")).Failure);
-        more[0].Dispose();
+        Array.ForEach(more, each => each.Dispose());
         Assert.Single(RequestValues.All);
     }
 
@@ -163,6 +189,16 @@ public sealed class ContextTests
 
         public void Handle(Answer<Debit, string> answer) =>
             State.Result = $"{RequestValues.Get("tenant")} {answer.Status} {answer.ErrorAs<Declined>()?.DeclineCode ?? answer.Failure}";
+    }
+
+    public sealed class Payer : Entity<BillState>
+    {
+        public void Handle(Pay pay) => Call("cards", new Debit(pay.Card), new CallOptions { Name = "debit" });
+
+        public void Handle(Leave leave) => CancelCall("debit");
+
+        public void Handle(Answer<Debit, string> answer) =>
+            State.Result = $"{answer.Status} {answer.Body}, {(answer.IsInDoubt ? "in doubt" : "certain")}";
     }
 
     private sealed class Filter(Func<EntityInvocation, Func<ValueTask>, ValueTask> invoke) : IEntityFilter

@@ -84,6 +84,12 @@ public sealed class EventTests
         await Task.WhenAll("abc".Select(id => entities.Get<Customer>($"{id}'").AskAsync(new Note(From: 1, Count: 400))));
 
         await Assert.ThrowsAsync<IOException>(() => notes.ProjectAsync("sums", Sums(version: 1, factor: 1, failsAt: 350)));
+        await Assert.ThrowsAsync<ArgumentException>(() => notes.ProjectAsync("quoted", new SqlProjection<Noted>
+        {
+            Database = database,
+            Reset = "create table quoted (id text)",
+            Apply = (each, sql) => sql.ExecuteAsync($"insert into quoted values ('order-{each.Id}')"),
+        }));
         await ProjectUntilAsync(3 * 80_200, Sums(version: 1, factor: 1), Sums(version: 1, factor: 1));
         await entities.Get<Customer>("a'").AskAsync(new Leave(Erases: true));
         await ProjectUntilAsync(2 * 80_200, Sums(version: 1, factor: 1));

@@ -38,6 +38,9 @@ public sealed class FrontEndTests
         await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => front.Get("costumer", "a").AskAsync(new Rename("Anna")));
         await EntityCluster.FailsAsync(
             EntityFailure.UnknownRequest, () => front.TransactAsync(each => each.Get("customer", "a").AskAsync(new Noted(1))));
+        await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, () => front.States<CustomerState>("costumer").GetAsync("a"));
+        await EntityCluster.FailsAsync(EntityFailure.UnknownRequest, async () => await front.Events<Noted>("costumer").FollowAsync().FirstAsync());
+        await Assert.ThrowsAsync<InvalidOperationException>(() => front.States<CustomerState>("customer").DropUndeclaredIndexesAsync());
         Assert.Contains("needs the name of the type", Assert.Throws<EntityException>(() => front.States<CustomerState>()).Message);
 
         static Task RenameAsync(EntityClient entities) => entities.TransactAsync(each => each.Get<Customer>("a").AskAsync(new Rename("Old rules")));

@@ -36,6 +36,9 @@ public sealed class QueryTests
         await AgreeAsync(sale => sale.Customer == "anna" && sale.At < none, sale => sale.At);
         await AgreeAsync(sale => sale.Tier == Tier.Gold && !sale.IsPaid && -1.5m <= sale.Total && sale.Total < 2, sale => sale.Total);
         await AgreeAsync(sale => sale.IsPaid && sale.Tier == Tier.Basic && sale.Total > -1.50m && sale.Total >= -5, sale => sale.Total);
+        await AgreeAsync(sale => sale.Customer == "ann" && sale.At != null, sale => sale.At);
+        string? other = (await states.Where(sale => sale.Customer == "ann").ReadAsync(limit: 1)).Next;
+        await EntityCluster.FailsAsync(EntityFailure.InvalidRequest, () => states.Where(sale => sale.Customer == "anna").ReadAsync(other));
         await AgreeAsync(sale => sale.Weight >= -0.0, sale => sale.Weight);
         await AgreeAsync(sale => sale.Items > -3L, sale => sale.Items);
         await AgreeAsync(sale => sale.Day < new DateOnly(2030, 1, 3), sale => sale.Day);
