@@ -12,7 +12,7 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities;
 
 /// <summary>Something that an entity has recorded, or the mark that it was erased.</summary>
-/// <param name="Number">Its place in the entity's history, from 1. No number is used twice.</param>
+/// <param name="Number">Its place in the entity's history, from 1. Only a restore from a backup makes a number come again.</param>
 /// <param name="Time">When it was committed.</param>
 /// <param name="Value">Null if the entity was erased here. Its earlier events are gone, so remove what you have made of them.</param>
 public sealed record EntityEvent<TEvent>(string Id, long Number, DateTimeOffset Time, TEvent? Value)

@@ -21,9 +21,10 @@ public sealed class OwedWorkTests
     [Fact]
     public async Task The_wait_follows_a_consumer_and_what_that_starts_and_shows_its_failure()
     {
-        await using DiaryApp app = await DiaryApp.StartAsync(services => services.AddEventConsumer<Written>("diary", "copy", (happened, scope, _) =>
+        await using DiaryApp app =
+            await DiaryApp.StartAsync(services => services.AddEventConsumer<Written>("diary", "copy", (happened, scope, stop) =>
             happened.Value!.Text == "poison" ? throw new IOException("no disk")
-            : happened.Id == "anna" ? scope.GetRequiredService<EntityClient>().Get<Diary>("ben").AskAsync(new Relay(Hops: 1))
+            : happened.Id == "anna" ? scope.GetRequiredService<EntityClient>().Get<Diary>("ben").AskAsync(new Relay(Hops: 1), cancellation: stop)
             : Task.CompletedTask));
 
         await app["anna"].AskAsync(new Note("hello"));

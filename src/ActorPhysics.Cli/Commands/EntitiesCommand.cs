@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Entities;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Types;
@@ -18,7 +19,15 @@ internal static class EntitiesCommand
         var access = new ClusterAccess();
         access.Nodes.Recursive = true;
         access.RequestTimeout.Recursive = true;
-        var command = new Command("entities", "Show stored entities. Example: actorphysics entities list") { List(access), Get(access) };
+        var command = new Command("entities", "Show and repair stored entities. Example: actorphysics entities list")
+        {
+            List(access),
+            Get(access),
+            Export(access),
+            new EntityRepairCommands(access).Put(),
+            new EntityRepairCommands(access).Delete(),
+            new EntityRepairCommands(access).Import(),
+        };
         access.AddTo(command, withGroup: false);
         return command;
     }
@@ -51,7 +60,8 @@ internal static class EntitiesCommand
     {
         var type = new Argument<string>("type") { Description = "The registered name." };
         var id = new Argument<string>("id") { Description = "The entity's id." };
-        var command = new Command("get", "Print an entity's state as JSON. Example: actorphysics entities get wallet anna") { type, id };
+        var json = new Option<bool>("--json") { Description = "Print the line of an export, which has the version." };
+        var command = new Command("get", "Print an entity's state as JSON. Example: actorphysics entities get wallet anna") { type, id, json };
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
@@ -60,7 +70,8 @@ internal static class EntitiesCommand
             Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Load = true }), cancellation: cancellation);
             if (EntityRow.Parser.ParseFrom(loaded.Result.Span) is { Version: not 0 } row)
             {
-                Console.WriteLine(row.State.ToStringUtf8().Trim());
+                row.Key = key;
+                Console.WriteLine(parsed.GetValue(json) ? EntityLine.Write(row) : EntityLine.TextOf(row.State));
                 return ExitCodes.Done;
             }
 
@@ -70,6 +81,35 @@ internal static class EntitiesCommand
             }
 
             return ExitCodes.Failed;
+        });
+        return command;
+    }
+
+    private static Command Export(ClusterAccess access)
+    {
+        var type = new Argument<string>("type") { Description = "The registered name." };
+        var prefix = new Option<string>("--prefix") { Description = "Only ids that begin with this." };
+        var backup = new Option<string>("--backup") { Description = "Read this backup file, and not the cluster." };
+        const string Description = "Print the states of a type as JSON Lines. Example: actorphysics entities export wallet --prefix acme/";
+        var command = new Command("export", Description) { type, prefix, backup };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            var export = new EntityExport(EntityLine.PrefixOf(parsed.GetValue(type), parsed.GetValue(prefix)));
+            if (parsed.GetValue(backup) is { } path)
+            {
+                export.ReadBackup(path);
+                return export.Count > 0 ? ExitCodes.Done : ExitCodes.Failed;
+            }
+
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            var caller = new EntityCaller(client);
+            if (!IsKnown(parsed.GetRequiredValue(type), await CountAsync(caller, cancellation)))
+            {
+                return ExitCodes.Failed;
+            }
+
+            await export.ReadClusterAsync(caller, cancellation);
+            return ExitCodes.Done;
         });
         return command;
     }
@@ -87,8 +127,10 @@ internal static class EntitiesCommand
             foreach (EntityRow row in rows)
             {
                 string id = row.Key.ToStringUtf8()[(type.Length + 1)..];
-                string state = row.State.ToStringUtf8().Trim();
-                Console.WriteLine(isJson ? new JsonObject { ["id"] = id, ["state"] = JsonNode.Parse(state) }.ToJsonString() : $"{id}  {state}");
+                string state = EntityLine.TextOf(row.State);
+                Console.WriteLine(isJson
+                    ? new JsonObject { ["id"] = id, ["state"] = JsonNode.Parse(state) }.ToJsonString()
+                    : $"{TerminalText.Escape(id)}  {state}");
             }
         }
 

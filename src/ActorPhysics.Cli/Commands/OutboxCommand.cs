@@ -83,14 +83,15 @@ internal static class OutboxCommand
         foreach (DeadEffect dead in isDead ? page.Dead : [])
         {
             string from = dead.Effect.Owner is { } owner ? $" from {owner}" : "";
-            Console.WriteLine(
+            Console.WriteLine(TerminalText.Escape(
                 $"{dead.Effect.Id}  to {Queues.Of(dead.Effect)}{from}, given up {Show(dead.GivenUpAt)} "
-                + $"after {dead.Attempts} attempts: {dead.Reason}");
+                + $"after {dead.Attempts} attempts: {dead.Reason}"));
         }
 
         foreach (OwedEffect owed in isDead ? [] : page.Pending)
         {
-            Console.WriteLine($"{owed.Effect.Id}  to {owed.Effect.Destination}{SourceOf(owed.Effect)}, since {Show(owed.Effect.EmittedAt)}");
+            Console.WriteLine(TerminalText.Escape(
+                $"{owed.Effect.Id}  to {owed.Effect.Destination}{SourceOf(owed.Effect)}, since {Show(owed.Effect.EmittedAt)}"));
         }
 
         int shown = isDead ? page.Dead.Length : page.Pending.Length;

@@ -7,6 +7,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Machines;
@@ -44,6 +45,9 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Whether its loads say that the handlers run on a node. A node of an earlier release refuses such a load.</summary>
     public bool SaysRunsOnNodes { get; set; }
 
+    /// <summary>Null unless this is the client of a node that has metrics.</summary>
+    public CallMeter? Meter { get; set; }
+
     public TimeProvider Clock => client.Options.Clock;
 
     public ClientRuntime Runtime => client.Options.Runtime;
@@ -51,10 +55,14 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     private long NowMs => Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <param name="origin">With the idempotency key, if there is one.</param>
-    public async ValueTask<CallReply> CallAsync(ByteString key, Message message, Origin origin, TimeSpan timeout, CancellationToken cancellation)
+    public ValueTask<CallReply> CallAsync(ByteString key, Message message, Origin origin, TimeSpan timeout, CancellationToken cancellation) =>
+        CallAsync(new EntityCall { Key = key, Origin = origin, Message = message }, timeout, cancellation);
+
+    /// <param name="call">With a message and an origin.</param>
+    public async ValueTask<CallReply> CallAsync(EntityCall call, TimeSpan timeout, CancellationToken cancellation)
     {
         var deadline = new TimeLimit(Clock, timeout);
-        var call = new EntityCall { Key = key, Origin = origin, Message = message };
+        (ByteString key, Message message, Origin origin) = (call.Key, call.Message, call.Origin);
         KeyOwner.Claim(origin);
         Begin(key, origin);
         try

@@ -1,13 +1,9 @@
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Actors.StateMachines.Entities.Owed;
-using ActorPhysics.Actors.StateMachines.Handoffs;
-using ActorPhysics.Actors.StateMachines.Parts;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Backup;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -17,8 +13,6 @@ namespace ActorPhysics.Entities.Migration;
 /// <summary>Goes through the entities' shards in a backup, and tries this build on all that they hold.</summary>
 internal sealed class BackupInspection(EntityTypes types)
 {
-    private bool _hasShards;
-
     public long States { get; private set; }
     public long Timers { get; private set; }
     public long Messages { get; private set; }
@@ -26,27 +20,9 @@ internal sealed class BackupInspection(EntityTypes types)
 
     public void Read(string path)
     {
-        // Damage must not pass for an unreadable state.
-        BackupFile.Verify(path);
-        BackupFile.Read(path, (_, reader) => ReadGroup(reader));
-        if (!_hasShards)
-        {
-            throw new ArgumentException($"The backup '{path}' does not hold the space '{EntityRequests.Name}'.", nameof(path));
-        }
-
+        new BackupShards(CheckUndecided, CheckStore, CheckStore).Read(path);
         Unreadable.Sort((one, other) => string.CompareOrdinal(one.ToString(), other.ToString()));
     }
-
-    /// <summary>The manifest does not name the machines of shards.</summary>
-    private static bool HoldsEntities(FileStream section)
-    {
-        Span<byte> start = stackalloc byte[ReplicatedStateFormat.PeekBytes];
-        section.Position = 0;
-        return ReplicatedStateFormat.PeekMachine(start[..section.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)]) == EntityRequests.Name;
-    }
-
-    private static FileStream CreateScratch() =>
-        new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
 
     private static IEnumerable<Item> ReadItems(EntityTables tables, ByteString entity, CollectionRow collection)
     {
@@ -60,47 +36,6 @@ internal sealed class BackupInspection(EntityTypes types)
 
             read.From = ByteString.CopyFrom([.. last.Key.Span, 0]);
         }
-    }
-
-    private void ReadGroup(BackupReader reader)
-    {
-        using FileStream section = CreateScratch();
-        reader.CopySection(section);
-        if (!HoldsEntities(section))
-        {
-            return;
-        }
-
-        _hasShards = true;
-        section.Position = 0;
-        var shard = ReplicatedState.Restore(EntityMachine.Definition, section, out _);
-        CheckStore((EntityMachine)shard.Machine, shard.Outbox);
-        CheckMovingKeys(shard);
-        foreach (ReadOnlyMemory<byte> command in shard.Transactions?.Prepared.SelectMany(part => part.Commands) ?? [])
-        {
-            CheckUndecided(EntityRequest.Parser.ParseFrom(command.Span));
-        }
-    }
-
-    /// <summary>During a split or merge, the keys that have left one shard may not have reached the other.</summary>
-    private void CheckMovingKeys(ReplicatedState shard)
-    {
-        if (shard.Ownership?.Outgoing is not { } handoff)
-        {
-            return;
-        }
-
-        using FileStream keys = CreateScratch();
-        while (shard.TryReadParcel(handoff.Id, keys.Position, maxBytes: 1024 * 1024, out ReadOnlyMemory<byte> piece) && !piece.IsEmpty)
-        {
-            keys.Write(piece.Span);
-        }
-
-        keys.Position = 0;
-        var machine = (EntityMachine)EntityMachine.Definition.Create();
-        var parts = StateParts.OfNewGroup();
-        ParcelFormat.Absorb(keys, machine, parts);
-        CheckStore(machine, parts.Outbox.State);
     }
 
     private void CheckStore(EntityMachine machine, OutboxState outbox)

@@ -168,11 +168,17 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             Runtime.States.Put(key, batch.Version, batch.State);
             for (int i = 0; i < count; i++)
             {
-                Runtime.Log.Failure(_calls[i], batch.Results[i].Fault);
-                Runtime.Replies.Respond(_calls[i], batch.Results[i].Reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
+                (CallReply reply, Exception? fault, int stateBytes) = batch.Results[i];
+                Runtime.Log.Ended(_calls[i], batch.Commit.Outcomes[i], fault);
+                Runtime.Caller.Meter?.CallEnded(_calls[i], reply.Kind, stateBytes, shard.Loop.Now - _calls[i].Arrival);
+                Runtime.Replies.Respond(_calls[i], reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null);
             }
 
             _calls.RemoveRange(0, count);
+        }
+        else if (Runtime.Caller.Meter is { } meter)
+        {
+            _calls.GetRange(0, count).ForEach(meter.CallConflicted);
         }
 
         Continue();
@@ -267,9 +273,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
     private EntityItems ItemsOf(EntityRow row) => EntityItems.Of(row, read => shard.ReadItemsAsync(key, read));
 
-    /// <summary>The machine checks all calls of a batch before it applies the first, so none may depend on the timers or receipts of another.</summary>
+    /// <summary>
+    /// The machine checks all calls of a batch before it applies the first, so none may depend on the timers, receipts or version that another
+    /// leaves.
+    /// </summary>
     private bool MayFollow(List<PendingCall> batch, PendingCall next) => batch.Count == 0
-        || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Deadline > shard.Loop.Now
+        || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Call.Repair is null && next.Deadline > shard.Loop.Now
             && (next.Origin.Receipt.IsEmpty || !batch.Exists(each => each.Origin.Receipt == next.Origin.Receipt)));
 
     /// <summary>A receipt is committed, and a horizon only rises, so even a stale replica may answer from them.</summary>

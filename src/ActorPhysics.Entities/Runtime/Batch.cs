@@ -30,8 +30,8 @@ internal sealed class Batch(
 
     public Commit Commit { get; } = type?.NewCommit(version, machineVersion) ?? new Commit { ExpectedVersion = version };
 
-    /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls.</summary>
-    public List<(CallReply Reply, Exception? Fault)> Results { get; } = new(calls.Count);
+    /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls. The size is 0 unless the state has changed.</summary>
+    public List<(CallReply Reply, Exception? Fault, int StateBytes)> Results { get; } = new(calls.Count);
 
     /// <summary>The state that the outcomes leave.</summary>
     public StoredState State { get; private set; } = stored;
@@ -96,7 +96,7 @@ internal sealed class Batch(
 
             outcome.Origin = _running.Call.Origin;
             Commit.Outcomes.Add(outcome);
-            Results.Add((outcome.Reply, fault));
+            Results.Add((outcome.Reply, fault, outcome.HasState || outcome.HasPatch ? State.Bytes.Length : 0));
             bytes += outcome.CalculateSize();
             patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
             isFull = Results.Count == calls.Count || hasLeftThread || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
@@ -117,8 +117,14 @@ internal sealed class Batch(
 
         try
         {
-            EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             RequireNotStuck(call);
+            if (call.Call.Repair is not null)
+            {
+                (Outcome repaired, State) = new StateRepair(runtime.Types, call.Call).ApplyTo(State, version);
+                return (repaired, null);
+            }
+
+            EntityType known = type ?? throw runtime.Types.Unknown($"'{owner.Key.ToStringUtf8()}'");
             HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause };
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), State, call.Call.Message, services, now: now).ConfigureAwait(false);

@@ -47,6 +47,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
+        caller.Meter = node.Metrics.Entities is { } metrics ? new CallMeter(metrics, Types) : null;
         Deliverer = new EntityDeliverer(caller);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);

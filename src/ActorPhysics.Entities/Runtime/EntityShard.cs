@@ -62,7 +62,7 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             runtime.OnClientCall(Loop.Now);
         }
 
-        var pending = new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs));
+        var pending = new PendingCall(call, token, Loop.Now + TimeSpan.FromMilliseconds(request.PatienceMs)) { Arrival = Loop.Now };
         if (call.Trial is not null)
         {
             new TrialRun(this, pending, replica.Engine.State.MachineVersion).Start();

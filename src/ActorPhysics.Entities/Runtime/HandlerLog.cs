@@ -10,15 +10,19 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Logs what went wrong in handlers. Callable on any of the node's loops.</summary>
+/// <summary>Logs what went wrong in handlers, and what operators have repaired. Callable on any of the node's loops.</summary>
 internal sealed partial class HandlerLog(NodeCore node)
 {
     private readonly ConcurrentDictionary<EntityType, bool> _distrusted = [];
 
     /// <summary>A refusal is news only if no caller hears it. Timers and messages are retried, so their failures are summarized.</summary>
-    public void Failure(PendingCall call, Exception? fault)
+    public void Ended(PendingCall call, Outcome outcome, Exception? fault)
     {
-        if (fault is not null && call.IsDelivery && !(call.IsQuestion && fault is RefusedException))
+        if (call.Call.Repair is not null)
+        {
+            Repair(call.Call.Key, outcome);
+        }
+        else if (fault is not null && call.IsDelivery && !(call.IsQuestion && fault is RefusedException))
         {
             GroupLoop.TellNode((Log: this, Call: call, Fault: fault), static each => each.Log.Summarize(each.Call, each.Fault));
         }
@@ -46,6 +50,14 @@ internal sealed partial class HandlerLog(NodeCore node)
         }
     }
 
+    private void Repair(ByteString entity, Outcome outcome)
+    {
+        if (outcome.HasEffect())
+        {
+            Repaired(node.Logger, outcome.Erases ? "erased" : outcome.Deleted ? "deleted" : "set the state of", entity.ToStringUtf8());
+        }
+    }
+
     private void Summarize(PendingCall call, Exception fault)
     {
         string type = Encoding.UTF8.GetString(EntityRequests.TypeOf(call.Call.Key.Span));
@@ -57,6 +69,9 @@ internal sealed partial class HandlerLog(NodeCore node)
         Level = LogLevel.Warning,
         Message = "A copy of a state of '{Type}' differed from its stored form, so these states are now decoded for every call. Please report this")]
     private static partial void CopiesDiffer(ILogger logger, string type);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "An operator has {Action} entity {Entity}")]
+    private static partial void Repaired(ILogger logger, string action, string entity);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Entity {Entity} failed to handle {Request}, and nothing was changed")]
     private static partial void HandlerFailed(ILogger logger, Exception fault, string entity, string request);

@@ -13,6 +13,8 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     public RequestToken Token => token;
     public MonotonicTime Deadline { get; private set; } = deadline;
 
+    public MonotonicTime Arrival { get; init; }
+
     /// <summary>The copies that arrived meanwhile.</summary>
     public RequestToken[] Copies { get; private set; } = [];
 

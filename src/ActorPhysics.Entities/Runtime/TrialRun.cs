@@ -77,8 +77,10 @@ internal sealed class TrialRun(EntityShard shard, PendingCall call, int machineV
         }
 
         var before = new StoredState(Trial.State, Items: items);
-        (Outcome outcome, StoredState after) =
-            await type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = _flow }).ConfigureAwait(false);
+        ValueTask<(Outcome, StoredState)> RunHandlerAsync() =>
+            type.RunAsync(type.IdOf(Key), before, Trial.Message, Runtime.Services with { Flow = _flow });
+        (Outcome outcome, StoredState after) = await (
+            Runtime.Caller.Meter?.MeasureAsync(Key, Trial.Message, Runtime.Caller.Clock, RunHandlerAsync) ?? RunHandlerAsync()).ConfigureAwait(false);
         var result = new TrialResult
         {
             Outcome = outcome,

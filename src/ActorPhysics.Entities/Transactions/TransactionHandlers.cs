@@ -41,7 +41,9 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
         try
         {
-            return await type.RunAsync(type.IdOf(key), state, message, entities.Services with { Flow = flow }).ConfigureAwait(false);
+            ValueTask<(Outcome, StoredState)> HandleAsync() => type.RunAsync(type.IdOf(key), state, message, entities.Services with { Flow = flow });
+            return await (
+                entities.Caller.Meter?.MeasureAsync(key, message, entities.Caller.Clock, HandleAsync) ?? HandleAsync()).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is not (RefusedException or EntityException))
         {

@@ -71,6 +71,8 @@ internal sealed class TransactionRunner<T>(EntityClient entities, Func<EntityTra
                 attempt.Release();
             }
 
+            Caller.Meter?.TransactionConflicted(attempt.Keys);
+
             // Transactions with holds of their own pass one by one. If one slow round sent all that way, the lane would starve behind them.
             timeouts += attempt.Seat is { HasTimedOut: true } ? 1 : 0;
             bool usesLane = number < MaxAttemptsInLane && timeouts < MaxTimeoutsInLane

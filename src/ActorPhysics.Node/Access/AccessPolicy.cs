@@ -46,6 +46,9 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
     public static AccessRule ReadsGroup => (policy, in request, group, _) =>
         request.Group == policy.ConfigGroup ? policy.RequireAnywhere(AccessRole.Read) : policy.RequireInGroup(AccessRole.Read, group);
 
+    public static AccessRule ByEntityCall => (policy, in request, group, _) =>
+        policy.RequireInGroup(EntityRequests.IsRepair(request.Operation) ? AccessRole.Admin : AccessRole.Write, group);
+
     public static AccessRule ByCommand => (policy, in request, group, machine) =>
         !CommandView.TryRead(request.Operation, out CommandView command, out _) ? policy.Require(AccessRole.Admin)
         : request.Group == policy.ConfigGroup ? policy.CheckConfigCommand(command)

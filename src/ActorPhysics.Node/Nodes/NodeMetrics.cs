@@ -47,6 +47,7 @@ public sealed class NodeMetrics : IDisposable
         {
             CommitDuration = _meter.CreateHistogram("actorphysics.commit.duration", "s", "From a command's arrival until it is committed and applied.", tags: null, Seconds);
             FsyncDuration = _meter.CreateHistogram("actorphysics.fsync.duration", "s", "From an append to the journal until it is durable.", tags: null, Seconds);
+            Entities = new EntityMetrics(_meter, Seconds);
             new NodeGauges(node).AddTo(_meter);
         }
     }
@@ -54,6 +55,8 @@ public sealed class NodeMetrics : IDisposable
     internal Histogram<double>? CommitDuration { get; }
 
     internal Histogram<double>? FsyncDuration { get; }
+
+    internal EntityMetrics? Entities { get; }
 
     /// <summary>The series that an exporter should allow; null where its default is enough.</summary>
     internal static int? MaxSeriesOf(Instrument instrument) => instrument switch

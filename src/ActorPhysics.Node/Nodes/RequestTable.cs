@@ -17,7 +17,7 @@ internal static class RequestTable
         new(RequestKind.Read, ReadsGroup, ToReplica(Offer), IsRead: _ => true),
         new(RequestKind.AwaitChange, ReadsGroup, ToReplica(Offer)),
         new(RequestKind.ReadPosition, InCluster(Admin), ToReplica(Offer)),
-        new(RequestKind.Entity, InGroup(Write), ToReplica(OfferToEntity)),
+        new(RequestKind.Entity, ByEntityCall, ToReplica(OfferToEntity)),
         new(RequestKind.EntitySchemas, Anywhere(Read), ToNode(AnswerSchemas)),
         new(RequestKind.WeakWrite, InGroup(Write), ToReplica(Offer)),
         new(RequestKind.WeakWriteQuery, Anywhere(Write), (node, _, in request, token) => node.Levels.QueryWeakWrite(request.Operation, token)),

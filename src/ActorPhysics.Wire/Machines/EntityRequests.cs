@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Unicode;
+using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
@@ -118,9 +119,12 @@ internal static class EntityRequests
     /// <summary>Null if the bytes are no valid call.</summary>
     public static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
         Parse(Calls, encoded) is { OperationCase: not EntityCall.OperationOneofCase.None, Trial: not { Message: null } } call
+        && call is { Repair: null } or { Message: not null, Repair.Form: >= 0 and <= JsonTrailer.MaxNumber }
         && IsKey(call.Key.Span) && IsValid(call.Origin)
             ? call
             : null;
+
+    public static bool IsRepair(ReadOnlySpan<byte> call) => new ProtoReader(call).Count(EntityCall.RepairFieldNumber) > 0;
 
     /// <summary>Whether a key or a type names rows that the runtime keeps for itself.</summary>
     public static bool IsInternal(ReadOnlySpan<byte> key) => key is [(byte)'$', ..];

@@ -24,6 +24,10 @@ internal enum JsonForm
 internal readonly record struct JsonTrailer(JsonForm Form, int StringOrder)
 {
     public const int LengthBytes = 12;
+    public const int MaxNumber = 15;
+
+    /// <summary>Stands for the trailer where white space does not last, as in an export. 0 if the document is plain.</summary>
+    public int Number => (int)Form | (StringOrder << 2);
 
     private static ReadOnlySpan<byte> Signature => "\t \t\t  \t "u8;
 
@@ -36,6 +40,8 @@ internal readonly record struct JsonTrailer(JsonForm Form, int StringOrder)
 
         return new JsonTrailer((JsonForm)TwoBits(document[^4..]), TwoBits(document[^2..]));
     }
+
+    public static JsonTrailer OfNumber(int number) => new((JsonForm)(number & 3), number >> 2);
 
     public byte[] ToBytes() =>
         Form == JsonForm.Plain ? [] : [.. Signature, Bit((int)Form & 2), Bit((int)Form & 1), Bit(StringOrder & 2), Bit(StringOrder & 1)];

@@ -8,6 +8,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
+#pragma warning disable MA0040 // The only tokens at hand are those of the web service's lifetime.
+
 /// <summary>What travels with a request, down to a web service with conventions of its own.</summary>
 public sealed class ContextTests
 {
@@ -77,9 +79,8 @@ public sealed class ContextTests
         BillState paid = await cluster.EntitiesOf(1).States<BillState>().WaitUntilAsync("payer", state => state.Result is not null);
 
         Assert.Equal("acme 402 no_funds", paid.Result);
-        Activity firing =
-            Assert.Single(spans.Where(span => span.DisplayName == "process bill/Due" && span.Links.Any(link => link.Context.TraceId == trace))
-            .Where(span => requests.Last().Contains($"{span.TraceId}", StringComparison.Ordinal)));
+        Activity firing = Assert.Single(spans, span => span.DisplayName == "process bill/Due"
+            && span.Links.Any(link => link.Context.TraceId == trace) && requests.Last().Contains($"{span.TraceId}", StringComparison.Ordinal));
         Assert.StartsWith("""/v1/cards/a%2Fb? k acme {"card_id":"a/b?"} 00-""", requests.Last());
         Assert.Equal(
             ["Client bill/Pay", "Consumer process bill/Forward", "Server bill/Pay"],

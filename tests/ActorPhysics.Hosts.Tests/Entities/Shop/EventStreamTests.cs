@@ -7,6 +7,8 @@ using Microsoft.Extensions.Options;
 
 namespace ActorPhysics.Hosts.Tests.Entities.Shop;
 
+#pragma warning disable MA0040 // The only tokens at hand are those of the web service's lifetime.
+
 public sealed class EventStreamTests
 {
     [Fact]

@@ -58,7 +58,7 @@ public sealed class EventTests
         using var done = new CancellationTokenSource();
 
         await Assert.ThrowsAsync<IOException>(
-            () => notes.ConsumeAsync("mail", (each, _) => each.Number == 300 ? throw new IOException() : HandleAsync(each)));
+            () => notes.ConsumeAsync("mail", (each, _) => each.Number == 300 ? throw new IOException() : HandleAsync(each), done.Token));
         Task[] consumers = [.. Enumerable.Range(0, 3).Select(_ => notes.ConsumeAsync("mail", (each, _) => HandleAsync(each), done.Token))];
         await HostCluster.UntilAsync(async () => !await notes.ConsumerOf("mail").IsBehindAsync(default));
         await done.CancelAsync();
@@ -108,13 +108,13 @@ public sealed class EventTests
         async Task ProjectUntilAsync(long expected, params SqlProjection<Noted>[] projections)
         {
             using var done = new CancellationTokenSource();
-            Task[] running = [.. projections.Select(each => Task.Run(() => notes.ProjectAsync("sums", each, done.Token)))];
+            Task[] running = [.. projections.Select(each => Task.Run(() => notes.ProjectAsync("sums", each, done.Token), CancellationToken.None))];
             await HostCluster.UntilAsync(
                 async () => !await new Projector<Noted>(notes, "sums", projections[^1]).IsBehindAsync(default));
             await done.CancelAsync();
             await Assert.ThrowsAnyAsync<Exception>(() => Task.WhenAll(running));
             await using DbCommand sum = database.CreateCommand("select sum(number) from sums");
-            Assert.Equal(expected, await sum.ExecuteScalarAsync());
+            Assert.Equal(expected, await sum.ExecuteScalarAsync(CancellationToken.None));
         }
     }
 

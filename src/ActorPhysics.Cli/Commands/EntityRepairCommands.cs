@@ -1,0 +1,101 @@
+using System.CommandLine;
+using ActorPhysics.Cli.Entities;
+using ActorPhysics.Client;
+using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>The commands that change entities past their handlers. See docs/operations/repair.md.</summary>
+internal sealed class EntityRepairCommands(ClusterAccess access)
+{
+    private readonly Argument<string> _type = new("type") { Description = "The registered name." };
+    private readonly Argument<string> _id = new("id") { Description = "The entity's id." };
+    private readonly Option<string> _version = new("--if-version") { Description = "The version that 'entities get --json' has shown." };
+    private readonly Option<bool> _force = new("--force") { Description = "Change an entity whatever its version is." };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Only check, and say what would change." };
+    private readonly Option<bool> _erase = new("--erase") { Description = "Also remove its events and stored replies." };
+
+    private readonly Option<bool> _convert = new("--convert")
+    {
+        Description = "Take a state as if an older build had stored it: run migration steps, and keep unknown members.",
+    };
+
+    public Command Put()
+    {
+        var state = new Argument<string>("state") { Description = "The whole state as JSON." };
+        const string Description = "Set an entity's state. Without --if-version or --force, it must not exist yet. "
+            + "Example: actorphysics entities put wallet anna '{\"cents\":500}'";
+        var command = new Command("put", Description) { _type, _id, state, _version, _force, _convert, _dryRun };
+        command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, parsed.GetRequiredValue(state), cancellation));
+        return command;
+    }
+
+    public Command Delete()
+    {
+        const string Description = "Delete an entity with its timers, maps and lists. Example: actorphysics entities delete wallet anna --force";
+        var command = new Command("delete", Description) { _type, _id, _version, _force, _erase, _dryRun };
+        command.SetAction((parsed, cancellation) => RepairOneAsync(parsed, state: null, cancellation));
+        return command;
+    }
+
+    public Command Import()
+    {
+        var file = new Argument<string>("file") { Description = "JSON Lines, as 'entities export' prints them; - reads the standard input." };
+        const string Description = "Set the states of many entities. Example: actorphysics entities import wallets.jsonl --dry-run";
+        var command = new Command("import", Description) { file, _force, _convert, _dryRun };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            await using Stream lines = Open(parsed.GetRequiredValue(file));
+            await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+            return await new EntityImport(RepairerOf(parsed, client)).RunAsync(lines, cancellation) ? ExitCodes.Done : ExitCodes.Failed;
+        });
+        return command;
+    }
+
+    private static Stream Open(string path)
+    {
+        try
+        {
+            return path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            throw new ArgumentException(fault.Message, fault);
+        }
+    }
+
+    /// <param name="state">Null to delete the entity.</param>
+    private async Task<int> RepairOneAsync(ParseResult parsed, string? state, CancellationToken cancellation)
+    {
+        if (parsed.GetValue(_version) is not null && parsed.GetValue(_force))
+        {
+            throw new ArgumentException("--force ignores the version, so it does not go with --if-version");
+        }
+
+        ByteString key = EntityLine.KeyOf(parsed.GetValue(_type), parsed.GetValue(_id));
+        ByteString json = state is null ? ByteString.Empty : EntityLine.ParseState(state);
+        ulong version = parsed.GetValue(_version) is { } text ? EntityLine.ParseVersion(text) : 0;
+        await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
+        try
+        {
+            bool isChanged = await RepairerOf(parsed, client).RepairAsync(key, json, version, form: null, cancellation);
+            bool isMissing = !isChanged && state is null;
+            Console.WriteLine(
+                isMissing ? "there is no such entity" : !isChanged ? "unchanged" : parsed.GetValue(_dryRun) ? "would change" : "changed");
+            return isMissing ? ExitCodes.Failed : ExitCodes.Done;
+        }
+        catch (Exception fault) when (fault is RefusedException or EntityException)
+        {
+            await Console.Error.WriteLineAsync(TerminalText.Escape($"{key.ToStringUtf8()} was not changed. {fault.Message}"));
+            return ExitCodes.Failed;
+        }
+    }
+
+    private EntityRepairer RepairerOf(ParseResult parsed, ActorPhysicsClient client) => new(
+        client,
+        new Repair { IsDryRun = parsed.GetValue(_dryRun), Erases = parsed.GetValue(_erase), Converts = parsed.GetValue(_convert) },
+        ignoresVersions: parsed.GetValue(_force));
+}

@@ -1,0 +1,114 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Cli.Entities;
+
+/// <summary>One entity in an export. See docs/operations/repair.md.</summary>
+/// <param name="Version">0 if the line has none.</param>
+/// <param name="Form">See <see cref="JsonTrailer.Number"/>.</param>
+internal sealed record EntityLine(ByteString Key, ulong Version, ByteString State, int Form)
+{
+    /// <param name="row">With its key.</param>
+    public static string Write(EntityRow row)
+    {
+        string[] names = row.Key.ToStringUtf8().Split('/', 2);
+        string form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number is not 0 and int number ? $",\"form\":{number}" : "";
+        return $"{{\"type\":\"{JsonEncodedText.Encode(names[0])}\",\"id\":\"{JsonEncodedText.Encode(names[1])}\","
+            + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)}{form}}}";
+    }
+
+    /// <summary>A stored state as JSON on one line.</summary>
+    public static string TextOf(ByteString state) => TerminalText.Escape(Encoding.UTF8.GetString(OnOneLine(state.Span)).Trim());
+
+    /// <exception cref="FormatException">The bytes are no such line.</exception>
+    /// <exception cref="ActorPhysics.Entities.EntityException">The type or id is malformed.</exception>
+    public static EntityLine Read(ReadOnlySpan<byte> line)
+    {
+        JsonElement json = Parse(line);
+        string? stray = json.ValueKind != JsonValueKind.Object
+            ? throw new FormatException("It is no JSON object.")
+            : json.EnumerateObject(
+                ).Select(member => member.Name).FirstOrDefault(name => name is not ("type" or "id" or "version" or "state" or "form"));
+        if (stray is not null)
+        {
+            throw new FormatException($"It has the unknown member '{stray}'.");
+        }
+
+        return new EntityLine(
+            KeyOf(StringOf(json, "type"), StringOf(json, "id")),
+            json.TryGetProperty("version", out _) ? ParseVersion(StringOf(json, "version")) : 0,
+            json.TryGetProperty("state", out JsonElement state) ? StateOf(state) : throw new FormatException("It has no 'state'."),
+            json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : 0);
+    }
+
+    /// <exception cref="ActorPhysics.Entities.EntityException">The type or id is malformed.</exception>
+    /// <exception cref="FormatException">The type is none that an application can have.</exception>
+    public static ByteString KeyOf(string? type, string? id) => ByteString.CopyFromUtf8($"{RequireType(type)}/{Names.Require(id, "id")}");
+
+    /// <inheritdoc cref="KeyOf"/>
+    public static ByteString PrefixOf(string? type, string? start) =>
+        string.IsNullOrEmpty(start) ? ByteString.CopyFromUtf8($"{RequireType(type)}/") : KeyOf(type, start);
+
+    /// <exception cref="FormatException">The text is no state.</exception>
+    public static ByteString ParseState(string json) => StateOf(Parse(Encoding.UTF8.GetBytes(json)));
+
+    /// <exception cref="FormatException">The text is no version.</exception>
+    public static ulong ParseVersion(string text) =>
+        text.Length == 16 && ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong version)
+            ? version
+            : throw new FormatException($"A version has 16 hexadecimal digits, unlike '{text}'.");
+
+    private static string RequireType(string? type) => Names.Require(type, "type") is not ['$', ..] and string name && !name.Contains('/')
+        ? name
+        : throw new FormatException($"'{type}' is no name of an entity type.");
+
+    private static JsonElement Parse(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            return Utf8.IsValid(json) ? JsonElement.Parse(json, StateRepair.JsonOptions) : throw new FormatException("It is not UTF-8.");
+        }
+        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
+        {
+            throw new FormatException($"It is no valid JSON. {fault.Message}", fault);
+        }
+    }
+
+    private static string StringOf(JsonElement line, string name)
+    {
+        try
+        {
+            return line.GetProperty(name).GetString() ?? throw new FormatException($"Its '{name}' is null.");
+        }
+        catch (Exception fault) when (fault is KeyNotFoundException or InvalidOperationException)
+        {
+            throw new FormatException($"It needs '{name}' as a valid string.", fault);
+        }
+    }
+
+    private static int FormOf(JsonElement form) =>
+        form.ValueKind == JsonValueKind.Number && form.TryGetInt32(out int number) && number is >= 0 and <= JsonTrailer.MaxNumber
+            ? number
+            : throw new FormatException("Its 'form' is none that an export has.");
+
+    private static ByteString StateOf(JsonElement state)
+    {
+        ReadOnlySpan<byte> json = JsonMarshal.GetRawUtf8Value(state);
+        return json.Length <= EntityType.MaxOutcomeBytes
+            ? ByteString.CopyFrom(OnOneLine(json))
+            : throw new FormatException($"The state has {json.Length} bytes, and the limit is {EntityRequests.MaxValueBytes}.");
+    }
+
+    /// <summary>JSON has these bytes only as white space, to which the stored form gives a meaning.</summary>
+    private static byte[] OnOneLine(ReadOnlySpan<byte> json) =>
+        [.. json.ToArray().Where(each => each is not ((byte)'\t' or (byte)'\r' or (byte)'\n'))];
+}

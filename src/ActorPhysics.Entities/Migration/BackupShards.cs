@@ -1,0 +1,83 @@
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Actors.StateMachines.Entities;
+using ActorPhysics.Actors.StateMachines.Handoffs;
+using ActorPhysics.Actors.StateMachines.Parts;
+using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+
+namespace ActorPhysics.Entities.Migration;
+
+/// <summary>Loads the entities' shards from a backup, one at a time.</summary>
+/// <param name="onUndecided">Gets each request of a transaction that is prepared in the shard.</param>
+/// <param name="onMovingKeys">During a split or merge, the keys that have left one shard may not have reached the other.</param>
+internal sealed class BackupShards(
+    Action<EntityRequest> onUndecided, Action<EntityMachine, OutboxState> onShard, Action<EntityMachine, OutboxState> onMovingKeys)
+{
+    private bool _hasShards;
+
+    /// <exception cref="ArgumentException">The backup holds no entities.</exception>
+    public void Read(string path)
+    {
+        // Damage must not pass for an unreadable state.
+        BackupFile.Verify(path);
+        BackupFile.Read(path, (_, reader) => ReadGroup(reader));
+        if (!_hasShards)
+        {
+            throw new ArgumentException($"The backup '{path}' does not hold the space '{EntityRequests.Name}'.", nameof(path));
+        }
+    }
+
+    /// <summary>The manifest does not name the machines of shards.</summary>
+    private static bool HoldsEntities(FileStream section)
+    {
+        Span<byte> start = stackalloc byte[ReplicatedStateFormat.PeekBytes];
+        section.Position = 0;
+        return ReplicatedStateFormat.PeekMachine(start[..section.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)]) == EntityRequests.Name;
+    }
+
+    private static FileStream CreateScratch() =>
+        new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
+
+    private void ReadGroup(BackupReader reader)
+    {
+        using FileStream section = CreateScratch();
+        reader.CopySection(section);
+        if (!HoldsEntities(section))
+        {
+            return;
+        }
+
+        _hasShards = true;
+        section.Position = 0;
+        var shard = ReplicatedState.Restore(EntityMachine.Definition, section, out _);
+        onShard((EntityMachine)shard.Machine, shard.Outbox);
+        ReadMovingKeys(shard);
+        foreach (ReadOnlyMemory<byte> command in shard.Transactions?.Prepared.SelectMany(part => part.Commands) ?? [])
+        {
+            onUndecided(EntityRequest.Parser.ParseFrom(command.Span));
+        }
+    }
+
+    private void ReadMovingKeys(ReplicatedState shard)
+    {
+        if (shard.Ownership?.Outgoing is not { } handoff)
+        {
+            return;
+        }
+
+        using FileStream keys = CreateScratch();
+        while (shard.TryReadParcel(handoff.Id, keys.Position, maxBytes: 1024 * 1024, out ReadOnlyMemory<byte> piece) && !piece.IsEmpty)
+        {
+            keys.Write(piece.Span);
+        }
+
+        keys.Position = 0;
+        var machine = (EntityMachine)EntityMachine.Definition.Create();
+        var parts = StateParts.OfNewGroup();
+        ParcelFormat.Absorb(keys, machine, parts);
+        onMovingKeys(machine, parts.Outbox.State);
+    }
+}

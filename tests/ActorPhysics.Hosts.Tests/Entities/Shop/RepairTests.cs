@@ -1,0 +1,159 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Hosts.Tests.Entities.Shop;
+
+/// <summary>The commands that change entities past their handlers.</summary>
+public sealed class RepairTests
+{
+    [Theory]
+    [BothHosts]
+    public async Task Put_and_delete_check_the_version_and_keep_indexes_watches_and_lists_right(Host host)
+    {
+        await using HostCluster cluster = await Customers.StartAsync(host);
+        await cluster.UntilEntitiesAreCurrentAsync();
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        EntityStates<CustomerState> states = entities.States<CustomerState>();
+        await entities.Get<Customer>("a").AskAsync(new Rename("Anna", "a@shop"));
+        await entities.Get<Customer>("b").AskAsync(new Rename("Ben", "b@shop"));
+        string version = (string)JsonNode.Parse(await cluster.SucceedsAsync("entities", "get", "customer", "a", "--json"))!["version"]!;
+        const string Anne = """{"tenant":"default","email":"anne@shop","name":"Anne"}""";
+        Task<CustomerState> watched = states.WaitUntilAsync("a", state => state.Name == "Anne");
+
+        await RefusedAsync(cluster, $"It exists, with the version {version}", "put", "customer", "a", Anne);
+        await RefusedAsync(cluster, "It has changed", "put", "customer", "a", Anne, "--if-version", "00000000000000ff");
+        await RefusedAsync(cluster, "Another customer has the same", "put", "customer", "a", Anne.Replace("anne@", "b@"), "--force");
+        await RefusedAsync(cluster, "'name' has a wrong value", "put", "customer", "a", """{"name":1}""", "--force");
+        await RefusedAsync(cluster, "nmae", "put", "customer", "a", """{"nmae":"Anne"}""", "--force");
+        await RefusedAsync(cluster, "costumer", "put", "costumer", "a", Anne);
+        Assert.Contains("would change", await cluster.SucceedsAsync("entities", "put", "customer", "a", Anne, "--if-version", version, "--dry-run"));
+        Assert.Equal("Anna", (await states.GetAsync("a"))?.Name);
+        await cluster.SucceedsAsync("entities", "put", "customer", "a", Anne, "--if-version", version);
+
+        Assert.Equal("anne@shop", (await watched).Email);
+        Assert.Equal(["a"], (await states.FindAsync(customer => customer.Name, "Anne")).Items.Keys);
+        Assert.Empty((await states.FindAsync(customer => customer.Name, "Anna")).Items);
+        Assert.Equal("Anna", await entities.Get<Customer>("a").AskAsync(new Reveal("last line")));
+        await Assert.ThrowsAsync<RefusedException>(() => entities.Get<Customer>("c").AskAsync(new Rename("Cleo", "anne@shop")));
+
+        await RefusedAsync(cluster, "It has changed", "delete", "customer", "a", "--if-version", version);
+        await cluster.SucceedsAsync("entities", "delete", "customer", "a", "--force");
+        Assert.Null(await states.GetAsync("a"));
+        Assert.Equal(1, await entities.Events<Renamed>("customer").HistoryAsync("a").CountAsync(each => !each.IsErasure));
+        await cluster.SucceedsAsync("entities", "delete", "customer", "a", "--erase");
+        Assert.Equal(0, await entities.Events<Renamed>("customer").HistoryAsync("a").CountAsync(each => !each.IsErasure));
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task States_come_back_from_a_backup_and_each_bad_line_is_named(Host host)
+    {
+        await using HostCluster cluster = await Customers.StartAsync(host, machines => machines.AddEntity<Shelf>("shelf"));
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        string[] ids = ["x/line\nbreak", "x/\u001b[31mred", .. Enumerable.Range(0, 100).Select(number => $"x/{number}")];
+        await Task.WhenAll(ids.Append("other").SelectMany(id => "ab".Select(book => entities.Get<Shelf>(id).AskAsync(new Put($"{book}")))));
+        string before = await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/");
+        string backup = Path.Combine(cluster.Folder, "nightly.backup");
+        await cluster.SucceedsAsync("backup", backup);
+        await Task.WhenAll(ids.Take(50).Append("other").Select(id => entities.Get<Shelf>(id).AskAsync(new Put("damage"))));
+
+        string saved = await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/", "--backup", backup);
+        Assert.Equal(Lines(before).Order(StringComparer.Ordinal), Lines(saved).Order(StringComparer.Ordinal));
+        string listed = await cluster.SucceedsAsync("entities", "list", "shelf", "--most", "200");
+        Assert.Equal(103, Lines(listed).Length);
+        Assert.DoesNotContain('\u001b', listed + saved);
+
+        string file = Path.Combine(cluster.Folder, "shelves.jsonl");
+        await File.WriteAllTextAsync(file, saved.ReplaceLineEndings("\r\n"), new UTF8Encoding(encoderShouldEmitUTF8Identifier: true));
+        Assert.Contains("0 changed, 52 unchanged, 50 refused", (await cluster.RunAsync("entities", "import", file)).Output);
+        Assert.Contains("50 would change, 52 unchanged", await cluster.SucceedsAsync("entities", "import", file, "--force", "--dry-run"));
+        Assert.Contains("50 changed, 52 unchanged, 0 refused", await cluster.SucceedsAsync("entities", "import", file, "--force"));
+        Assert.Equal(StatesOf(before), StatesOf(await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/")));
+        Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("c")));
+        Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("C")));
+        Assert.Equal(3, await entities.Get<Shelf>("other").AskAsync(new Put("damage")));
+
+        await File.WriteAllBytesAsync(file, [.. """
+            {"type":"shelf","id":"new","state":{}}
+            {"type":"shelf","id":"new","state":{}}
+            {"type":"shelf","id":"half","state":{
+            {"type":"shelf","id":7,"state":{}}
+            {"type":"$unique","id":"a","state":{}}
+            {"type":"shelf","id":"typo","sate":{}}
+            {"type":"shelf","id":"null","state":null}
+            {"type":"shelf","id":"
+            """u8, 0xe4, .. "\",\"state\":{}}"u8]);
+        var mixed = await cluster.RunAsync("entities", "import", file);
+        Assert.Equal((1, "1 changed, 0 unchanged, 7 refused"), (mixed.ExitCode, mixed.Output.Trim()));
+        Assert.All(Enumerable.Range(2, 7), line => Assert.Contains($"line {line}: ", mixed.Errors));
+    }
+
+    [Fact]
+    public async Task An_unreadable_entity_is_repaired_and_migration_steps_run_only_when_asked()
+    {
+        bool isNewBuild = false;
+        await using HostCluster cluster = await Customers.StartAsync(
+            Host.Standalone, machines => _ = isNewBuild ? machines.AddEntity<Priced>("thing") : machines.AddEntity<Customer>("thing"));
+        await cluster.SucceedsAsync("entities", "put", "thing", "a", """{"name":"Anna"}""");
+        await cluster.SucceedsAsync("entities", "put", "thing", "b", """{"name":"Ben"}""");
+        await cluster.StopAsync(1);
+        isNewBuild = true;
+        await cluster.StartAsync(1);
+        EntityStates<PricedState> states = cluster.EntitiesOf(1).WithTimeout(Customers.Patience).States<PricedState>();
+        await EntityCluster.FailsAsync(EntityFailure.IncompatibleState, () => states.GetAsync("a"));
+
+        await RefusedAsync(cluster, "migration steps would run", "put", "thing", "a", """{"price":5}""", "--force");
+        await cluster.SucceedsAsync("entities", "put", "thing", "a", """{"$version":1,"price":5}""", "--force");
+        await cluster.SucceedsAsync("entities", "put", "thing", "c", """{"price":5}""", "--convert");
+        await cluster.SucceedsAsync("entities", "delete", "thing", "b", "--force");
+
+        Assert.Equal(5, (await states.GetAsync("a"))?.Price);
+        Assert.Null(await states.GetAsync("b"));
+        Assert.Equal(500, (await states.GetAsync("c"))?.Price);
+    }
+
+    private static string[] Lines(string output) => output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    private static IEnumerable<string> StatesOf(string export) =>
+        Lines(export).Select(line => line[line.IndexOf("\"state\"", StringComparison.Ordinal)..]);
+
+    private static async Task RefusedAsync(HostCluster cluster, string reason, params string[] command)
+    {
+        var result = await cluster.RunAsync(["entities", .. command]);
+        Assert.Contains(reason, result.Errors);
+        Assert.Equal(1, result.ExitCode);
+    }
+
+    public sealed record Put(string Book) : IRequest<int>;
+
+    /// <summary>Plain JSON holds neither the private field nor its comparer.</summary>
+    public sealed class ShelfState
+    {
+        private SortedSet<string> _books = new(StringComparer.OrdinalIgnoreCase);
+
+        public int Add(string book)
+        {
+            _books = new SortedSet<string>(_books, _books.Comparer) { book };
+            return _books.Count;
+        }
+    }
+
+    public sealed class Shelf : Entity<ShelfState>
+    {
+        public int Handle(Put put) => State.Add(put.Book);
+    }
+
+    public sealed class PricedState
+    {
+        public long Price { get; set; }
+
+        [MigrationStep(1)]
+        public static void ToCents(JsonObject json) => json["price"] = (long)json["price"]! * 100;
+    }
+
+    public sealed class Priced : Entity<PricedState>
+    {
+        public int Handle(Put put) => (int)State.Price;
+    }
+}
