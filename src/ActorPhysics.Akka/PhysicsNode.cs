@@ -270,6 +270,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     Task<Health> IMonitoredNode.GetHealthAsync(CancellationToken cancellation) => NodeHealthChecks.HealthAsync(this, cancellation);
 
+    Task<string?> IMonitoredNode.GetRestartReasonAsync() => AskCoreAsync<string?>((core, answer) => answer(core.Replicas.RestartReason), Nearby);
+
     Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, Wire.Requests.RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
         AskCoreAsync<PeerAnswer>((core, answer) => core.Requests.Ask(node, group, kind, operation.Span, patience, answer), patience + Nearby);
 

@@ -181,7 +181,13 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
             }
 
             // Liveness never waits for other nodes.
-            Health health = needsReady && node is not null
+            if (!needsReady && node is not null)
+            {
+                string? restartReason = await node.GetRestartReasonAsync().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false);
+                return (restartReason is null, restartReason ?? "alive");
+            }
+
+            Health health = node is not null
                 ? await node.GetHealthAsync(cancellation).WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false)
                 : Health.OfNode(await read().WaitAsync(StatusTimeout, cancellation).ConfigureAwait(false));
             return needsReady ? (health.Level != HealthLevel.Unhealthy, health.ToString()) : (true, "alive");

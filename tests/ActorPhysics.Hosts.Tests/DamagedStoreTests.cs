@@ -52,6 +52,11 @@ public sealed class DamagedStoreTests
         });
 
         Assert.Contains("the state on disk has failed", reason, StringComparison.Ordinal);
+
+        // The only member is not reopened at the cost of its log, and a restart would not help.
+        await HostCluster.UntilAsync(async () =>
+            (await ReplicaAsync(client))?.StoppedBecause.Contains("no other member can repair it", StringComparison.Ordinal) == true);
+        Assert.Null(await cluster.MonitoredOf(1).GetRestartReasonAsync());
     }
 
     private static async Task<ReplicaStatus?> ReplicaAsync(ActorPhysicsClient client) => (await client.StatusAsync())

@@ -9,6 +9,7 @@ using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
@@ -136,6 +137,13 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     }
 
     public Task<NodeStatus> StatusAsync(int node) => _akka?[node].GetActorPhysics().GetStatusAsync() ?? Standalone[node].GetStatusAsync();
+
+    public IMonitoredNode MonitoredOf(int node) => (IMonitoredNode?)_akka?[node].GetActorPhysics() ?? Standalone[node];
+
+    /// <summary>Runs on the node's loop.</summary>
+    public Task<T> OnCoreAsync<T>(int node, Func<NodeCore, T> work) => _akka is null
+        ? Standalone[node].OnLoopAsync(() => work(Standalone[node].Core))
+        : _akka[node].GetActorPhysics().AskCoreAsync<T>((core, answer) => answer(work(core)), CommandLine.Patience);
 
     public EntityClient EntitiesOf(int node) =>
         (_akka?[node].GetActorPhysics().Entities ?? Standalone[node].Entities).WithTimeout(CommandLine.Patience);

@@ -446,6 +446,11 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             _digests?.HandOver();
             _engine.Abandon();
         }
+        else if (fault is InvariantViolationException { Invariant: Stores.StateDatabase.Usable })
+        {
+            // The replica is reopened in this process, and writes to the same files.
+            Snapshots.Close();
+        }
 
         _engine.State.Close();
     }

@@ -68,6 +68,9 @@ internal sealed class SnapshotDesk(
 
     public void Discard(DiscardSnapshots order) => worker.Start(new DiscardJob(this), loop);
 
+    /// <summary>Closes the files of transfers under way, once the earlier jobs have run.</summary>
+    public void Close() => worker.Start(new BlockingJob(CloseFiles, static _ => { }), loop);
+
     /// <summary>The description of a complete snapshot: what its header says and what was measured.</summary>
     internal static SnapshotDescription Describe(LogPosition position, GroupConfiguration configuration, long lengthBytes, SnapshotChecksum checksum) => new(
         new StateSnapshotHeader(
@@ -348,6 +351,13 @@ internal sealed class SnapshotDesk(
     {
         _writer?.Dispose();
         _writer = null;
+    }
+
+    private void CloseFiles()
+    {
+        _reader?.Dispose();
+        _reader = null;
+        DropWriter();
     }
 
     private void DeleteSnapshot(LogPosition position) => store.Delete(NameOf(position));

@@ -6,8 +6,8 @@ using ActorPhysics.Core.Coordinates;
 namespace ActorPhysics.Actors.Stores;
 
 /// <summary>
-/// The working copy of one replicated state on disk. It is never opened twice: after a restart a new one is made from the newest checkpoint, and the log is
-/// applied to that. After a failed read or write every call fails, which stops the replica.
+/// The working copy of one replicated state on disk. It is never opened twice: each recovery makes a new one from the newest checkpoint, and the
+/// log is applied to that. After a failed read or write every call fails, which stops the replica.
 /// </summary>
 internal sealed class StateDatabase : IDisposable
 {
@@ -44,9 +44,9 @@ internal sealed class StateDatabase : IDisposable
 
             _database = node.Engine.Open(_folder, isNew: source is null, node.CacheBytes);
         }
-        catch (IOException)
+        catch (IOException fault)
         {
-            node.MarkSuspect(group);
+            Suspect(fault.Message);
             Files.TryDeleteFolder(_folder);
             throw;
         }
@@ -126,9 +126,18 @@ internal sealed class StateDatabase : IDisposable
 
     private InvariantViolationException Fail(string reason)
     {
-        _node.MarkSuspect(_group);
+        Suspect(reason);
         return _fault ??= new InvariantViolationException(
-            Usable, $"the state on disk has failed: {reason}. Restart the node: the replica then checks its files, and repairs itself from its peers if it must");
+            Usable, $"the state on disk has failed: {reason}. The replica reopens it from its last checkpoint, or repairs itself from its peers");
+    }
+
+    /// <summary>A full disk harms no file of a checkpoint, and reading them all would delay every attempt to reopen.</summary>
+    private void Suspect(string failure)
+    {
+        if (!StoreFiles.IsLackOfRoom(failure))
+        {
+            _node.MarkSuspect(_group);
+        }
     }
 
     /// <summary>A checkpoint whose contents are fixed.</summary>

@@ -8,6 +8,8 @@ internal abstract class StoreFiles
 {
     private const int BufferBytes = 256 * 1024;
 
+    private static readonly string[] NoRoom = ["no space left on device", "quota exceeded", "not enough space on the disk"];
+
     /// <summary>Returns why the file system refused; null if it did not.</summary>
     public static string? Attempt(Action action)
     {
@@ -21,6 +23,9 @@ internal abstract class StoreFiles
             return fault.Message;
         }
     }
+
+    /// <summary>Goes by the operating system's words, because RocksDB's C API gives only a text.</summary>
+    public static bool IsLackOfRoom(string failure) => Array.Exists(NoRoom, words => failure.Contains(words, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Reads a file from its start, and leaves the stream at its end.</summary>
     public static CheckpointFile Measure(string name, Stream file)

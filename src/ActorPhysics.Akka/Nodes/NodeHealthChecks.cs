@@ -16,12 +16,10 @@ internal static class NodeHealthChecks
     /// <summary>Passes without a quorum and during recovery: a restart would help with neither.</summary>
     public static async Task<HealthCheckResult> LiveAsync(PhysicsNode node, CancellationToken cancellation)
     {
-        if (node.Started.IsCompleted)
-        {
-            await node.GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false);
-        }
-
-        return node.StorageFailure is { } failure ? HealthCheckResult.Unhealthy(failure) : HealthCheckResult.Healthy();
+        string? restartReason = node.Started.IsCompleted
+            ? await ((IMonitoredNode)node).GetRestartReasonAsync().WaitAsync(cancellation).ConfigureAwait(false)
+            : null;
+        return (node.StorageFailure ?? restartReason) is { } failure ? HealthCheckResult.Unhealthy(failure) : HealthCheckResult.Healthy();
     }
 
     public static async Task<HealthCheckResult> ReadyAsync(PhysicsNode node, CancellationToken cancellation)

@@ -80,7 +80,9 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
 
     public override void Open()
     {
-        (Actor, StoppedBecause, Failure) = (null, null, null);
+        // A replica whose store failed stays out of service until it runs again.
+        StoppedBecause = Reopener.IsReopening ? StoppedBecause : null;
+        (Actor, Failure, Fault) = (null, null, null);
         if (!_isImported && Node.Importer.AppliesTo(this))
         {
             Node.RunBlocking(() => Node.Importer.ImportIfNew(this), OnImported);

@@ -88,7 +88,7 @@ internal sealed class ReplicaActor : FencedStreamActor
         public void Run()
         {
             PersistentGroup group = actor._hosted;
-            _recovered = ReplicaRecovery.Recover(group.Settings, group.Origin.Founding, journal, snapshots, BirthRecorder.HasRun(group.Node, group.Stream));
+            _recovered = group.Recover(journal, snapshots, BirthRecorder.HasRun(group.Node, group.Stream));
         }
 
         public void Failed(Exception fault) => _fault = fault;
@@ -103,6 +103,7 @@ internal sealed class ReplicaActor : FencedStreamActor
 
             if (SettingsConflict() is { } conflict)
             {
+                _recovered?.State.Close();
                 actor._hosted.SettingsConflict.TrySetResult(conflict);
                 actor.End(conflict, mayReturn: false);
                 Context.Stop(actor._self);
@@ -113,6 +114,7 @@ internal sealed class ReplicaActor : FencedStreamActor
             }
             else
             {
+                actor._hosted.Fault = _fault;
                 actor.End($"it could not be recovered: {_fault?.Message}", mayReturn: _fault is SnapshotPluginException or JournalUnavailableException or Hosting.Storage.StorageException);
                 Context.Stop(actor._self);
             }

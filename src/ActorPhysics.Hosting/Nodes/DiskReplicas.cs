@@ -90,9 +90,10 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
                 host._storage.NoteRuns(Stream);
             }
 
-            _recovered = ReplicaRecovery.Recover(Settings, Origin.Founding, host._storage.Journal, host._storage.Snapshots, ranBefore);
+            _recovered = Recover(host._storage.Journal, host._storage.Snapshots, ranBefore);
             if (_recovered.Replica.Damage is { } damage && Node.Options.Cluster.Nodes.Length == 1)
             {
+                _recovered.State.Close();
                 throw new UnrecoverableReplicaException(
                     $"{Stream}: {damage.Reason}; the group has no other voter from whom to repair it. Restore the data folder from a copy, or give the group up.");
             }
@@ -117,6 +118,9 @@ internal sealed class DiskReplicas(NodeStorage storage, TcpNetwork transport, Ac
         public override void ActorFailed(ActorFailure failure)
         {
             base.ActorFailed(failure);
+            Outbox?.Stop();
+            Outbox = null;
+            Node.Router.ResetCounts();
             host.OnFault(failure.Fault);
         }
 

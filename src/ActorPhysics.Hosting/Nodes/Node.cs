@@ -161,6 +161,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     string? IMonitoredNode.StorageFailure => Completion.Exception?.InnerException?.Message;
 
+    Task<string?> IMonitoredNode.GetRestartReasonAsync() => OnLoopAsync(() => Core.Replicas.RestartReason);
+
     Task<PeerAnswer> IMonitoredNode.AskAsync(NodeId node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation, TimeSpan patience) =>
         AskAsync(node, group, kind, operation, patience);
 

@@ -16,6 +16,9 @@ public interface IMonitoredNode
 
     Task<NodeStatus> GetStatusAsync();
 
+    /// <summary>Why a replica needs a restart of the process; null if none does. The node's loop answers.</summary>
+    internal Task<string?> GetRestartReasonAsync() => Task.FromResult<string?>(null);
+
     /// <summary>The node is ready unless this is unhealthy.</summary>
     internal async Task<Health> GetHealthAsync(CancellationToken cancellation) => Health.OfNode(await GetStatusAsync().WaitAsync(cancellation).ConfigureAwait(false));
 

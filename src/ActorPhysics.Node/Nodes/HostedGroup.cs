@@ -68,8 +68,10 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     /// <summary>How long a lost replica, and then its successor until it hears a leader, keeps its node unready. It is bounded, because the successor may be placed elsewhere.</summary>
     public Core.Time.MonotonicTime? RejoinsUntil { get; set; }
 
-    /// <summary>What the replica's actor failed with; null while it runs.</summary>
-    protected Exception? Fault { get; set; }
+    /// <summary>What the replica's actor or its recovery failed with; null while it runs.</summary>
+    public Exception? Fault { get; set; }
+
+    public ReplicaReopener Reopener => field ??= new ReplicaReopener(this);
 
     /// <summary>Why the replica left its group; null while it is a member.</summary>
     public string? RetiredBecause { get; set; }
@@ -147,6 +149,21 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
 
     public abstract void Stop();
 
+    /// <summary>Reads the replica back. Blocks.</summary>
+    /// <inheritdoc cref="ReplicaRecovery.Recover"/>
+    public RecoveredState Recover(IJournal journal, ISnapshotStore snapshots, bool ranBefore)
+    {
+        RecoveredState recovered = ReplicaRecovery.Recover(Settings, Origin.Founding, journal, snapshots, ranBefore);
+        if (recovered.DiscardsLog && Reopener is { IsReopening: true, IsOnlyMember: true })
+        {
+            recovered.State.Close();
+            throw new UnrecoverableReplicaException(
+                $"{Stream}: the state on disk has failed, its checkpoints are damaged, and no other member can repair it. Restore a backup.");
+        }
+
+        return recovered;
+    }
+
     /// <summary>Creates the actor of the recovered replica.</summary>
     public ReplicaActor Attach(RecoveredState recovered, IEventLoop loop, IJournal journal, ISnapshotStore snapshots, ITransport<LineMessage> transport, IRequestReplies replies)
     {
@@ -170,7 +187,8 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
             // The config group finds the stray replicas of spaces.
             KnownNodes = Origin.Charter is null ? () => Node.Directory.Others : null,
         };
-        (Replies, Fault) = (replies, null);
+        (Replies, Fault, StoppedBecause) = (replies, null, null);
+        Reopener.OnAttached();
         Actor = new ReplicaActor(actor, Settings, recovered, host, Node.Random.NextBits());
         Digests = Node.Audit.Watch(Actor);
         Node.Control?.Settled(Actor);
@@ -189,11 +207,15 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         OnStopped(failure.ToString());
     }
 
-    /// <summary>The replica failed or halted, and needs an operator.</summary>
+    /// <summary>The replica failed or halted.</summary>
     public virtual void OnStopped(string reason)
     {
         StoppedBecause = reason;
-        NodeLog.GroupStopped(Node.Logger, Name, reason);
+        if (Reopener.OnStopped(Fault))
+        {
+            NodeLog.GroupStopped(Node.Logger, Name, reason);
+        }
+
         _poison = Actor is { } replica && CommandFailureOf(replica) is { } failure
             ? new PoisonCheck(Node, replica.Configurations.Newest, failure, check => check == _poison && StoppedBecause is not null && Node.Replicas.Find(Id) == this)
             : null;

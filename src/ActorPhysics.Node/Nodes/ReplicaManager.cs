@@ -41,6 +41,9 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
     public IEnumerable<(GroupOrigin Group, ReplicaId Replica)> Residents => node.Origins.All.Where(group => !node.Foundings.IsStopped(group.Id))
         .Select(group => (Group: group, Replica: ResidentOf(group))).Where(resident => !resident.Replica.IsNone);
 
+    /// <inheritdoc cref="ReplicaReopener.RestartReason"/>
+    public string? RestartReason => _groups.Values.Select(group => group.Reopener.RestartReason).FirstOrDefault(reason => reason is not null);
+
     private ReplicaRegistry Registry => node.Registry;
 
     public static HostingAnswer Busy(GroupId group) => HostingAnswer.Conflict($"another order for {group} is under way");

@@ -44,6 +44,15 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         Flow.Forget(requester);
     }
 
+    /// <summary>A failed replica leaves requests unanswered. They must not count against their connections' limit for ever.</summary>
+    public void ResetCounts()
+    {
+        foreach (Requester requester in _requesters.Values)
+        {
+            requester.Pending = requester.Flow?.WaitingCount ?? 0;
+        }
+    }
+
     public void Accept(Requester requester, in ClientRequest request)
     {
         var token = new RequestToken(requester.Id, request.RequestId.Value);
@@ -170,7 +179,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         node.Levels.Forget(request);
         if (_requesters.TryGetValue(request.Source, out Requester? requester))
         {
-            requester.Pending--;
+            requester.Pending = Math.Max(0, requester.Pending - 1);
             Flow.End(requester, request, answerBytes);
         }
 

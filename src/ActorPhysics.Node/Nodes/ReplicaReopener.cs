@@ -1,0 +1,160 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Actors.Replicas;
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Hosting.Nodes;
+
+/// <summary>
+/// Decides what follows a replica's failure. One whose store failed is recovered again from its newest checkpoint and its log, as at a start. For
+/// other failures it says whether a restart of the process would help. Used on the node's loop. See docs/design/disk-storage.md.
+/// </summary>
+internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
+{
+    private const int FailuresBeforeRestart = 5;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(8);
+
+    // A replica that has run for this long was mended, and its next failure is a new one.
+    private static readonly TimeSpan Probation = TimeSpan.FromMinutes(1);
+
+    private TimeSpan _pause = FirstPause;
+    private int _failuresWithRoom;
+    private MonotonicTime? _reopenedAt;
+    private bool _isWaiting;
+
+    // What fails before the replica has caught up would also fail at the next start.
+    private bool _hasCaughtUp;
+
+    /// <summary>From a failure of the store until the replica runs again.</summary>
+    public bool IsReopening { get; private set; }
+
+    /// <summary>Whether the group had no other member when the store failed.</summary>
+    public bool IsOnlyMember { get; private set; }
+
+    /// <summary>Why the process should be restarted; null unless that may mend the replica.</summary>
+    public string? RestartReason { get; private set; }
+
+    private NodeCore Node => group.Node;
+
+    private bool IsCurrent => Node.Replicas.Find(group.Id) == group && !Node.IsStopping;
+
+    /// <summary>The replica has stopped, or could not be recovered.</summary>
+    /// <returns>False if this only repeats a failure that was logged.</returns>
+    public bool OnStopped(Exception? fault)
+    {
+        bool isNews = !IsReopening;
+        _hasCaughtUp |= group.Actor is { HasCaughtUp: true };
+        if (fault is null or UnrecoverableReplicaException or JournalFaultException || group.Origin.IsCrashStop || group.RetiredBecause is not null)
+        {
+            (IsReopening, RestartReason) = (false, null);
+            return true;
+        }
+
+        if (IsReopening || IsOfStore(fault))
+        {
+            ReopenLater(fault);
+        }
+        else if (_hasCaughtUp && IsOfProcess(fault))
+        {
+            AskForRestart(fault);
+        }
+
+        return isNews;
+    }
+
+    public void OnAttached()
+    {
+        if (IsReopening)
+        {
+            NodeLog.Reopened(Node.Logger, group.Name);
+            _reopenedAt = Node.Loop.Now;
+        }
+
+        (IsReopening, RestartReason) = (false, null);
+    }
+
+    void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
+    {
+        _isWaiting = false;
+        if (IsReopening && IsCurrent)
+        {
+            // Orders for the group wait, so that none deletes the data that is being read.
+            if (Node.Replicas.TryReserve(group.Id))
+            {
+                Node.RunBlocking(group.Load, OnLoaded);
+            }
+            else
+            {
+                Wait();
+            }
+        }
+    }
+
+    private static bool IsOfStore(Exception fault) =>
+        fault is InvariantViolationException { Invariant: StateDatabase.Usable } || (fault is IOException && StoreFiles.IsLackOfRoom(fault.Message));
+
+    /// <summary>A broken invariant is in the data or the code, and so outlasts the process. A full mailbox does not.</summary>
+    private static bool IsOfProcess(Exception fault) => fault is not InvariantViolationException { Invariant: not "MailboxBound" };
+
+    private void ReopenLater(Exception fault)
+    {
+        if (!IsReopening)
+        {
+            IsOnlyMember = group.Actor?.Configurations.Newest.Members.Length == 1;
+            if (_reopenedAt is { } since && Node.Loop.Now.Since(since) >= Probation)
+            {
+                (_pause, _failuresWithRoom) = (FirstPause, 0);
+            }
+        }
+
+        IsReopening = true;
+        if (StoreFiles.IsLackOfRoom(fault.Message) || Node.Capacity.Reading.DiskShortage is not null)
+        {
+            // A new process would find the same disk.
+            (_failuresWithRoom, RestartReason) = (0, null);
+        }
+        else if (++_failuresWithRoom >= FailuresBeforeRestart && _hasCaughtUp)
+        {
+            AskForRestart(fault);
+        }
+
+        Wait();
+    }
+
+    private void Wait()
+    {
+        if (!_isWaiting)
+        {
+            _isWaiting = true;
+            Node.Loop.SetTimer(Node.Loop.Now + _pause, this, tag: 0);
+            _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
+        }
+    }
+
+    private void OnLoaded(Exception? fault)
+    {
+        Node.Replicas.Release(group.Id);
+        if (fault is not null)
+        {
+            group.Fault = fault;
+            group.OnStopped($"it could not be recovered: {fault.Message}");
+        }
+        else if (Node.Replicas.Find(group.Id) == group)
+        {
+            group.Open();
+        }
+    }
+
+    private void AskForRestart(Exception fault)
+    {
+        if (RestartReason is null)
+        {
+            NodeLog.NeedsRestart(Node.Logger, group.Name, fault.Message);
+        }
+
+        RestartReason = $"the replica of group '{group.Name}' needs a restart: {fault.Message}";
+    }
+}
