@@ -48,6 +48,12 @@ public sealed class ActorPhysicsOptions
     /// <summary>True if each member of the Akka cluster is meant to run a single node, with leases and persistent actors of its own. Otherwise these fail in such a cluster.</summary>
     public bool? IsIndependent { get; set; }
 
+    /// <summary>
+    /// Keeps a node running that has lost the majority of its Akka cluster, so that its groups can be recovered from it. It ends only when it hears
+    /// that the majority has removed it. Ignored in a system with cluster singletons or Cluster Sharding, which would run twice. Off by default.
+    /// </summary>
+    public bool? StaysInMinority { get; set; }
+
     /// <summary>The <c>host:port</c> at which the node serves the command line and <c>ActorPhysicsClient</c>.</summary>
     public string? ClientAddress { get; set; }
 

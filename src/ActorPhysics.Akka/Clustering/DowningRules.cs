@@ -24,7 +24,11 @@ internal abstract record Downing
     public sealed record Lost(ImmutableArray<string> Members) : Downing;
 
     /// <summary>This member's side has no majority.</summary>
-    public sealed record Minority(ImmutableArray<string> Side) : Downing;
+    public sealed record Minority(ImmutableArray<string> Side) : Downing
+    {
+        /// <summary>Another member refuses this one until it restarts. Otherwise the others are only silent, and may be gone.</summary>
+        public bool IsExpelled { get; init; }
+    }
 
     /// <summary>This member is at a broken link. It leaves if its groups keep their quorums among <paramref name="Kept"/>, who all reach each other.</summary>
     public sealed record BrokenLink(ImmutableArray<string> Kept) : Downing;
@@ -89,16 +93,19 @@ internal sealed class DowningRules(string self, TimeSpan stableAfter)
         // After a long pause the majority runs this member's singletons already, and waiting would mend nothing.
         if (_quarantinedBy.Count > 0 && !HasMajorityWithout([.. _quarantinedBy]))
         {
-            return new Downing.Minority([self]);
+            return new Downing.Minority([self]) { IsExpelled = true };
         }
 
         // Each member has a clock of its own, so trouble elsewhere does not delay the end of a minority.
         string[] lost = SilentFor(stableAfter, now), doubtful = SilentFor(stableAfter / 4, now);
         if (lost.Length > 0)
         {
-            return !HasMajorityWithout(lost) ? new Downing.Minority([.. LiveWithout(lost).Select(member => member.Id)])
-                : HasMajorityWithout(doubtful) ? new Downing.Lost([.. lost])
-                : null;
+            if (!HasMajorityWithout(lost))
+            {
+                return new Downing.Minority([.. LiveWithout(lost).Select(member => member.Id)]) { IsExpelled = _quarantinedBy.Count > 0 };
+            }
+
+            return HasMajorityWithout(doubtful) ? new Downing.Lost([.. lost]) : null;
         }
 
         string[] leavers = doubtful.Length == 0 && now.Since(_brokenSince) >= stableAfter ? OneEndOfEachBrokenLink() : [];

@@ -32,8 +32,14 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
     private bool _isCheckingGroups;
     private bool _hasWarnedOfCounting;
     private bool _hasWarnedOfStaying;
+    private bool _hasWarnedOfMinority;
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    // Akka adds the singletons' section to the configuration when the first singleton or shard region is set up.
+    private static bool MayStayInMinority => Context.System.HasExtension<PhysicsNode>()
+        && Context.System.GetActorPhysics().Settings.StaysInMinority
+        && !Context.System.Settings.Config.HasPath("akka.cluster.singleton.singleton-name");
 
     public static string IdOf(UniqueAddress member) => FormattableString.Invariant($"{member.Address}#{member.Uid}");
 
@@ -116,6 +122,7 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
             IsHeard: !state.Unreachable.Contains(member) || state.SeenBy.Contains(member.Address),
             byAge.IndexOf(member)))], _suspicions.Select(each => (each.Observer, each.Subject)));
         _hasWarnedOfStaying &= !state.Unreachable.IsEmpty;
+        _hasWarnedOfMinority &= !state.Unreachable.IsEmpty;
     }
 
     /// <summary>Both sides of a partition must count alike, or both could survive. So while any member runs another resolver, all members count.</summary>
@@ -182,6 +189,16 @@ internal sealed class ResolverActor(Cluster cluster, TimeSpan stableAfter) : Unt
         {
             case Downing.Lost lost:
                 Down(lost.Members, "they are cut off from the majority");
+                break;
+            case Downing.Minority { IsExpelled: false } when MayStayInMinority:
+                if (!_hasWarnedOfMinority)
+                {
+                    _hasWarnedOfMinority = true;
+                    _log.Warning(
+                        "This member is cut off from the majority, and stays up (node.stays-in-minority). Start the other nodes. "
+                        + "If they are gone for good, run: actorphysics recover --all --dry-run");
+                }
+
                 break;
             case Downing.Minority minority:
                 // Akka's resolver acts only on the leader, so members that run it rely on this one.

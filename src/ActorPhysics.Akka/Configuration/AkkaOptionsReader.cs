@@ -13,7 +13,11 @@ internal sealed class AkkaOptionsReader
     private const string Root = NodeOptions.SectionName;
 
     /// <summary>Settings of this host alone. <see cref="PhysicsSettings"/> and Akka read them.</summary>
-    private static readonly string[] HostKeys = ["node.restart-pause", "node.independent", "node.direct-link", "persistence", "journal", "snapshot-store", "wal", "dispatcher"];
+    private static readonly string[] HostKeys =
+    [
+        "node.restart-pause", "node.independent", "node.direct-link", "node.stays-in-minority",
+        "persistence", "journal", "snapshot-store", "wal", "dispatcher",
+    ];
 
     private static readonly string[] StandaloneKeys = ["node.data-dir", "listen.address"];
 

@@ -37,6 +37,7 @@ public sealed record PhysicsSettings
     public required TimeSpan ShutdownTimeout { get; init; }
     public required TimeSpan RestartPause { get; init; }
     internal bool HasDirectLink { get; init; }
+    internal bool StaysInMinority { get; init; }
     public required GroupId ConfigGroup { get; init; }
     public required TimeSpan ReportInterval { get; init; }
     public required ConfigPolicy Policy { get; init; }
@@ -150,6 +151,7 @@ public sealed record PhysicsSettings
             ShutdownTimeout = options.Node.ShutdownTimeout,
             RestartPause = Parse("node.restart-pause", key => own.GetTimeSpan(key)),
             HasDirectLink = Parse("node.direct-link", key => own.GetBoolean(key)),
+            StaysInMinority = Parse("node.stays-in-minority", key => own.GetBoolean(key)),
             ConfigGroup = options.Config.Group,
             ReportInterval = options.Config.ReportInterval,
             Policy = options.Config.ToPolicy(options.Spaces),

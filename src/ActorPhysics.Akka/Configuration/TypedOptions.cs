@@ -42,6 +42,7 @@ internal static class TypedOptions
             ("node.independent", Switch(options.IsIndependent)),
             ("node.client-address", Text(options.ClientAddress)),
             ("node.direct-link", Switch(options.DirectLink)),
+            ("node.stays-in-minority", Switch(options.StaysInMinority)),
             ("node.loops", options.Loops?.ToString(System.Globalization.CultureInfo.InvariantCulture)),
             ("entities.handlers-on-nodes-only", Switch(options.HandlersOnNodesOnly)),
             ("http.address", Text(options.HttpAddress)),

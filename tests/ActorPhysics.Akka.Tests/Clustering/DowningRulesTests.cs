@@ -51,6 +51,18 @@ public sealed class DowningRulesTests
     }
 
     [Fact]
+    public void A_minority_is_expelled_by_one_quarantine_and_not_by_silence()
+    {
+        var rules = new DowningRules("3", TimeSpan.FromSeconds(StableAfter));
+        rules.Observe(default, [.. Enumerable.Range(1, 3).Select(id => new MemberView($"{id}", MemberStatus.Up, true, IsHeard: id == 3, id))], []);
+        MonotonicTime later = default(MonotonicTime) + TimeSpan.FromSeconds(StableAfter);
+
+        Assert.False(Assert.IsType<Downing.Minority>(rules.Decide(later)).IsExpelled);
+        rules.OnQuarantinedBy("1");
+        Assert.True(Assert.IsType<Downing.Minority>(rules.Decide(later)).IsExpelled);
+    }
+
+    [Fact]
     public void A_quarantine_ends_a_member_at_once_only_if_it_leaves_no_majority()
     {
         var rules = new DowningRules("3", TimeSpan.FromSeconds(StableAfter));

@@ -4,6 +4,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Testing;
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Cluster.Tools.Singleton;
 using Akka.Event;
 using Akka.Remote;
 using static ActorPhysics.Akka.Tests.Clustering.AkkaClusters;
@@ -65,6 +66,26 @@ public sealed class ResolverSpecs
 
         await cluster[3].WhenTerminated.WaitAsync(Patience);
         Assert.IsType<CoordinatedShutdown.ClusterDowningReason>(CoordinatedShutdown.Get(cluster[3]).ShutdownReason);
+    }
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task A_survivor_that_is_told_to_stay_does_so_until_it_has_a_singleton()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
+        {
+            Config = $"{Settings}\nactorphysics.node.stays-in-minority = on\nakka {{ loglevel = WARNING, stdout-loglevel = OFF, loggers = [] }}",
+        });
+        await UntilOneClusterAsync(cluster[1], cluster[2], cluster[3]);
+        var stays = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster[3].EventStream.Subscribe(cluster[3].ActorOf(Props.Create(() => new Listener("stays up", stays))), typeof(Warning));
+
+        await CutAsync(cluster[1], cluster[3]);
+        await CutAsync(cluster[2], cluster[3]);
+
+        Assert.Same(stays.Task, await Task.WhenAny(stays.Task, cluster[3].WhenTerminated).WaitAsync(Patience));
+        cluster[3].ActorOf(ClusterSingletonManager.Props(Props.Empty, PoisonPill.Instance, ClusterSingletonManagerSettings.Create(cluster[3])));
+        await cluster[3].WhenTerminated.WaitAsync(Patience);
     }
 
     private sealed class Listener(string text, TaskCompletionSource heard) : UntypedActor
