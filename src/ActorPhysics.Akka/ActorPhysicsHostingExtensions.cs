@@ -75,6 +75,7 @@ public static class ActorPhysicsHostingExtensions
         }
 
         builder.AddSetup(hosted);
+        OutageLogging.AddTo(builder);
         builder.WithHealthCheck("actorphysics.live", (system, _, cancellation) => NodeHealthChecks.LiveAsync(system.GetActorPhysics(), cancellation), tags: ["live"]);
         builder.WithHealthCheck("actorphysics.ready", (system, _, cancellation) => NodeHealthChecks.ReadyAsync(system.GetActorPhysics(), cancellation), tags: ["ready"]);
         return builder.StartActors((system, registry) => StartAsync(system, registry, hosted.Options, hosted.FormsCluster && builder.ActorRefProvider.IsEmpty));

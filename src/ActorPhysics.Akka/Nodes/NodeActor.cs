@@ -152,6 +152,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             case AssociationEvent or ClusterEvent.IClusterDomainEvent:
                 _links.Hear(message);
+                LogEndOfOutage(message);
                 break;
             case HearOfLinks:
                 _links.Listeners.Add(Context.Watch(Sender));
@@ -237,6 +238,17 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
                 break;
             default:
                 break;
+        }
+    }
+
+    /// <summary>A warning, so that a log which shows the outage also shows its end.</summary>
+    private void LogEndOfOutage(object message)
+    {
+        if (message is AssociatedEvent { IsInbound: false, RemoteAddress: var address }
+            && Context.System.Settings.Setup.Get<RemoteOutages>() is { HasValue: true, Value: var outages }
+            && outages.End(address, DateTime.UtcNow) is { } since)
+        {
+            _log.Warning("{0} is reachable again after {1} s", address, (long)(DateTime.UtcNow - since).TotalSeconds);
         }
     }
 

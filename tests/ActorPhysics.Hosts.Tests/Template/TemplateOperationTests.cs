@@ -40,6 +40,41 @@ public sealed class TemplateOperationTests : IAsyncLifetime
         Assert.DoesNotMatch("crit:|Unhandled|CLR termination hook", node.Text);
     }
 
+    [UnixFact]
+    public async Task A_bad_setting_ends_the_service_with_one_line()
+    {
+        (string Key, string Value, string Named)[] mistakes = [("NodeIt", "1", "NodeIt"), ("Loops", "-1", "node.loops")];
+        foreach ((string key, string value, string named) in mistakes)
+        {
+            CliProcess node = Service.StartOnEmptyDisk(1, $"--Physics:{key}", value);
+
+            Assert.True(await node.EndInputAsync() == 3, node.Text);
+            Assert.Contains(named, Assert.Single(node.Text.Trim().Split('\n')), StringComparison.Ordinal);
+            await Service.KillAsync(1);
+        }
+    }
+
+    [UnixFact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task The_survivor_of_a_lost_majority_stays_up_and_one_command_recovers_its_groups()
+    {
+        CliProcess survivor = All.Select(node => Service.StartOnEmptyDisk(node)).ToArray()[2];
+        await UntilHealthyAsync(All);
+        await Service.UntilAsync(async () => await Service.TryAsync(3, "/deposits", new { account = "kept", cents = 1 }) is not null);
+        long balance = await Service.BalanceAsync(3, "kept");
+
+        await Service.KillAsync(1);
+        await Service.KillAsync(2);
+        await survivor.SaysAsync("stays up");
+        await SucceedsAsync("recover", "--all", "--accept-loss");
+
+        Assert.Equal(balance, await Service.BalanceAsync(3, "kept"));
+        Assert.InRange(Regex.Count(survivor.Text, "Tried to associate", RegexOptions.NonBacktracking), 2, 12);
+        Service.StartOnEmptyDisk(1);
+        await survivor.SaysAsync($"{Service.AddressOf(1, 4053)} is reachable again");
+        Assert.Null(survivor.ExitCode);
+    }
+
     [PrometheusFact]
     public async Task Writes_survive_a_lost_node_and_a_restore_and_the_alerts_follow()
     {
