@@ -1,4 +1,5 @@
 # Three nodes, for Kubernetes 1.31 or later. Set the image in both places, and apply certificates.yaml first.
+# After a change, run rollout.sh: applying this file replaces no running pod.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: bank-admin }    # for the actorphysics command
@@ -17,6 +18,9 @@ spec:
   replicas: 3
   ordinals: { start: 1 }          # a pod's ordinal is its node id
   podManagementPolicy: Parallel   # no pod is ready until a quorum runs
+  updateStrategy:                 # a rolling update of parallel pods deletes one while another is down
+    type: OnDelete
+    rollingUpdate: null
   minReadySeconds: 10
   selector:
     matchLabels: { app: bank }
@@ -25,7 +29,7 @@ spec:
       labels: { app: bank }
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 60  # a stop hands leadership over and takes snapshots
+      terminationGracePeriodSeconds: 70  # includes preStop; a stop hands leadership over and takes snapshots
       securityContext: { runAsNonRoot: true, fsGroup: 1654 }
       affinity:
         podAntiAffinity:
@@ -67,6 +71,9 @@ spec:
             - { name: remote, containerPort: 4053 }
             - { name: client, containerPort: 7101 }
             - { name: metrics, containerPort: 9100 }
+          lifecycle:              # requests are routed to a terminating pod until every proxy has heard of its end
+            preStop:
+              sleep: { seconds: 10 }
           startupProbe:           # allows ten minutes for replaying the journal
             httpGet: { path: /healthz, port: http }
             periodSeconds: 5
