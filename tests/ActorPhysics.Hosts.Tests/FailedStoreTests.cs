@@ -45,7 +45,7 @@ public sealed class FailedStoreTests
         Assert.Null(await cluster.MonitoredOf(1).GetRestartReasonAsync());
         foreach (string key in acknowledged)
         {
-            Assert.Equal(20_000, (await kv.GetAsync(key)).Value.Value?.Length);
+            Assert.Equal(20_000, (await kv.GetAsync(key)).Result.Value?.Length);
         }
     }
 
@@ -66,7 +66,7 @@ public sealed class FailedStoreTests
         File.Delete(work);
 
         await HostCluster.UntilAsync(async () => await cluster.MonitoredOf(1).GetRestartReasonAsync() is null);
-        Assert.Equal("kept"u8.ToArray(), (await kv.GetAsync("before")).Value.Value?.ToArray());
+        Assert.Equal("kept"u8.ToArray(), (await kv.GetAsync("before")).Result.Value?.ToArray());
     }
 
     [Theory]
