@@ -21,8 +21,12 @@ public static class SettingsCheckExtensions
         {
             Config config = services.GetRequiredService<AkkaConfigurationBuilder>().Configuration.GetOrElse(Config.Empty);
 
-            // Otherwise the persistence plugins may still add a config group, on which other settings depend.
-            _ = config.HasPath("actorphysics.groups") ? PhysicsSettings.Read(config.WithFallback(PhysicsSettings.ReferenceFor(config))) : null;
+            // Without groups, the persistence plugins may still add a config group, on which other settings depend.
+            if (config.HasPath("actorphysics.groups"))
+            {
+                _ = PhysicsSettings.Read(config.WithFallback(PhysicsSettings.ReferenceFor(config)));
+            }
+
             return null;
         }
         catch (Exception mistake) when (mistake is PhysicsConfigurationException || IsFromBinder(mistake))
