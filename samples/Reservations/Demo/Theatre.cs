@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using System.Net;
-using System.Net.Http.Json;
 using System.Text.Json;
 using ActorPhysics.Testing;
 
@@ -12,8 +9,8 @@ internal sealed class Theatre(string folder, string cards, CancellationToken can
     public const int Nodes = 3;
 
     private readonly int[] _ports = LoopbackPorts.Find(2 * Nodes);
-    private readonly Dictionary<int, Process> _processes = [];
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private readonly ChildProcesses _processes = new(folder);
+    private readonly RetryingClient _http = new(cancellation);
 
     public string UrlOf(int node) => $"http://127.0.0.1:{_ports[Nodes + node - 1]}";
 
@@ -22,23 +19,13 @@ internal sealed class Theatre(string folder, string cards, CancellationToken can
     {
         string[] arguments =
         [
-            Path.Combine(AppContext.BaseDirectory, $"{build}.dll"), $"--urls={UrlOf(node)}", $"--Cards={cards}", $"--Physics:NodeId={node}",
+            $"--urls={UrlOf(node)}", $"--Cards={cards}", $"--Physics:NodeId={node}",
             $"--Physics:ConnectionString=Data Source=node-{node}.db", .. _ports[..Nodes].Select((port, i) => $"--Physics:Nodes:{i}=127.0.0.1:{port}"),
         ];
-        Process process = Process.Start(new ProcessStartInfo("dotnet", arguments) { WorkingDirectory = folder, RedirectStandardInput = true, RedirectStandardOutput = true })!;
-        process.OutputDataReceived += (_, line) => File.AppendAllText(Path.Combine(folder, $"node-{node}.log"), line.Data + "\n");
-        process.BeginOutputReadLine();
-        _processes.Add(node, process);
+        _processes.Start($"node-{node}", build, arguments);
     }
 
-    /// <summary>Ends the process as <c>kill -9</c> does.</summary>
-    public void Kill(int node)
-    {
-        using Process process = _processes[node];
-        _processes.Remove(node);
-        process.Kill();
-        process.WaitForExit();
-    }
+    public void Kill(int node) => _processes.Kill($"node-{node}");
 
     /// <summary>Returns false if the request was refused.</summary>
     public async Task<bool> PostAsync(string path, object body, int? node = null) => await SendAsync(HttpMethod.Post, path, body, node) is not null;
@@ -55,26 +42,10 @@ internal sealed class Theatre(string folder, string cards, CancellationToken can
 
     public void Dispose()
     {
-        Array.ForEach([.. _processes.Keys], Kill);
+        _processes.Dispose();
         _http.Dispose();
     }
 
-    private async Task<string?> SendAsync(HttpMethod method, string path, object? body, int? node)
-    {
-        string key = Guid.NewGuid().ToString();
-        while (true)
-        {
-            using var request = new HttpRequestMessage(method, UrlOf(node ?? Random.Shared.Next(1, Nodes + 1)) + path) { Content = body is null ? null : JsonContent.Create(body) };
-            request.Headers.Add("Idempotency-Key", key);
-            try
-            {
-                using HttpResponseMessage response = await _http.SendAsync(request, cancellation);
-                return response.StatusCode == HttpStatusCode.Conflict ? null : await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellation);
-            }
-            catch (HttpRequestException failure) when (failure.StatusCode is null or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout)
-            {
-                await Task.Delay(100, cancellation);
-            }
-        }
-    }
+    private Task<string?> SendAsync(HttpMethod method, string path, object? body, int? node) =>
+        _http.SendAsync(method, () => UrlOf(node ?? Random.Shared.Next(1, Nodes + 1)) + path, body);
 }
