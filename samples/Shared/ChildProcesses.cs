@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace ActorPhysics.Samples;
 
-/// <summary>Named child processes that work in one folder, and log to <c>NAME.log</c> there. Their standard input ends when this process does.</summary>
+/// <summary>Child processes that work in one folder, and log to <c>NAME.log</c> there. Their standard input ends with this process.</summary>
 internal sealed class ChildProcesses(string folder) : IDisposable
 {
     private readonly Dictionary<string, Process> _processes = [];
