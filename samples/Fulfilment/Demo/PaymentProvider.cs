@@ -32,7 +32,7 @@ internal sealed class PaymentProvider
         WebApplication app = builder.Build();
         app.MapPost("/charges", (ChargeBody body, HttpContext http) => Serve(http, key => Charge(key, body)));
         app.MapPost("/charges/{paymentId}/refunds", (string paymentId, HttpContext http) => Serve(http, key => Refund(key, paymentId)));
-        await app.StartAsync();
+        await app.StartAsync(CancellationToken.None);
         return app;
     }
 

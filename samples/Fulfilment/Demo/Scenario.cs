@@ -23,9 +23,11 @@ internal sealed class Scenario(Plan plan, Deployment deployment, PaymentProvider
         await using ActorPhysicsClient client = await deployment.ConnectAsync(cancellation);
 
         await RunWaveAsync(load, 0, "the front end", deployment.RestartFrontEnd);
-        await Task.WhenAll(UpgradeAsync(load, node: 1), load.CompeteForAddressesAsync());
+        Task competing = load.CompeteForAddressesAsync();
+        await UpgradeAsync(load, node: 1);
         await UpgradeAsync(load, node: 2);
         await UpgradeAsync(load, node: 3);
+        await competing;
         Tell($"Erasing {plan.Erased.Name}, and auditing.");
         await load.EraseAsync();
 
