@@ -36,6 +36,15 @@ public sealed class ActorPhysicsOptions
     /// <summary>Nodes 1 to this number found the groups. It is the same on all nodes and never changes. By default the number of <see cref="Nodes"/>, at most three.</summary>
     public int? Founders { get; set; }
 
+    /// <summary>
+    /// With fewer than three <see cref="Founders"/>: whether the config group, the entities and the spaces without a number of replicas grow to three
+    /// copies as nodes join. On by default.
+    /// </summary>
+    public bool? AutoGrow { get; set; }
+
+    /// <summary>This node's failure domain, such as a rack or an availability zone. The replicas of each shard are spread over zones.</summary>
+    public string? Zone { get; set; }
+
     /// <summary>True if the first start needs every founder, so that lost disks cannot lead to an empty cluster. Off by default.</summary>
     public bool? NeedsAllFounders { get; set; }
 
@@ -144,7 +153,7 @@ public sealed class ActorPhysicsOptions
     }
 
     /// <summary>Adds a space that runs a built-in or registered machine.</summary>
-    /// <param name="replicas">Of each shard. By default the number of founders, at most three.</param>
+    /// <param name="replicas">Of each shard. By default one for each founder, at most three, and three once three nodes run.</param>
     public ActorPhysicsOptions AddSpace(string name, string machine = "kv", int shards = 1, int? replicas = null)
     {
         Spaces.Add((name, machine, shards, replicas));

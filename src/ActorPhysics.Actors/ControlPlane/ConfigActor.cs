@@ -72,6 +72,8 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
 
     internal IEnumerable<ControlWait> Waits() => IsStopped ? [] : _controller.Waits();
 
+    internal ConfigObjection? ObjectionTo(SetReplicas command) => _controller.ObjectionTo(command, _replica.Configurations.Newest);
+
     internal IEnumerable<ExpectedShard> ShardsOn(NodeId node) => _seen.Groups.Values
         .Where(group => group.Stage == GroupStage.Serving && group.Configuration.Members.Any(member => member.Node == node))
         .Select(group => new ExpectedShard(group.Group, group.Charter.Name, !group.Configuration.Members.Any(member => member.Node != node && member.Role == MemberRole.Voter)));
@@ -129,7 +131,8 @@ public sealed class ConfigActor : Actor<ConfigMail>, INodeReportSink, ITimerTarg
                 _controller.Step(new OrderEnded(now, answered.Number, outcome), _effects);
                 break;
             case TimeMail:
-                _controller.Step(new TimeCame(now, _host.Clock.WallTime), _effects);
+                var own = new OwnGroup(_host.Self, _replica.Configurations.Newest, _replica.Engine.Stepper.IsConfigurationFinal);
+                _controller.Step(new TimeCame(now, _host.Clock.WallTime) { Own = own }, _effects);
                 _waker.OnTime(now, _seen);
                 break;
             default:

@@ -86,6 +86,12 @@ public sealed class ControlDesk(GroupId configGroup, ConfigPolicy policy, ActorS
 
     internal IEnumerable<ControlWait> Waits() => _actor?.Waits() ?? [];
 
+    internal ConfigPolicy Policy => policy;
+
+    /// <summary>Null if this node may log the command now.</summary>
+    internal ConfigObjection? ObjectionTo(SetReplicas command) =>
+        _actor is { IsStopped: false } ? _actor.ObjectionTo(command) : new ConfigObjection("the config actor does not run", MayPass: true);
+
     private void Begin(ReplicaActor replica)
     {
         _actor?.Stop();

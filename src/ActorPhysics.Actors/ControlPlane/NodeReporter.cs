@@ -142,6 +142,7 @@ public sealed class NodeReporter : ITimerTarget
             WantsShards = Shards is { AreWanted: true },
             DeclinesLeaders = declinesLeaders,
             DeclinedGroups = declinesLeaders ? [] : [.. DeclinedGroups()],
+            KnowsSetReplicas = true,
         };
         _isUnderWay = _road.TrySend(node, address, NodeReportCodec.Encode(report, _knownNodes), 3 * _interval, answer => Answered(node, picture, hops, answer));
         _leader = _isUnderWay ? _leader : default;

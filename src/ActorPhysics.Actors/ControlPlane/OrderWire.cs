@@ -21,6 +21,9 @@ internal static class OrderWire
         HostOrder host => (
             RequestKind.HostReplica,
             ProtoEncoding.ToArray<HostReplicaOperation.Encoder, HostReplicaOperation>(new HostReplicaOperation(host.Replica, host.Charter, host.Incarnation))),
+        JoinOrder join => (
+            RequestKind.HostReplica,
+            ProtoEncoding.ToArray<HostReplicaOperation.Encoder, HostReplicaOperation>(new(join.Replica, Charter: null, join.Incarnation))),
         RetireOrder retire => (
             RequestKind.RetireGroup, ProtoEncoding.ToArray<RetireGroupOperation.Encoder, RetireGroupOperation>(new RetireGroupOperation(retire.Incarnation, retire.Reason))),
         ChangeMembersOrder change => (

@@ -39,6 +39,7 @@ internal static class TypedOptions
             ("cluster.nodes", List(nodes, node => $"id = {node.Id}, address = {Quote(node.Address)}")),
             ("node.id", options.NodeId is null ? null : $"{self}"),
             ("node.takes-replicas", Switch(options.TakesReplicas)),
+            ("node.zone", Text(options.Zone)),
             ("node.independent", Switch(options.IsIndependent)),
             ("node.client-address", Text(options.ClientAddress)),
             ("node.direct-link", Switch(options.DirectLink)),
@@ -58,9 +59,11 @@ internal static class TypedOptions
             ("persistence.journal", options.Journal is { } kind ? Quote(kind == PhysicsJournalKind.Wal ? Wal.WalSettings.Plugin : Persistence.PluginDatabase.Journal) : null),
             ("wal.dir", Text(options.WalDirectory)),
             ("config.group", hasGroups ? $"{ConfigGroup}" : null),
+            ("config.auto-grow", Switch(options.AutoGrow)),
             ("groups", List(groups, group => $"id = {group.Id}, name = {Quote(group.Name)}, machine = {Quote(group.Machine)}, members = [{members}]")),
             ("spaces", List(options.Spaces, space =>
                 (options.CausalSpaces.Contains(space.Name) ? "mode = causal, " : "")
+                + (space.Replicas is null && founders < DefaultVoters ? "grows = on, " : "")
                 + $"name = {Quote(space.Name)}, machine = {Quote(space.Machine)}, shards = {space.Shards}, replicas = {space.Replicas ?? Math.Min(founders, DefaultVoters)}")),
         ];
         Config config = string.Concat(settings.Where(setting => setting.Value is not null).Select(setting => $"actorphysics.{setting.Key} = {setting.Value}\n")) + application;

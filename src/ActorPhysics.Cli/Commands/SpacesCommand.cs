@@ -25,6 +25,7 @@ internal static class SpacesCommand
         command.Subcommands.Add(list);
         command.Subcommands.Add(CreateCreate());
         command.Subcommands.Add(CreateDescribe());
+        command.Subcommands.Add(SetReplicasCommand.Create());
         command.Subcommands.Add(CreateDelete());
         command.Subcommands.Add(CausalCommands.AddMember());
         command.Subcommands.Add(CausalCommands.RemoveMember());

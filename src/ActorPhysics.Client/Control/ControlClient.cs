@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorPhysics.Client.Causal;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
@@ -103,6 +104,43 @@ public sealed class ControlClient(ActorPhysicsClient client)
             }
 
             run.Report($"{Count((await GroupsAsync(space, run).ConfigureAwait(false)).Length, "group")} left");
+            return null;
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>Changes the number of replicas of each shard while the space serves, and waits until all shards have that many.</summary>
+    /// <param name="space">The space's name. A causal space is refused: change its members instead.</param>
+    /// <param name="replicas">From 1 to 64. To raise the number, enough nodes must take replicas.</param>
+    /// <inheritdoc cref="CreateSpaceAsync"/>
+    public async Task<ControlResult> SetReplicasAsync(
+        string space, int replicas, IProgress<string>? progress = null, TimeSpan? timeout = null, CancellationToken cancellation = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(space);
+        ArgumentOutOfRangeException.ThrowIfLessThan(replicas, 1);
+        ControlRun run = Run(progress, timeout, cancellation);
+        (_, ControlResult? end) = await run.DecideAsync(new SetReplicas(space, replicas)).ConfigureAwait(false);
+        if (end is not null and not { Outcome: ControlOutcome.Unchanged })
+        {
+            return end;
+        }
+
+        return await run.UntilAsync(async () =>
+        {
+            SpaceSummary? summary = (await run.AskAsync<SpaceAnswer>(new AskSpace(space, default)).ConfigureAwait(false)).Summary;
+            if (summary?.Settings.Replicas != replicas || summary.Stage == SpaceStage.Deleting)
+            {
+                return new ControlResult(ControlOutcome.Conflict, $"somebody has changed or deleted '{space}' meanwhile");
+            }
+
+            GroupRecord[] groups = [.. (await GroupsAsync(space, run).ConfigureAwait(false)).Where(group => group.Stage != GroupStage.Retiring)];
+            GroupRecord[] open = [.. groups.Where(group => group.Configuration.Members.Count(member => member.Role == MemberRole.Voter) != replicas)];
+            if (open is [])
+            {
+                return end ?? new ControlResult(ControlOutcome.Done, $"each shard of '{space}' has {Count(replicas, "replica")}");
+            }
+
+            string step = $"{groups.Length - open.Length} of {Count(groups.Length, "shard")} have {Count(replicas, "replica")}";
+            await run.ReportAsync(step, WaitSubject.Group, open[0].Group.Value).ConfigureAwait(false);
             return null;
         }).ConfigureAwait(false);
     }

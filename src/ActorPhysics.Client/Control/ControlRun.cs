@@ -63,7 +63,7 @@ internal sealed class ControlRun(ActorPhysicsClient client, TimeSpan timeout, IP
             {
                 result = await client.DecideAsync(command, client.Options.RequestTimeout, cancellation).ConfigureAwait(false);
             }
-            catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.Refused && command is CreateSpace)
+            catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.Refused && command is CreateSpace or SetReplicas)
             {
                 return (null, new ControlResult(ControlOutcome.Refused, refusal.Message));
             }

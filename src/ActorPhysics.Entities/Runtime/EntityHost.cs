@@ -59,6 +59,7 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
                 Shards = InitialShards,
                 SplitKeys = [],
                 Replicas = Math.Min(options.MembersOf(config).Length, MaxReplicas),
+                Grows = options.MembersOf(config).Length < MaxReplicas,
                 Witnesses = 0,
                 FailureModel = GroupFailureModel.CrashRecovery,
                 Quorum = new SpaceQuorumSettings { Kind = SpaceQuorumKind.Majority, Election = null, Commit = null },

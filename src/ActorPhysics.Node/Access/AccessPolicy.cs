@@ -99,6 +99,7 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
         {
             CreateSpace create => Require(AccessRole.Admin, create.Settings.Name),
             DeleteSpace delete => Require(AccessRole.Admin, delete.Name),
+            SetReplicas set => Require(AccessRole.Admin, set.Space),
             ChangeCausalMember change => Require(AccessRole.Admin, change.Space),
             SplitShard split => Require(AccessRole.Admin, split.Space),
             MergeShards merge => Require(AccessRole.Admin, merge.Space),

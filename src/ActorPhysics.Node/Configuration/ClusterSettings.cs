@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Effects;
 using ActorPhysics.Hosting.Configuration.Binding;
 using ActorPhysics.Hosting.Transport;
@@ -123,6 +124,12 @@ public sealed record ConfigSettings
     /// <summary>Which nodes lead the groups of spaces.</summary>
     public required LeaderRule Leaders { get; init; }
 
+    /// <summary>
+    /// Whether a config group with fewer than three founders, and each space with <see cref="SpaceSetting.Grows"/>, grow to three copies
+    /// as nodes join.
+    /// </summary>
+    public bool AutoGrow { get; init; } = true;
+
     /// <summary>The state machine of the config group.</summary>
     public const string MachineName = "config";
 
@@ -135,6 +142,7 @@ public sealed record ConfigSettings
         AbsentAfter = AbsentAfter,
         PlanEvery = ReportInterval,
         Spaces = [.. spaces.Select(space => space.ToSpaceSettings())],
+        GrowingSpaces = [.. spaces.Where(space => AutoGrow && space is { Grows: true, Mode: SpaceMode.Line }).Select(space => space.Name)],
         Placement = new PlacementPolicy { RepairAfter = RepairAfter, MostMoves = MaxMoves, MostBytesUnderWay = new ByteSize(MaxMovingBytes), Leaders = Leaders },
     };
 }

@@ -27,6 +27,7 @@ internal static class IgnoredSpaceSettings
         ];
         string[] ignored = [.. settings.Where(each => !each.Declared.Equals(each.Stored)).Select(each => $"{each.Key} = {each.Declared} (it has {each.Stored})")];
         return ignored is [] ? null
-            : $"The space '{declared.Name}' exists already, and ignores {string.Join(", ", ignored)}. Only its shards can be changed, with 'actorphysics split' and 'actorphysics merge'.";
+            : $"The space '{declared.Name}' exists already, and ignores {string.Join(", ", ignored)}. "
+                + "Only its shards and replicas can be changed, with 'actorphysics split', 'merge' and 'spaces set-replicas'.";
     }
 }

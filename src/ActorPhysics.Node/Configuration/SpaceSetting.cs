@@ -76,6 +76,9 @@ public sealed record SpaceSetting
     [Within("1", "64")]
     public required int Replicas { get; init; }
 
+    /// <summary>Whether a space with fewer replicas grows to three once three nodes take replicas. A causal space does not.</summary>
+    public bool Grows { get; init; }
+
     [Within("0", "63")]
     public required int Witnesses { get; init; }
 

@@ -89,18 +89,24 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
             {
                 _unseen.Remove(declared);
                 Seen?.Invoke(stored.Settings);
-                if (IgnoredSpaceSettings.Describe(declared.ToSpaceSettings(), stored) is { } ignored)
+
+                // The number of a growing space is only the one that it begins with.
+                SpaceSetting wanted = declared.Grows ? declared with { Replicas = stored.Settings.Replicas } : declared;
+                if (IgnoredSpaceSettings.Describe(wanted.ToSpaceSettings(), stored) is { } ignored)
                 {
                     LogIgnored(node.Logger, ignored);
                 }
 
-                if (stored.Settings.Replicas == 1 && node.Directory.Others.Any())
+                if (stored.Settings.Replicas == 1 && node.Directory.Others.Any() && !IsAboutToGrow(declared))
                 {
                     LogSingleCopy(node.Logger, declared.Name);
                 }
             }
         }
     }
+
+    private bool IsAboutToGrow(SpaceSetting space) =>
+        node.Control?.Policy.GrowingSpaces.Contains(space.Name) == true && node.Directory.Nodes.Length >= Growth.Copies;
 
     private void OnNodes(NodesAnswer answer)
     {
@@ -127,6 +133,9 @@ internal sealed partial class DeclaredSpaces(NodeCore node) : ITimerTarget
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Ignored}")]
     private static partial void LogIgnored(ILogger logger, string ignored);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The space '{Space}' keeps one copy of each shard, although the cluster has several nodes: one lost disk loses data. A space's number of replicas is fixed when it is created.")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The space '{Space}' keeps one copy of each shard, although the cluster has several nodes: one lost disk loses data. "
+            + "See 'actorphysics spaces set-replicas'.")]
     private static partial void LogSingleCopy(ILogger logger, string space);
 }

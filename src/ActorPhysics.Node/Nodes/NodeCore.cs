@@ -97,9 +97,14 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         {
             Reporter = NewReporter(config);
             ConfigPolicy policy = options.ConfigPolicy ?? options.Config.ToPolicy(DeclaredSpaces.ToCreate);
+            int founders = options.MembersOf(options.Groups.First(group => group.Id == config.Id)).Length;
             Control = new ControlDesk(
                 config.Id,
-                policy with { HasBackup = options.Cluster.RestoreFrom is not null },
+                policy with
+                {
+                    HasBackup = options.Cluster.RestoreFrom is not null,
+                    GrowsConfigGroup = options.Config.AutoGrow && founders < Growth.Copies,
+                },
                 ActorSettings.WithDefaults(new ActorName($"{options.OwnNode.Name}/config-actor"), ports.ConfigLoop, supervisor),
                 Reporter,
                 new ConfigHost(Id, Requests, Directory, Clock)

@@ -362,6 +362,11 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
                 return new RequestRefusal(ResponseOutcome.BadRequest, objection) { Result = Encoding.UTF8.GetBytes(objection) };
             }
 
+            if (order is SetReplicas set && RefusalOf(set, group) is { } held)
+            {
+                return held;
+            }
+
             node.Backups.MakeWayFor(order);
             if (order is CreateSpace or SplitShard && group.Leading is { IsStopped: false, KeepsState: true } config
                 && FounderProbe.For(order, config.Machine<ConfigMachine>().State) is { } probe)
@@ -377,6 +382,26 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
 
         group.Traffic.Reads += request.Kind == RequestKind.Read ? 1u : 0;
         return node.Levels.TryTake(replica, request, token, out RequestRefusal? refusal) ? refusal : handle(group, requester, request, token);
+    }
+
+    /// <summary>Only the leader knows the releases of the nodes, so no other replica may queue the command.</summary>
+    private RequestRefusal? RefusalOf(SetReplicas command, HostedGroup config)
+    {
+        if (config.Leading is null)
+        {
+            LeaderHint leader = ReportDesk.LeaderKnownTo(config.Actor, node.Reporter);
+            return new RequestRefusal(ResponseOutcome.NotLeader, "this node does not lead the config group") { Leader = leader };
+        }
+
+        ConfigObjection? objection = node.Control is { } control
+            ? control.ObjectionTo(command)
+            : new ConfigObjection($"{node.Id} leads the config group and takes no replicas: transfer the leadership");
+        return objection switch
+        {
+            null => null,
+            { MayPass: true } => new RequestRefusal(ResponseOutcome.Unavailable, objection.Reason),
+            _ => new RequestRefusal(ResponseOutcome.BadRequest, objection.Reason) { Result = Encoding.UTF8.GetBytes(objection.Reason) },
+        };
     }
 
     /// <summary>A refusal makes the sender try again, until the silent nodes are back or noted as absent.</summary>

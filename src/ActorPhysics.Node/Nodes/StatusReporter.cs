@@ -46,6 +46,8 @@ internal sealed class StatusReporter(NodeCore node)
             Nodes = [.. node.Directory.Nodes.Select(known => known with { Address = node.Directory.TextOf(known.Node, requester) })],
             ConfigGroup = node.Options.Config.Group,
             SupportsAssignedAuthority = true,
+            GrowingSpaces = node.Control?.Policy.GrowingSpaces ?? [],
+            GrowsConfigGroup = node.Control?.Policy.GrowsConfigGroup ?? false,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Protocol.Membership;
 
 namespace ActorPhysics.Protocol.ControlPlane;
 
@@ -25,6 +27,9 @@ internal sealed class NodeSight
     public ImmutableArray<NodeId> Unlinked { get; set; } = [];
 
     public bool DeclinesLeaders { get; set; }
+
+    /// <inheritdoc cref="NodeReport.KnowsSetReplicas"/>
+    public bool KnowsSetReplicas { get; set; }
 
     /// <inheritdoc cref="NodeReport.DeclinedGroups"/>
     public SortedSet<GroupId> DeclinedGroups { get; set; } = [];
@@ -76,6 +81,22 @@ internal sealed class ClusterSight
     public bool IsLinkDown(NodeId one, NodeId other) =>
         _nodes.GetValueOrDefault(one)?.Unlinked.Contains(other) == true || _nodes.GetValueOrDefault(other)?.Unlinked.Contains(one) == true;
 
+    /// <summary>
+    /// The replica that a change which came to nothing left on the node; null when there is none. It may have heard its group, in an entry that was
+    /// pruned, and then nobody can prove to it that it does not belong. Its node holds no second one, so it is the one that joins now.
+    /// </summary>
+    /// <param name="floor">The node has refused the ids up to this one.</param>
+    private ReplicaId? LeftOn(NodeId node, GroupConfiguration now, ReplicaId floor) =>
+        _nodes.TryGetValue(node, out NodeSight? sight) && sight.Hosted.TryGetValue(now.Group, out HostedReplica left)
+        && left.Incarnation == now.Incarnation && left.Replica.CompareTo(now.HighestReplica) > 0 && left.Replica.CompareTo(floor) > 0
+            ? left.Replica
+            : null;
+
+    /// <summary>The id under which the node joins the group.</summary>
+    /// <inheritdoc cref="LeftOn"/>
+    public ReplicaId NewcomerOn(NodeId node, GroupConfiguration now, ReplicaId floor) =>
+        LeftOn(node, now, floor) ?? ReplicaIds.Next(node, new ReplicaId(Math.Max(now.HighestReplica.Value, floor.Value)));
+
     public GroupSight? Find(GroupId group, GroupIncarnation incarnation) =>
         _groups.TryGetValue(group, out List<GroupSight>? sights) ? sights.Find(sight => sight.Report.Configuration.Incarnation == incarnation) : null;
 
@@ -89,6 +110,7 @@ internal sealed class ClusterSight
         (sight.LastHeard, sight.IsDoubted, sight.Unlinked) = (now, false, report.Unlinked);
         sight.Claim = (report.Name, report.Address);
         sight.DeclinesLeaders = report.DeclinesLeaders;
+        sight.KnowsSetReplicas = report.KnowsSetReplicas;
         sight.DeclinedGroups = [.. report.DeclinedGroups];
         sight.IsWhole |= report.IsWhole;
         if (report.IsWhole)

@@ -46,6 +46,9 @@ public sealed record CreateSpace(SpaceSettings Settings) : ConfigCommand;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeleteSpace(string Name) : ConfigCommand;
 
+/// <summary>Sets the number of replicas of each shard. The planner then adds or removes them.</summary>
+internal sealed record SetReplicas(string Space, int Replicas) : ConfigCommand;
+
 /// <summary>A shard shall become two, the new one beginning at <paramref name="At"/>; null: in the middle, which only a space sharded by hash has.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SplitShard(string Space, ShardId Shard, KeyPoint? At) : ConfigCommand;

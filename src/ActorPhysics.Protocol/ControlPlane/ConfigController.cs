@@ -19,6 +19,8 @@ public sealed class ConfigController
     private readonly HandoffPursuit _handoffs;
     private readonly KeysPursuit _keys;
     private readonly PlacementPursuit _placement;
+    private readonly ReplicaCountGate _gate;
+    private readonly Growth _growth;
     private MonotonicTime _nextPlan;
     private bool _inOffice;
 
@@ -31,6 +33,8 @@ public sealed class ConfigController
         _handoffs = new HandoffPursuit(_desk);
         _keys = new KeysPursuit(_desk);
         _placement = new PlacementPursuit(_desk);
+        _gate = new ReplicaCountGate(_desk);
+        _growth = new Growth(_desk, _gate);
     }
 
     public bool IsInOffice => _inOffice;
@@ -62,7 +66,7 @@ public sealed class ConfigController
                 OnOrderEnded(ended);
                 break;
             case TimeCame time when _inOffice:
-                OnTime(time.WallTime);
+                OnTime(time);
                 break;
             case StateDecided or ReportArrived or NodeDoubted or OrderEnded or TimeCame:
                 // It does not lead: whoever does hears of it too.
@@ -74,6 +78,11 @@ public sealed class ConfigController
 
     /// <summary>What each unfinished change waits for; empty out of office.</summary>
     internal IEnumerable<ControlWait> Waits() => _inOffice ? new WaitExplainer(_desk, _placement, _moves, _handoffs).All() : [];
+
+    /// <summary>Null if the command may be logged now.</summary>
+    /// <param name="own">The config group's newest configuration.</param>
+    internal ConfigObjection? ObjectionTo(SetReplicas command, GroupConfiguration own) =>
+        _inOffice ? _gate.ObjectionTo(command, own) : new ConfigObjection("the config group's leader is not ready yet", MayPass: true);
 
     private void TakeOffice(ConfigState state)
     {
@@ -192,9 +201,9 @@ public sealed class ConfigController
         }
     }
 
-    private void OnTime(LogTime wallTime)
+    private void OnTime(TimeCame time)
     {
-        _desk.WallTime = wallTime;
+        _desk.WallTime = time.WallTime;
         PursueAll();
         if (_desk.Now >= _nextPlan)
         {
@@ -208,6 +217,11 @@ public sealed class ConfigController
             }
 
             _placement.CreateSpaces();
+            if (time.Own is { } own)
+            {
+                _growth.Pursue(own);
+            }
+
             _placement.Plan();
         }
 

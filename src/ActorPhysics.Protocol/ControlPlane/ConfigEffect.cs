@@ -60,6 +60,9 @@ public abstract record NodeOrder(GroupId Group);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HostOrder(GroupCharter Charter, ReplicaId Replica, GroupIncarnation Incarnation) : NodeOrder(Charter.Group);
 
+/// <summary>Hold this replica of a group of the settings, which has no charter.</summary>
+internal sealed record JoinOrder(GroupId Group, ReplicaId Replica, GroupIncarnation Incarnation) : NodeOrder(Group);
+
 /// <summary>The group of this incarnation is over: its replica ends, and what it kept is deleted.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RetireOrder(GroupId Group, GroupIncarnation Incarnation, string Reason) : NodeOrder(Group);

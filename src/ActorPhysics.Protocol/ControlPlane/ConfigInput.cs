@@ -60,6 +60,9 @@ public sealed class TimeCame(MonotonicTime now, LogTime wallTime) : ConfigInput(
 {
     /// <summary>Only to say since when a node is absent, and to compare with that.</summary>
     public LogTime WallTime { get; } = wallTime;
+
+    /// <summary>The config group as the replica beside the actor knows it.</summary>
+    internal OwnGroup? Own { get; init; }
 }
 
 /// <summary>How an order ended.</summary>

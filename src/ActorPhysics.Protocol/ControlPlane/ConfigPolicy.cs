@@ -36,6 +36,12 @@ public sealed record ConfigPolicy
     /// <summary>Whether the planner may move anything. Without it only operators do.</summary>
     public bool Plans { get; init; } = true;
 
+    /// <summary>The spaces that grow to <see cref="Growth.Copies"/> replicas as nodes join.</summary>
+    internal ImmutableArray<string> GrowingSpaces { get; init; } = [];
+
+    /// <summary>Whether the config group grows to <see cref="Growth.Copies"/> voters as nodes join.</summary>
+    internal bool GrowsConfigGroup { get; init; }
+
     /// <summary>Whether the founders of a restored cluster still have the backup to start from.</summary>
     internal bool HasBackup { get; init; }
 }

@@ -107,6 +107,7 @@ public sealed record ConfigState
         NoteNode note => CausalSpaceRules.ReplaceDraining(NodeRules.Note(this, note)),
         CreateSpace create => SpaceRules.Create(this, create, place),
         DeleteSpace delete => SpaceRules.Delete(this, delete),
+        SetReplicas set => SpaceRules.SetReplicas(this, set),
         ChangeCausalMember change => CausalSpaceRules.Change(this, change),
         SplitShard split => HandoffRules.Split(this, split, place),
         MergeShards merge => HandoffRules.Merge(this, merge),
@@ -185,9 +186,10 @@ public sealed record ConfigState
     internal bool HasPromisedCopies(GroupRecord group)
     {
         GroupConfiguration configuration = group.Configuration;
+        int promised = Find(group.Charter.Keys!.Space)?.Description.Settings is { } space ? space.Replicas + space.Witnesses : 0;
         return configuration.Quorums.IsAssigned
             ? AssignmentOf(group.Group, configuration.Incarnation).InSync.Length >= configuration.Quorums.MinInSync
-            : !group.BeganAnew || configuration.Quorums.Members.Length > group.Charter.Founding.Quorums.Members.Length / 2;
+            : !group.BeganAnew || configuration.Quorums.Members.Length > promised / 2;
     }
 
     internal ConfigState With(Assignment next) => this with

@@ -2,7 +2,6 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
-using ActorPhysics.Protocol.Membership;
 using ActorPhysics.Protocol.Placement;
 
 namespace ActorPhysics.Protocol.ControlPlane;
@@ -88,7 +87,7 @@ internal sealed class MovePursuit(ControlDesk desk)
         ReplicaId replica = default;
         if (MoveTarget.Newcomer(move.Move, now.Members) is { } newcomer)
         {
-            replica = LeftOn(newcomer.Node, now, pursuit) ?? ReplicaIds.Next(newcomer.Node, new ReplicaId(Math.Max(now.HighestReplica.Value, pursuit.Floor.Value)));
+            replica = desk.Sight.NewcomerOn(newcomer.Node, now, pursuit.Floor);
             var host = new HostOrder(group.Charter, replica, now.Incarnation);
             if (!desk.Order(newcomer.Node, host))
             {
@@ -106,16 +105,6 @@ internal sealed class MovePursuit(ControlDesk desk)
         MembershipTarget target = MoveTarget.Of(move.Move, now, replica, space.Description, DomainOf);
         Change(sight, pursuit, new ChangeMembersOrder(group.Group, now.Epoch, target));
     }
-
-    /// <summary>
-    /// The replica that a change which came to nothing left on the node; null when there is none. It may have heard its group, in an entry that was pruned, and then
-    /// nobody can prove to it that it does not belong. Its node holds no second one, so it is the one that joins now.
-    /// </summary>
-    private ReplicaId? LeftOn(NodeId node, GroupConfiguration now, Pursuit pursuit) =>
-        desk.Sight.Nodes.TryGetValue(node, out NodeSight? sight) && sight.Hosted.TryGetValue(now.Group, out HostedReplica left)
-        && left.Incarnation == now.Incarnation && left.Replica.CompareTo(now.HighestReplica) > 0 && left.Replica.CompareTo(pursuit.Floor) > 0
-            ? left.Replica
-            : null;
 
     /// <summary>Why the move is not to be begun any more; null when it is.</summary>
     private string? Objection(GroupRecord group, GroupMove move, GroupConfiguration now, Pursuit pursuit)

@@ -40,6 +40,9 @@ public sealed record NodeReport(
 
     /// <summary>The groups whose replicas there are unfit to lead. Empty while it declines all leaders.</summary>
     internal ImmutableArray<GroupId> DeclinedGroups { get; init; } = [];
+
+    /// <summary>Whether its release can apply <see cref="SetReplicas"/>.</summary>
+    internal bool KnowsSetReplicas { get; init; }
 }
 
 /// <summary>A replica that lives on a node.</summary>

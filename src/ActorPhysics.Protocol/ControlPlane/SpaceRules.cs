@@ -69,6 +69,37 @@ internal static class SpaceRules
         return (next, ConfigResult.Done);
     }
 
+    public static (ConfigState, ConfigResult) SetReplicas(ConfigState state, SetReplicas command)
+    {
+        string name = command.Space;
+        if (state.FindCausal(name) is not null)
+        {
+            return (state, ConfigResult.Refused($"'{name}' is a causal space: use 'spaces add-member' or 'spaces remove-member'"));
+        }
+
+        if (!state.Spaces.TryGetValue(name, out SpaceRecord? space) || space.Stage == SpaceStage.Deleting)
+        {
+            return (state, ConfigResult.Refused($"there is no space '{name}'"));
+        }
+
+        SpaceSettings settings = space.Description.Settings;
+        if (command.Replicas == settings.Replicas)
+        {
+            return (state, ConfigResult.Unchanged);
+        }
+
+        if (SpaceDescription.TryCreate(settings with { Replicas = command.Replicas }, out SpaceRefusal? refusal) is not { } changed)
+        {
+            return (state, ConfigResult.Refused(refusal!.ToString()));
+        }
+
+        int needed = command.Replicas + settings.Witnesses;
+        int available = state.Nodes.Values.Count(node => node.TakesReplicas);
+        return command.Replicas > settings.Replicas && available < needed
+            ? (state, ConfigResult.Refused($"'{name}' would need {needed} nodes for each group, and {available} take replicas"))
+            : (state.With(space with { Description = changed }), ConfigResult.Done);
+    }
+
     /// <summary>After a group of the space began to serve or was forgotten: whether that was the last one.</summary>
     public static ConfigState Settle(ConfigState state, SpaceId id)
     {

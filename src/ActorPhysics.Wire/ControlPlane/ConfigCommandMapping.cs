@@ -17,6 +17,7 @@ internal static class ConfigCommandMapping
         NoteNode note => new() { NoteNode = ToMessage(note) },
         CreateSpace create => new() { CreateSpace = new() { Settings = SpaceMapping.ToMessage(create.Settings) } },
         DeleteSpace delete => new() { DeleteSpace = new() { Name = delete.Name } },
+        SetReplicas set => new() { SetReplicas = new() { Space = set.Space, Replicas = (uint)set.Replicas } },
         SplitShard split => new()
         {
             SplitShard = new() { Space = split.Space, Shard = split.Shard.Value, At = split.At is { } at ? SpaceMapping.ToMessage(at) : null },
@@ -56,6 +57,8 @@ internal static class ConfigCommandMapping
                 return reading.Description(message.CreateSpace.Settings) is { } description ? new CreateSpace(description.Settings) : null;
             case Case.DeleteSpace:
                 return new DeleteSpace(reading.Text(message.DeleteSpace.Name));
+            case Case.SetReplicas:
+                return new SetReplicas(reading.Text(message.SetReplicas.Space), reading.Number(message.SetReplicas.Replicas));
             case Case.SplitShard:
                 return new SplitShard(reading.Text(message.SplitShard.Space), reading.Shard(message.SplitShard.Shard), reading.Point(message.SplitShard.At));
             case Case.MergeShards:

@@ -35,6 +35,7 @@ public static class NodeReportCodec
             Sequence = report.Sequence,
             WantsShards = report.WantsShards,
             DeclinesLeaders = report.DeclinesLeaders,
+            KnowsSetReplicas = report.KnowsSetReplicas,
         };
         message.Unlinked.Add(report.Unlinked.Select(node => node.Value));
         message.DeclinedGroups.Add(report.DeclinedGroups.Select(group => group.Value));
@@ -84,6 +85,7 @@ public static class NodeReportCodec
             Sequence = message.Sequence,
             WantsShards = message.WantsShards,
             DeclinesLeaders = message.DeclinesLeaders,
+            KnowsSetReplicas = message.KnowsSetReplicas,
             DeclinedGroups = [.. message.DeclinedGroups.Select(group => new GroupId(group))],
         };
         return true;

@@ -45,6 +45,11 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     /// <summary>False from a release without primary-backup groups.</summary>
     internal bool SupportsAssignedAuthority { get; init; }
 
+    /// <summary>The spaces that grow to three replicas as nodes join, by this node's settings.</summary>
+    internal ImmutableArray<string> GrowingSpaces { get; init; } = [];
+
+    internal bool GrowsConfigGroup { get; init; }
+
     /// <summary>The known nodes to which it has no connection.</summary>
     internal ImmutableArray<NodeId> Unlinked { get; init; } = [];
 
@@ -241,6 +246,8 @@ internal static class StatusMapping
             Foundings = { status.Foundings.Select(founding => founding.ToMessage()) },
             Leaderless = { status.Leaderless.Select(ToMessage) },
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
+            GrowingSpaces = { status.GrowingSpaces },
+            GrowsConfigGroup = status.GrowsConfigGroup,
             Evidence = status.Evidence?.ToMessage(),
             Waits = { status.Waits.Select(wait => new Protos.ControlWait { Subject = (uint)wait.Subject, Id = wait.Id, Change = wait.Change, Reason = wait.Reason }) },
             ConfiguredGroups = { status.ConfiguredGroups.Select(group => group.Value) },
@@ -269,6 +276,8 @@ internal static class StatusMapping
         Foundings = message.Foundings.Count == 0 ? [] : [.. message.Foundings.Select(FoundingStatus.FromMessage)],
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
+        GrowingSpaces = [.. message.GrowingSpaces],
+        GrowsConfigGroup = message.GrowsConfigGroup,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         Waits = message.Waits.Count == 0 ? [] : [.. message.Waits.Select(wait => new ControlWait((WaitSubject)wait.Subject, wait.Id, wait.Change, wait.Reason))],
         ConfiguredGroups = message.ConfiguredGroups.Count == 0 ? [] : [.. message.ConfiguredGroups.Select(group => new GroupId(group))],

@@ -175,6 +175,18 @@ public sealed class AkkaHostingSpecs
     }
 
     [Fact]
+    public void The_zone_and_the_growth_are_options_and_only_a_space_without_a_number_grows()
+    {
+        var options = new ActorPhysicsOptions { Zone = "rack-2", AutoGrow = false };
+
+        var config = TypedOptions.Over(options.AddSpace("open").AddSpace("chosen", replicas: 1), "").GetConfig("actorphysics");
+
+        Assert.Equal("rack-2", config.GetString("node.zone"));
+        Assert.False(config.GetBoolean("config.auto-grow", @default: true));
+        Assert.Equal([true, false], config.GetValue("spaces").GetArray().Select(space => space.ToConfig().GetBoolean("grows")));
+    }
+
+    [Fact]
     public void Options_that_could_found_a_group_twice_or_hide_one_are_refused()
     {
         static void AssertRefused(string cause, ActorPhysicsOptions options, string hocon = "") =>

@@ -78,6 +78,7 @@ internal static class ConfigSamples
         new ForgetGroup(SomeGroup),
         new ClaimPrimary(SomeGroup, Assigned.Incarnation, new LeaderEpoch(5), new ReplicaId(3), Assigned.Floor, Assigned.InSync, Suspect: new ReplicaId(2)),
         new ChangeInSync(Assigned),
+        new SetReplicas("orders", 5),
         new ChangeCausalMember("carts", new NodeId(3), CausalMemberChange.Remove, IfVersion: 4),
     ];
 

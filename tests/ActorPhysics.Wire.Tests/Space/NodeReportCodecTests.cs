@@ -42,6 +42,7 @@ public sealed class NodeReportCodecTests
         Sequence = 9,
         DeclinesLeaders = true,
         DeclinedGroups = [new GroupId(7)],
+        KnowsSetReplicas = true,
     };
 
     [Fact]
@@ -56,6 +57,7 @@ public sealed class NodeReportCodecTests
         Assert.Equal(9UL, read.Sequence);
         Assert.True(read.DeclinesLeaders);
         Assert.Equal(new GroupId(7), Assert.Single(read.DeclinedGroups));
+        Assert.True(read.KnowsSetReplicas);
         Assert.Equal(
             Report.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)),
             read.Led.Select(group => (group.Epoch, group.Group, group.IsCommitted, group.Keys, group.Size, group.Load)));
