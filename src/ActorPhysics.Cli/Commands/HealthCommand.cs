@@ -16,7 +16,10 @@ internal static class HealthCommand
     public static Command Create()
     {
         var json = new Option<bool>("--json") { Description = "Print JSON." };
-        var strict = new Option<bool>("--strict") { Description = "Also exit with 1 if a node or a replica is out of service or out of room." };
+        var strict = new Option<bool>("--strict")
+        {
+            Description = "Also exit with 1 if a node or a replica is out of service or out of room, or a group lacks copies.",
+        };
         var access = new ClusterAccess();
         var command = new Command("health", "Exit with 0 if every group has a leader and a quorum with disk space. Example: actorphysics health --strict") { json, strict };
         access.AddTo(command, withGroup: false);
@@ -57,7 +60,21 @@ internal static class HealthCommand
         GroupId[] missing = [.. expected.Except(GroupView.AllOf(answers).Select(group => group.Id))];
 
         // A split may have added them since the nodes answered.
-        return missing is [] ? health : Health.OfCluster(AnswersIn(await client.StatusAsync(cancellation: cancellation)), missing);
+        health = missing is [] ? health : Health.OfCluster(AnswersIn(await client.StatusAsync(cancellation: cancellation)), missing);
+        return health.With(await CountCopiesAsync(client, answers, cancellation));
+    }
+
+    private static async Task<IEnumerable<HealthProblem>> CountCopiesAsync(
+        ActorPhysicsClient client, NodeStatus[] answers, CancellationToken cancellation)
+    {
+        if (answers.All(status => status.ConfigGroup == default))
+        {
+            return CopyCount.Problems(answers, spaces: [], answers.Length);
+        }
+
+        var control = new ControlClient(client);
+        int nodes = (await control.NodesAsync(cancellation)).Count(answer => !answer.Node.Draining);
+        return CopyCount.Problems(answers, (await control.SpacesAsync(cancellation)).Where(space => space.Stage == SpaceStage.Serving), nodes);
     }
 
     /// <exception cref="ClusterUnreachableException">There are none.</exception>

@@ -16,6 +16,7 @@ internal static class NodesCommand
         Command command = CreateList("nodes", "actorphysics nodes");
         command.Subcommands.Add(CreateList("list", "actorphysics nodes list"));
         command.Subcommands.Add(CreateRemove());
+        command.Subcommands.Add(CanStopCommand.Create());
         foreach (Command subcommand in command.Subcommands)
         {
             // They would be ignored, and the command would go to another cluster.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Protocol.Assignments;
+using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Monitoring;
@@ -49,6 +50,12 @@ internal enum ProblemKind
 
     /// <summary>Owed work is late, given up or paused. Nodes and replicas are not at fault.</summary>
     Backlog,
+
+    /// <summary>A group has fewer copies than it should, and the nodes could hold more.</summary>
+    MissingCopies,
+
+    /// <summary>A group has one copy by choice, in a cluster of several nodes.</summary>
+    SingleCopy,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -63,18 +70,22 @@ public sealed class Health
 
     public HealthLevel Level => Problems.IsEmpty ? HealthLevel.Healthy : Problems[0].Level;
 
-    /// <summary>Whether every node and replica is in order. A backlog does not count: a deployment may be its remedy.</summary>
-    internal bool IsSound => Problems.All(problem => problem.Kind == ProblemKind.Backlog);
+    /// <summary>
+    /// Whether every node and replica is in order. A backlog does not count, since a deployment may be its remedy. Nor does a chosen single copy.
+    /// </summary>
+    internal bool IsSound => Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy);
 
     /// <summary>
     /// A node is unhealthy until it has started and caught up, while one of its running replicas knows no leader, while its build cannot run one of its
-    /// replicas, and if all of them are out of service. A command on which every member of a group has failed only degrades it.
+    /// replicas, and if all of them are out of service. A command on which every member of a group has failed only degrades it, and so does
+    /// a shard that has lost its quorum while other groups work.
     /// </summary>
     public static Health OfNode(NodeStatus status)
     {
         ArgumentNullException.ThrowIfNull(status);
         LocalReplica[] replicas = [.. LocalReplica.OfAllKinds(status)];
         bool isAnyFit = replicas.Any(replica => replica.Outage is null || replica.Group.Fitness == ReplicaFitness.Poisoned);
+        bool reachesPeers = replicas.Any(replica => replica is { KnowsLeader: true, Group.Configuration.Quorums.Members.Length: > 1 });
         return new Health(
         [
             .. FoundingConflicts(status),
@@ -82,7 +93,7 @@ public sealed class Health
             .. Outages(replicas, replica => isAnyFit && replica.Group.Fitness is ReplicaFitness.Fit or ReplicaFitness.Poisoned ? HealthLevel.Degraded : HealthLevel.Unhealthy),
             .. Behind(replicas),
             .. Rejoining(status),
-            .. replicas.SelectMany(replica => Leaderless([replica], replica.Group is { Fitness: ReplicaFitness.Poisoned } or { AwaitsFounders: true } ? HealthLevel.Degraded : HealthLevel.Unhealthy)),
+            .. replicas.SelectMany(replica => Leaderless([replica], LevelWithoutLeader(replica, reachesPeers))),
             .. Shortages(status),
             .. replicas.SelectMany(replica => OutOfSync(replica, HealthLevel.Degraded)),
             .. Divergences(replicas),
@@ -129,8 +140,8 @@ public sealed class Health
     }
 
     /// <summary>
-    /// A node without replicas is as healthy as the cluster that it uses. It stays ready while that serves reads, and beside a poisoned group, which would
-    /// take every node out of service.
+    /// A node without replicas is as healthy as the cluster that it uses. It stays ready while that serves reads, and beside a poisoned group or a
+    /// shard without a quorum, which would take every node out of service.
     /// </summary>
     internal static Health OfUser(NodeStatus own, NodeStatus[] answers, IEnumerable<GroupId> groups)
     {
@@ -139,20 +150,38 @@ public sealed class Health
         NodeStatus[] decisive = hosts.All(status => status.Problems.Any(problem => problem.BlocksReadiness)) ? [own, .. hosts] : [own];
         return new Health(decisive.SelectMany(status => NodeProblems(status, HealthLevel.Unhealthy)).Concat(Rejoining(own))
             .UnionBy(OfCluster(answers, groups).Problems, problem => problem.Description, StringComparer.Ordinal)
-            .Select(problem => problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup ? problem with { Level = HealthLevel.Degraded } : problem));
+            .Select(problem => SparesUsers(problem) ? problem with { Level = HealthLevel.Degraded } : problem));
     }
+
+    internal Health With(IEnumerable<HealthProblem> more) => new(Problems.Concat(more));
 
     /// <summary>The level, then the worst problems, one per line.</summary>
     public override string ToString() =>
         string.Join('\n', Problems.Take(MaxProblemsInText).Select(problem => problem.Description).Prepend(Level.ToString().ToLowerInvariant()))
         + (Problems.Length > MaxProblemsInText ? $"\nand {Problems.Length - MaxProblemsInText} more" : "");
 
+    private static bool IsShard(GroupId group) => group.CompareTo(GroupCharter.FirstMadeGroup) >= 0;
+
+    private static bool SparesUsers(HealthProblem problem) =>
+        problem.Kind is ProblemKind.NoRoomOnQuorum or ProblemKind.BelowMinInSync or ProblemKind.PoisonedGroup || IsShard(problem.Group);
+
+    /// <summary>
+    /// No other node could serve a shard that has lost its quorum. A replica that has not caught up since its node started still holds up a rollout.
+    /// </summary>
+    private static HealthLevel LevelWithoutLeader(LocalReplica replica, bool reachesPeers)
+    {
+        bool hasServed = replica is { Group.Fitness: ReplicaFitness.Fit, Status.Committed.Value: > 0 };
+        bool isExcused = replica.Group is { Fitness: ReplicaFitness.Poisoned } or { AwaitsFounders: true };
+        return isExcused || (IsShard(replica.Group.Group) && hasServed && reachesPeers) ? HealthLevel.Degraded : HealthLevel.Unhealthy;
+    }
+
     private static IEnumerable<HealthProblem> OfGroup(GroupView group)
     {
         if (group.Leader is null)
         {
             ProblemKind kind = group.Replicas.Any(replica => replica.Group.Fitness == ReplicaFitness.Poisoned) ? ProblemKind.PoisonedGroup : ProblemKind.Other;
-            return [new(HealthLevel.Unhealthy, $"group '{group.Name}' has no leader with a quorum{Because(group.Obstacle)}") { Kind = kind }];
+            string description = $"group '{group.Name}' has no leader with a quorum{Because(group.Obstacle)}";
+            return [new(HealthLevel.Unhealthy, description) { Kind = kind, Group = group.Id }];
         }
 
         IEnumerable<HealthProblem> problems = Leaderless(group.Replicas, HealthLevel.Degraded).Concat(OutOfSync(group.Leader, HealthLevel.Unhealthy));
