@@ -65,6 +65,9 @@ public sealed record SpacePlan(
     /// <summary>How many backups an operator begins under faults. Above 0, one more follows the healing, and one is restored. Needs a space that comes from the settings.</summary>
     internal int Backups { get; init; }
 
+    /// <summary>Whether an operator changes the space's number of replicas under faults.</summary>
+    internal bool ChangesReplicaCounts { get; init; }
+
     /// <summary>The fault that follows the healing; null for none.</summary>
     internal Outage? Outage { get; init; }
 

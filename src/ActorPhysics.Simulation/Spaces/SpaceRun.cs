@@ -55,6 +55,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
     private readonly SpaceGroups _groups;
     private readonly LevelWorld? _levels;
     private readonly RollingDeployment? _deployment;
+    private readonly ReplicaCounts? _counts;
     private ulong _operations;
     private bool _draining;
 
@@ -103,6 +104,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         Driver = plan.Control is { } driven ? new ConfigDriver(this, driven, _random.Fork()) : new ShardMover(this, _random.Fork());
         Replacements = plan.Replacements.IsEmpty ? null : new Replacements(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 71));
         _deployment = plan.DeploymentAt is { } at ? new RollingDeployment(this, at, SeededRandom.For(world.Seed, 72)) : null;
+        _counts = plan.ChangesReplicaCounts ? new ReplicaCounts(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 154)) : null;
         IWorldPart?[] parts =
         [
             Entities,
@@ -112,6 +114,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             plan.HasByzantineGroup ? new BftPart(this, SeededRandom.For(world.Seed, 82)) : null,
             Replacements,
             _deployment,
+            _counts,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
             new MistakenOrders(this, SeededRandom.For(world.Seed, 90)),
         ];
@@ -353,7 +356,8 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
 
         Replacements?.IsHeld = true;
         var life = new SpaceLife(this, _clients, driver, Events.Now);
-        bool IsCalm() => life.IsServed && driver.IsSound && Replacements?.UnderWay is null && _deployment?.Unfinished is null;
+        bool IsCalm() =>
+            life.IsServed && driver.IsSound && Replacements?.UnderWay is null && _deployment?.Unfinished is null && _counts?.Unfinished is null;
         if (Await(IsCalm, life, Events.Now + Plan.World.LivenessLimit))
         {
             outage.Endure(this, driver, _clients, span =>

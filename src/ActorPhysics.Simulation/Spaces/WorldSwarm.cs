@@ -21,6 +21,7 @@ internal static class WorldSwarm
     private const ulong KindsPurpose = 80;
     private const ulong DeploymentPurpose = 83;
     private const ulong EntitiesPurpose = 84;
+    private const ulong CountsPurpose = 153;
 
     public static SpacePlan Draw(ulong seed) => WrongClocks.MayAdd(DrawWithRightClocks(seed));
 
@@ -79,6 +80,7 @@ internal static class WorldSwarm
             Replacements = replacements,
             Backups = DrawBackups(SeededRandom.For(seed, BackupsPurpose)),
             Outage = outage,
+            ChangesReplicaCounts = SeededRandom.For(seed, CountsPurpose).OneIn(3),
         };
         plan = WithOtherKinds(plan, SeededRandom.For(seed, KindsPurpose));
         plan = WithDeployment(plan, SeededRandom.For(seed, DeploymentPurpose));

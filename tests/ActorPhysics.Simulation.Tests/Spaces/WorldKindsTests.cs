@@ -49,6 +49,15 @@ public sealed class WorldKindsTests
         Assert.True(result.Counts.FaultKinds["SweptPage"] > 0);
     }
 
+    [Fact]
+    public void An_operator_changes_the_number_of_replicas_and_the_shards_follow()
+    {
+        SimulationResult result = Run(plan => plan is { ChangesReplicaCounts: true, Replacements.IsEmpty: true, Nodes: 3 }, withoutFaults: true);
+
+        Assert.True(result.Counts.FaultKinds["SetReplicas"] > 0);
+        Assert.True(result.Counts.FaultKinds["AddReplica"] > 0);
+    }
+
     /// <summary>Runs the first plan that fits, and requires it to be clean.</summary>
     private static SimulationResult Run(Func<SpacePlan, bool> fits, bool withoutFaults = false)
     {

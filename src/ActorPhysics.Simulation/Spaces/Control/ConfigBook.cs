@@ -127,6 +127,7 @@ internal sealed class ConfigBook(SimulatedGroup group)
             NoteNode { AbsentSince: not null } => "NodeAbsent",
             DrainNode { Drain: true } => "Drain",
             DeleteSpace => "SpaceDeleted",
+            SetReplicas => nameof(SetReplicas),
             ClaimPrimary => "PrimaryAssigned",
             ChangeInSync => "InSyncChanged",
             _ => null,
