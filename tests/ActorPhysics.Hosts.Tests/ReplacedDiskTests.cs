@@ -11,6 +11,11 @@ namespace ActorPhysics.Hosts.Tests;
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class ReplacedDiskTests
 {
+    private const string ConfigOnThirdNode = """
+        groups = [{ id = 1, name = main, members = [1, 2] }, { id = 2, name = config, machine = config, members = [3] }]
+        config.auto-grow = off
+        """;
+
     [Theory]
     [BothHosts]
     [Trait(TestLevel.Name, TestLevel.Full)]
@@ -41,8 +46,7 @@ public sealed class ReplacedDiskTests
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_wiped_node_rejoins_when_no_other_founders_node_has_a_replica()
     {
-        const string Groups = "groups = [{ id = 1, name = main, members = [1, 2] }, { id = 2, name = config, machine = config, members = [3] }]";
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 4, Groups).StartAsync();
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 4, ConfigOnThirdNode).StartAsync();
         await cluster.SucceedsAsync("put", "key", "value");
         await cluster.SucceedsAsync("members", "1", "add", "3");
         await cluster.SucceedsAsync("members", "1", "replace", "2", "--with", "4");
@@ -66,8 +70,7 @@ public sealed class ReplacedDiskTests
     [BothHosts]
     public async Task A_wiped_founder_learns_of_its_removal_when_its_group_has_left_all_founders(Host host)
     {
-        const string Groups = "groups = [{ id = 1, name = main, members = [1, 2] }, { id = 2, name = config, machine = config, members = [3] }]";
-        await using HostCluster cluster = await new HostCluster(host, nodes: 4, Groups).StartAsync();
+        await using HostCluster cluster = await new HostCluster(host, nodes: 4, ConfigOnThirdNode).StartAsync();
         await cluster.SucceedsAsync("put", "key", "value");
         await cluster.SucceedsAsync("members", "1", "replace", "1", "--with", "3");
         await cluster.SucceedsAsync("members", "1", "replace", "2", "--with", "4");

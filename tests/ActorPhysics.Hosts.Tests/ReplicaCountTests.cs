@@ -5,6 +5,7 @@ using ActorPhysics.Client.Membership;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Requests;
@@ -41,6 +42,26 @@ public sealed class ReplicaCountTests
 
         await cluster.StartAsync(1);
         await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0);
+        Assert.Contains("value", await cluster.SucceedsAsync("get", "key", "--space", "orders"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_backup_of_one_node_grows_when_it_is_restored_on_three(Host host)
+    {
+        await using HostCluster old = await new HostCluster(Host.Standalone, nodes: 1, OneFounder).StartAsync();
+        await UntilAsync(async () => (await old.RunAsync("put", "key", "value", "--space", "orders")).ExitCode == 0);
+        (string file, string target) = (Path.Combine(old.Folder, "backup"), Path.Combine(old.Folder, "restored"));
+        await old.SucceedsAsync("backup", file);
+        BackupFile.Restore(file, target);
+        string settings = await File.ReadAllTextAsync(BackupFile.SettingsIn(target)!) + "actorphysics.group-defaults.members = [1]";
+
+        await using HostCluster cluster = await new HostCluster(host, nodes: 3, OneFounder) { Overrides = _ => settings }.StartAsync();
+
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        await UntilAsync(async () => (await cluster.RunAsync("health", "--strict")).ExitCode == 0 && await HasThreeConfigVotersAsync(client));
+        await cluster.KillAsync(1);
+        Assert.Equal([3, 3], await MembersOfShardsAsync(new ControlClient(client)));
         Assert.Contains("value", await cluster.SucceedsAsync("get", "key", "--space", "orders"), StringComparison.Ordinal);
     }
 

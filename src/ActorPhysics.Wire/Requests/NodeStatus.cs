@@ -276,7 +276,7 @@ internal static class StatusMapping
         Foundings = message.Foundings.Count == 0 ? [] : [.. message.Foundings.Select(FoundingStatus.FromMessage)],
         Leaderless = message.Leaderless.Count == 0 ? [] : [.. message.Leaderless.Select(FromMessage)],
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
-        GrowingSpaces = [.. message.GrowingSpaces],
+        GrowingSpaces = message.GrowingSpaces.Count == 0 ? [] : [.. message.GrowingSpaces],
         GrowsConfigGroup = message.GrowsConfigGroup,
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         Waits = message.Waits.Count == 0 ? [] : [.. message.Waits.Select(wait => new ControlWait((WaitSubject)wait.Subject, wait.Id, wait.Change, wait.Reason))],
