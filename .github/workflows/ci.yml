@@ -50,3 +50,6 @@ jobs:
       - run: dotnet build samples/Banking
       - run: dotnet run --project samples/Banking --no-build
       - run: dotnet run --project samples/Banking --no-build -- --host standalone
+      - run: dotnet new install ./src/ActorPhysics.Templates/content
+      - run: dotnet new actorphysics --output "${{ runner.temp }}/Shop" --checkout "${{ github.workspace }}"
+      - run: dotnet test "${{ runner.temp }}/Shop/tests"

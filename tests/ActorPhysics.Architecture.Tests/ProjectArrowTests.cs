@@ -21,6 +21,7 @@ public sealed class ProjectArrowTests
         ["Entities"] = ["Node", "Client"],
         ["Http"] = ["Node", "Client", "Entities"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Entities"],
+        ["AspNetCore"] = ["Akka", "Http", "RocksDb"],
         ["Akka.TestKit"] = ["Akka"],
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Hosting", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client", "Node", "Entities"],

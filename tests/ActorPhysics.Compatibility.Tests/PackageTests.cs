@@ -20,6 +20,20 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
         await AssertSameVersionsAsync([.. Theirs, "Npgsql"], [.. Theirs, .. Ours, "ActorPhysics.Receivers"]);
     }
 
+    [Fact]
+    public void Our_packages_depend_on_each_other_by_exact_version() => Assert.Equal(["[0.0.0-packed]"], feed.ReadOwnRanges().Distinct());
+
+    [Fact]
+    [Trait(TestLevel.Name, TestLevel.Full)]
+    public async Task The_package_for_services_renames_a_member_with_or_without_the_using()
+    {
+        Application application = await feed.RestoreAsync(["ActorPhysics.AspNetCore"]);
+        await application.WriteAsync("Program.cs", """return; [RemovedMember("old")] record A([property: FormerName("b")] int C);""");
+        await application.WriteAsync("B.cs", """using ActorPhysics.Wire.Machines; record B([property: FormerName("b")] int C);""");
+
+        Assert.Empty(await application.CompileAsync());
+    }
+
     /// <summary>Comparing versions misses a pin if the feed lacks the older version that Akka.NET asks for, as some do for LightningDB.</summary>
     [Fact]
     public async Task Our_packages_name_only_the_dependencies_that_they_use()

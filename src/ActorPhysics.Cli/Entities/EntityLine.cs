@@ -17,6 +17,8 @@ namespace ActorPhysics.Cli.Entities;
 /// <param name="Form">See <see cref="JsonTrailer.Number"/>.</param>
 internal sealed record EntityLine(ByteString Key, ulong Version, ByteString State, int Form)
 {
+    private static readonly string[] Members = ["type", "id", "version", "state", "form"];
+
     /// <param name="row">With its key.</param>
     public static string Write(EntityRow row)
     {
@@ -34,10 +36,12 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     public static EntityLine Read(ReadOnlySpan<byte> line)
     {
         JsonElement json = Parse(line);
-        string? stray = json.ValueKind != JsonValueKind.Object
-            ? throw new FormatException("It is no JSON object.")
-            : json.EnumerateObject(
-                ).Select(member => member.Name).FirstOrDefault(name => name is not ("type" or "id" or "version" or "state" or "form"));
+        if (json.ValueKind != JsonValueKind.Object)
+        {
+            throw new FormatException("It is no JSON object.");
+        }
+
+        string? stray = json.EnumerateObject().Select(member => member.Name).Except(Members).FirstOrDefault();
         if (stray is not null)
         {
             throw new FormatException($"It has the unknown member '{stray}'.");

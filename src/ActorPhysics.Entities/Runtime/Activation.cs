@@ -274,8 +274,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     private EntityItems ItemsOf(EntityRow row) => EntityItems.Of(row, read => shard.ReadItemsAsync(key, read));
 
     /// <summary>
-    /// The machine checks all calls of a batch before it applies the first, so none may depend on the timers, receipts or version that another
-    /// leaves.
+    /// The machine checks all calls of a batch before it applies the first, so none may depend on the timers or receipts of another.
+    /// A repair comes first, because it checks the stored version.
     /// </summary>
     private bool MayFollow(List<PendingCall> batch, PendingCall next) => batch.Count == 0
         || (!batch[0].RunsAlone && next.Origin.TimerToken == 0 && next.Call.Repair is null && next.Deadline > shard.Loop.Now

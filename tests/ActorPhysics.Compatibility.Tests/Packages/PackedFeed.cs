@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Reflection;
 using System.Text.Json;
 using System.Xml.Linq;
@@ -33,6 +34,23 @@ public sealed class PackedFeed : IAsyncLifetime
     {
         _folder.Delete(recursive: true);
         return Task.CompletedTask;
+    }
+
+    /// <summary>The ranges of versions by which our packages depend on each other.</summary>
+    internal IEnumerable<string> ReadOwnRanges()
+    {
+        foreach (string file in Directory.GetFiles(Feed, "*.nupkg"))
+        {
+            using ZipArchive package = ZipFile.OpenRead(file);
+            using Stream manifest = package.Entries.Single(entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
+            foreach (XElement dependency in XDocument.Load(manifest).Descendants().Where(each => each.Name.LocalName == "dependency"))
+            {
+                if (IsOurs(dependency.Attribute("id")!.Value))
+                {
+                    yield return dependency.Attribute("version")!.Value;
+                }
+            }
+        }
     }
 
     /// <summary>Restores a new application. Other packages than ours get the versions of Directory.Packages.props.</summary>

@@ -60,7 +60,8 @@ internal sealed partial class TemplateService : IAsyncDisposable
         _commandLines[node] =
         [
             .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__ConnectionString={Quoted.DataSource($"{disk}/node.db")}", "Logging__LogLevel__Default=Warning",
-            Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json", "--depsfile", $"{tool}.deps.json",
+            Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json",
+            "--depsfile", Path.ChangeExtension(typeof(TemplateService).Assembly.Location, "deps.json"),
             Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,
         ];
         _nodes.Add(node, CliProcess.StartOther("env", _commandLines[node]));
@@ -117,7 +118,7 @@ internal sealed partial class TemplateService : IAsyncDisposable
         _certificates.Dispose();
     }
 
-    // Beside the tool, whose libraries it uses.
+    // Beside the tests, whose libraries it uses.
     private static string Compile()
     {
         string[] implicitUsings = ["AspNetCore.Builder", "AspNetCore.Http", "Extensions.Configuration", "Extensions.DependencyInjection", "Extensions.Hosting", "Extensions.Logging"];

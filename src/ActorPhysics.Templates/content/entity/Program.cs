@@ -1,71 +1,38 @@
+#if (sql && !postgres)
 using ActorPhysics.Akka;
+#endif
 using ActorPhysics.Entities;
-using Akka.Hosting;
 
 var builder = WebApplication.CreateBuilder(args);
-builder.Services.AddHealthChecks();
-builder.Services.AddActorPhysicsMonitoring();
-builder.Services.AddProblemDetails();
-builder.Services.AddEntityClient();
-builder.Services.AddAkka("bank", akka => akka
-    .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
-    .AddHocon("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off", HoconAddMode.Prepend) // on SIGTERM the host stops Akka, after the web server
-    .AddHocon("akka.remote.use-dispatcher = actorphysics-remoting", HoconAddMode.Prepend) // one thread, which saves wake-ups
-    .WithActorPhysics(physics =>
-    {
-        physics.NeedsAllFounders = true; // nodes that lost their disks must not found an empty cluster
-        physics.StaysInMinority = true; // the last node stays up for `actorphysics recover`
-        builder.Configuration.GetSection("Physics").Bind(physics, binder => binder.ErrorOnUnknownConfiguration = true);
-        physics.DirectLink ??= physics.ClientAddress is not null; // faster than Akka.Remote
-#if (postgres)
-        physics.ProviderName ??= "PostgreSQL.15";
-#elif (!sql)
-        physics.Journal ??= physics.ProviderName is null ? PhysicsJournalKind.Wal : PhysicsJournalKind.Sql; // faster than a database
-#endif
-        physics.AddEntity<Account>("account");
-    }));
-builder.Services.ConfigureHttpJsonOptions(json =>
+builder.Services.AddOpenApi();
+builder.AddActorPhysics("bank", physics =>
 {
-    json.SerializerOptions.RespectNullableAnnotations = true;
-    json.SerializerOptions.RespectRequiredConstructorParameters = true;
+#if (postgres)
+    physics.ProviderName = "PostgreSQL.15";
+#elif (sql)
+    physics.Journal = PhysicsJournalKind.Sql;
+#endif
+    physics.AddEntity<Account>("account");
 });
 
 var app = builder.Build();
-if (app.Services.FindActorPhysicsSettingsError() is { } error)
-{
-    Console.Error.WriteLine(error);
-    Environment.ExitCode = 3;
-    return;
-}
+app.UseActorPhysics();
+app.MapOpenApi();
 
-app.UseExceptionHandler(new ExceptionHandlerOptions { StatusCodeSelector = fault => (fault as BadHttpRequestException)?.StatusCode ?? 500 });
-app.UseStatusCodePages();
-app.UseEntityProblemDetails();
-app.MapPost("/deposits", (Deposit deposit, EntityClient entities, HttpContext http) => entities.Get<Account>(deposit.Account).AskAsync(deposit, http));
-app.MapPost("/transfers", (Transfer transfer, EntityClient entities, HttpContext http) => entities.TransactAsync(http, transfer, async transaction =>
-{
-    Balance left = await transaction.Get<Account>(transfer.From).AskAsync(new Withdraw(transfer.Cents));
-    await transaction.Get<Account>(transfer.To).AskAsync(new Deposit(transfer.To, transfer.Cents));
-    return left;
-}));
+app.MapPost("/deposits", (Deposit deposit, EntityClient entities, HttpContext http) =>
+    entities.Get<Account>(deposit.Account).AskAsync(deposit, http));
+
+app.MapPost("/transfers", (Transfer transfer, EntityClient entities, HttpContext http) =>
+    entities.TransactAsync(http, transfer, async transaction =>
+    {
+        Balance left = await transaction.Get<Account>(transfer.From).AskAsync(new Withdraw(transfer.Cents));
+        await transaction.Get<Account>(transfer.To).AskAsync(new Deposit(transfer.To, transfer.Cents));
+        return left;
+    }));
+
 app.MapGet("/accounts/{id}", async (string id, EntityClient entities) => await entities.States<AccountState>().GetAsync(id) ?? new());
 app.MapGet("/accounts/{id}/events", (string id, EntityClient entities) => entities.States<AccountState>().WatchAsEvents(id));
-app.MapHealthChecks("/healthz", new() { Predicate = check => check.Tags.Contains("live") });
-app.MapHealthChecks("/readyz", new() { Predicate = check => check.Tags.Contains("ready") });
 
-// Unlike app.Run(), this also stops in order if SIGTERM comes during the start.
-await using (app)
-{
-    try
-    {
-        await app.StartAsync();
-    }
-    catch (OperationCanceledException) when (app.Lifetime.ApplicationStopping.IsCancellationRequested)
-    {
-        app.Logger.LogWarning("The service is stopped during its start.");
-    }
-
-    await app.WaitForShutdownAsync();
-}
+await app.RunActorPhysicsAsync();
 
 sealed record Transfer(string From, string To, uint Cents);

@@ -1,0 +1,78 @@
+using System.Text.Json;
+using ActorPhysics.Akka;
+using ActorPhysics.Hosting.Nodes;
+using Microsoft.AspNetCore.Diagnostics.HealthChecks;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Microsoft.AspNetCore.Builder;
+
+/// <summary>Serves and runs an application that has called <see cref="ActorPhysicsBuilderExtensions.AddActorPhysics"/>.</summary>
+public static partial class ActorPhysicsApplicationExtensions
+{
+    /// <summary>Answers every failure with problem details, and maps <c>/healthz</c> and <c>/readyz</c>. Call it before other middleware.</summary>
+    public static WebApplication UseActorPhysics(this WebApplication app)
+    {
+        ArgumentNullException.ThrowIfNull(app);
+        app.UseExceptionHandler();
+        app.UseStatusCodePages();
+        app.UseEntityProblemDetails();
+        app.Use(ExplainBadRequestAsync);
+
+        // Otherwise a fallback policy for authorization would have Kubernetes restart healthy nodes.
+        app.MapHealthChecks("/healthz", ChecksTagged("live")).AllowAnonymous();
+        app.MapHealthChecks("/readyz", ChecksTagged("ready")).AllowAnonymous();
+        return app;
+    }
+
+    /// <summary>
+    /// Runs the application until it is stopped, and disposes of it. Unlike <c>Run</c>, it reports a wrong setting in one line with the exit code 3,
+    /// and stops in order if SIGTERM comes during the start.
+    /// </summary>
+    public static async Task RunActorPhysicsAsync(this WebApplication app)
+    {
+        ArgumentNullException.ThrowIfNull(app);
+        await using (app.ConfigureAwait(false))
+        {
+            if (app.Services.FindActorPhysicsSettingsError() is { } error)
+            {
+                await Console.Error.WriteLineAsync(error).ConfigureAwait(false);
+                Environment.ExitCode = ExitCodes.CannotStart;
+                return;
+            }
+
+            try
+            {
+                await app.StartAsync(CancellationToken.None).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (app.Lifetime.ApplicationStopping.IsCancellationRequested)
+            {
+                StoppedDuringStart(app.Logger);
+            }
+
+            await app.WaitForShutdownAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    private static HealthCheckOptions ChecksTagged(string tag) => new() { Predicate = check => check.Tags.Contains(tag) };
+
+    /// <summary>The caller's mistake is told to the caller, and is no error in the log.</summary>
+    private static async Task ExplainBadRequestAsync(HttpContext http, RequestDelegate next)
+    {
+        try
+        {
+            await next(http).ConfigureAwait(false);
+        }
+        catch (BadHttpRequestException mistake) when (!http.Response.HasStarted)
+        {
+            string detail = mistake.InnerException is JsonException json
+                ? $"The body is wrong at {json.Path ?? "$"}. {json.Message}"
+                : mistake.Message;
+            await Results.Problem(detail, statusCode: mistake.StatusCode).ExecuteAsync(http).ConfigureAwait(false);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The service is stopped during its start.")]
+    private static partial void StoppedDuringStart(ILogger logger);
+}

@@ -1,0 +1,43 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Mvc.Testing;
+
+namespace ActorPhysics.Akka.Testing.Tests;
+
+/// <summary>What <c>AddActorPhysics</c> and <c>UseActorPhysics</c> give the template's routes.</summary>
+public sealed class TemplateRouteTests
+{
+    [Theory]
+    [InlineData("Production")]
+    [InlineData("Development")]
+    public async Task A_rejected_body_names_its_member_and_the_routes_are_described(string environment)
+    {
+        await using var factory = new WebApplicationFactory<Program>();
+        using HttpClient http = factory
+            .WithWebHostBuilder(web => web.UseEnvironment(environment).ConfigureServices(services => services.UseActorPhysicsInMemory()))
+            .CreateClient();
+        (string Body, string Named)[] mistakes =
+        [
+            ("""{"account":"anna"}""", "cents"),
+            ("""{"account":null,"cents":1}""", "$.account"),
+            ("""{"account":"anna","cents":-1}""", "$.cents"),
+            ("{", "The body is wrong"),
+        ];
+
+        foreach ((string body, string named) in mistakes)
+        {
+            using var content = new StringContent(body, Encoding.UTF8, "application/json");
+            using HttpResponseMessage response = await http.PostAsync("/deposits", content);
+            Assert.Equal(
+                (HttpStatusCode.BadRequest, "application/problem+json"), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
+            Assert.Contains(named, (string?)(await response.Content.ReadFromJsonAsync<JsonNode>())?["detail"], StringComparison.Ordinal);
+        }
+
+        JsonNode? document = await http.GetFromJsonAsync<JsonNode>("/openapi/v1.json");
+        Assert.Equal(["/deposits", "/transfers", "/accounts/{id}", "/accounts/{id}/events"], document!["paths"]!.AsObject().Select(path => path.Key));
+        Assert.Equal("Healthy", await http.GetStringAsync("/healthz"));
+    }
+}
