@@ -107,6 +107,22 @@ public sealed class ReplicaCountTests
     }
 
     [Fact]
+    public async Task A_node_cannot_be_stopped_while_min_in_sync_or_a_causal_space_needs_it()
+    {
+        await using HostCluster cluster = await new HostCluster(Host.Standalone).StartAsync();
+        await cluster.UntilRegisteredAsync();
+        await cluster.SucceedsAsync("spaces", "create", "loose", "--authority", "assigned", "--min-in-sync", "2");
+        await cluster.SucceedsAsync("spaces", "create", "carts", "--mode", "causal");
+        await UntilAsync(async () => (await cluster.RunAsync("nodes", "can-stop", "n2")).ExitCode == 0);
+
+        await cluster.SucceedsAsync("spaces", "create", "tight", "--authority", "assigned", "--min-in-sync", "3");
+        await AssertFailsAsync(cluster, "tight/sh1", "nodes", "can-stop", "n2", "--json");
+
+        await Task.WhenAll(cluster.KillAsync(1), cluster.KillAsync(3));
+        await AssertFailsAsync(cluster, "space 'carts' has no other replica", "nodes", "can-stop", "n2");
+    }
+
+    [Fact]
     public async Task A_shard_without_a_quorum_degrades_a_node_whose_other_groups_work()
     {
         await using HostCluster cluster = await new HostCluster(Host.Standalone).StartAsync();
