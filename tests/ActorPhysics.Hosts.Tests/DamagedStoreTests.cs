@@ -55,7 +55,7 @@ public sealed class DamagedStoreTests
 
         // The only member is not reopened at the cost of its log, and a restart would not help.
         await HostCluster.UntilAsync(async () =>
-            (await ReplicaAsync(client))?.StoppedBecause.Contains("no other member can repair it", StringComparison.Ordinal) == true);
+            (await ReplicaAsync(client))?.StoppedBecause.Contains("no checkpoint can be read", StringComparison.Ordinal) == true);
         Assert.Null(await cluster.MonitoredOf(1).GetRestartReasonAsync());
     }
 

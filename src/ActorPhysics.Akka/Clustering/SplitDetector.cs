@@ -40,7 +40,8 @@ internal sealed class SplitDetector(PhysicsNode node, Action<string> report) : U
 
     private bool IsUp => !_cluster.IsTerminated && _cluster.SelfMember.Status == MemberStatus.Up;
 
-    private int Holders => _cluster.State.Members.Count(member => member.HasRole(ReplicaAwareDowning.ReplicaRole));
+    /// <summary>A member that stays in the minority keeps the unreachable ones in its cluster for good.</summary>
+    private int Holders => _cluster.State.Members.Except(_cluster.State.Unreachable).Count(member => member.HasRole(ReplicaAwareDowning.ReplicaRole));
 
     protected override void PreStart() => Timers.StartPeriodicTimer(Order.Look, Order.Look, Interval);
 

@@ -8,12 +8,16 @@ namespace ActorPhysics.Hosting.Monitoring;
 /// <summary>Finds the groups and causal spaces that would not serve without a node, by what the nodes report now.</summary>
 internal static class StopCheck
 {
+    // The nodes report at slightly different moments.
+    private const ulong MaxLagEntries = 10_000;
+
     /// <summary>Empty if the node can be stopped.</summary>
     /// <param name="expectedGroups">Groups that are known to exist.</param>
     public static IEnumerable<string> Obstacles(NodeId node, IReadOnlyCollection<NodeStatus> answers, IEnumerable<GroupId> expectedGroups)
     {
         GroupView[] groups = GroupView.AllOf(answers);
-        IEnumerable<string> needing = groups.Where(group => Needs(group, node)).Select(group => group.Leader is null
+        bool canReassign = Array.Exists(groups, group => group.Leader is { } leader && group.Id == leader.Node.ConfigGroup);
+        IEnumerable<string> needing = groups.Where(group => Needs(group, node, canReassign)).Select(group => group.Leader is null
             ? $"group '{group.Name}' has no leader with a quorum, and {node} is one of its members"
             : $"group '{group.Name}' has no quorum without {node}");
 
@@ -30,7 +34,8 @@ internal static class StopCheck
     private static bool IsOtherAndFit(LocalReplica replica, NodeId node) =>
         replica.Node.Node != node && replica is { Outage: null, Group.Fitness: ReplicaFitness.Fit, Node.DiskShortage.Length: 0 };
 
-    private static bool Needs(GroupView group, NodeId node)
+    /// <param name="canReassign">Whether the config group works, which takes a stopped node out of a primary-backup group's in-sync set.</param>
+    private static bool Needs(GroupView group, NodeId node, bool canReassign)
     {
         if (group.Newest.Group.Configuration is not { } configuration)
         {
@@ -51,11 +56,12 @@ internal static class StopCheck
         ReplicaId[] others =
         [
             .. group.Replicas.Where(replica => IsOtherAndFit(replica, node) && replica.Follows(leader))
+                .Where(replica => replica.Status.Appended.Value + MaxLagEntries >= leader.Status.Committed.Value)
                 .Select(replica => replica.Status.Replica).Intersect(quorums.Members),
         ];
         if (quorums.IsAssigned)
         {
-            return others.Intersect(group.Assignment?.InSync ?? []).Count() < quorums.MinInSync;
+            return !canReassign || others.Intersect(group.Assignment?.InSync ?? []).Count() < quorums.MinInSync;
         }
 
         MemberSet set = quorums.SetOf([.. others]);

@@ -154,11 +154,11 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     public RecoveredState Recover(IJournal journal, ISnapshotStore snapshots, bool ranBefore)
     {
         RecoveredState recovered = ReplicaRecovery.Recover(Settings, Origin.Founding, journal, snapshots, ranBefore);
-        if (recovered.DiscardsLog && Reopener is { IsReopening: true, IsOnlyMember: true })
+        if (recovered.DiscardsLog && !Reopener.MayDiscardLog())
         {
             recovered.State.Close();
-            throw new UnrecoverableReplicaException(
-                $"{Stream}: the state on disk has failed, its checkpoints are damaged, and no other member can repair it. Restore a backup.");
+            throw new IOException(
+                $"{Stream}: the state on disk has failed, and no checkpoint can be read. If that lasts and it is the only copy, restore a backup.");
         }
 
         return recovered;

@@ -2,6 +2,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Hosting.Nodes;
@@ -24,15 +25,14 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     private int _failuresWithRoom;
     private MonotonicTime? _reopenedAt;
     private bool _isWaiting;
+    private bool _hasOtherVoter;
+    private bool _hasFoundDamage;
 
     // What fails before the replica has caught up would also fail at the next start.
     private bool _hasCaughtUp;
 
     /// <summary>From a failure of the store until the replica runs again.</summary>
     public bool IsReopening { get; private set; }
-
-    /// <summary>Whether the group had no other member when the store failed.</summary>
-    public bool IsOnlyMember { get; private set; }
 
     /// <summary>Why the process should be restarted; null unless that may mend the replica.</summary>
     public string? RestartReason { get; private set; }
@@ -63,6 +63,16 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
         }
 
         return isNews;
+    }
+
+    /// <summary>
+    /// Called while an attempt loads the replica and finds no whole checkpoint. A read error that passes looks the same, so the log is kept for as
+    /// long as a restart would be put off. The only voter always keeps it, because no peer could replace it.
+    /// </summary>
+    public bool MayDiscardLog()
+    {
+        _hasFoundDamage |= IsReopening;
+        return !IsReopening || (_hasOtherVoter && _failuresWithRoom >= FailuresBeforeRestart);
     }
 
     public void OnAttached()
@@ -103,7 +113,8 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     {
         if (!IsReopening)
         {
-            IsOnlyMember = group.Actor?.Configurations.Newest.Members.Length == 1;
+            _hasOtherVoter = group.Actor?.Configurations.Newest.Members.Any(each => each.Role == MemberRole.Voter && each.Node != Node.Id) == true;
+            _hasFoundDamage = false;
             if (_reopenedAt is { } since && Node.Loop.Now.Since(since) >= Probation)
             {
                 (_pause, _failuresWithRoom) = (FirstPause, 0);
@@ -116,7 +127,7 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
             // A new process would find the same disk.
             (_failuresWithRoom, RestartReason) = (0, null);
         }
-        else if (++_failuresWithRoom >= FailuresBeforeRestart && _hasCaughtUp)
+        else if (++_failuresWithRoom >= FailuresBeforeRestart && _hasCaughtUp && !_hasFoundDamage)
         {
             AskForRestart(fault);
         }

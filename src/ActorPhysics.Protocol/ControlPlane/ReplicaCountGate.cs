@@ -37,6 +37,6 @@ internal sealed class ReplicaCountGate(ControlDesk desk)
         { KnowsSetReplicas: true } => null,
         not null => new($"{node} runs a release that cannot change the number of replicas: upgrade all nodes first"),
         null when IsPresent(node) => new($"{node} has not reported its release yet", MayPass: true),
-        null => new($"{node} is a member of the config group, and its release is unknown: start it, or remove it"),
+        null => new($"{node} is a member of the config group, and has not reported its release: start it with takes-replicas on, or remove it"),
     };
 }
