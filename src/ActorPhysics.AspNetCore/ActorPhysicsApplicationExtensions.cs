@@ -20,6 +20,12 @@ public static partial class ActorPhysicsApplicationExtensions
         app.UseEntityProblemDetails();
         app.Use(ExplainBadRequestAsync);
 
+        // Mapping the probes would throw the mistake that RunActorPhysicsAsync reports.
+        if (app.Services.FindActorPhysicsSettingsError() is not null)
+        {
+            return app;
+        }
+
         // Otherwise a fallback policy for authorization would have Kubernetes restart healthy nodes.
         app.MapHealthChecks("/healthz", ChecksTagged("live")).AllowAnonymous();
         app.MapHealthChecks("/readyz", ChecksTagged("ready")).AllowAnonymous();

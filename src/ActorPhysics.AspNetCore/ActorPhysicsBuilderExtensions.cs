@@ -1,4 +1,5 @@
 using ActorPhysics.Akka;
+using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Configuration;
@@ -41,22 +42,44 @@ public static class ActorPhysicsBuilderExtensions
         {
             akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()).AddHocon(Hocon, HoconAddMode.Prepend);
             beforeNode?.Invoke(akka, services);
-            akka.WithActorPhysics(OptionsOf(configure, builder.Configuration));
+            var options = new ActorPhysicsOptions();
+            configure(options);
+            Override(options, builder.Configuration.GetSection("Physics"));
+            AddDefaults(options, akka.Configuration.GetOrElse(Config.Empty));
+            akka.WithActorPhysics(options);
             afterNode?.Invoke(akka, services);
         });
         AddStrictRequests(builder.Services);
         return builder;
     }
 
-    private static ActorPhysicsOptions OptionsOf(Action<ActorPhysicsOptions> configure, IConfiguration configuration)
+    private static void Override(ActorPhysicsOptions options, IConfigurationSection settings)
     {
+        // The binder would append to these lists.
+        if (settings.GetSection("Nodes").Exists())
+        {
+            options.Nodes = [];
+        }
+
+        if (options.Tls is not null && settings.GetSection("Tls:Admins").Exists())
+        {
+            options.Tls.Admins = [];
+        }
+
+        settings.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+    }
+
+    /// <summary>An option would override the application's HOCON, so a default is set only where that is silent.</summary>
+    private static void AddDefaults(ActorPhysicsOptions options, Config hocon)
+    {
+        bool IsUnset(string path) => !hocon.HasPath($"actorphysics.{path}");
+
         // Nodes that have lost their disks must not found an empty cluster, and the last node stays up to be recovered from.
-        var options = new ActorPhysicsOptions { NeedsAllFounders = true, StaysInMinority = true };
-        configure(options);
-        configuration.GetSection("Physics").Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
-        options.DirectLink ??= options.ClientAddress is not null;
-        options.Journal ??= options.ProviderName is null ? PhysicsJournalKind.Wal : PhysicsJournalKind.Sql;
-        return options;
+        options.NeedsAllFounders ??= IsUnset("cluster.needs-all-founders") ? true : null;
+        options.StaysInMinority ??= IsUnset("node.stays-in-minority") ? true : null;
+        options.DirectLink ??= IsUnset("node.direct-link") && options.ClientAddress is not null ? true : null;
+        bool hasDatabase = options.ProviderName is not null || !IsUnset("journal.provider-name");
+        options.Journal ??= IsUnset("persistence.journal") && !hasDatabase ? PhysicsJournalKind.Wal : null;
     }
 
     /// <summary>A missing or null member must not reach a handler as 0 or null.</summary>

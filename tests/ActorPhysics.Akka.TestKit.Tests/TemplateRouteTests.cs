@@ -2,14 +2,34 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
+using Akka.Configuration;
+using Akka.Hosting;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Mvc.Testing;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Akka.Testing.Tests;
 
 /// <summary>What <c>AddActorPhysics</c> and <c>UseActorPhysics</c> give the template's routes.</summary>
 public sealed class TemplateRouteTests
 {
+    [Fact]
+    public async Task The_configuration_replaces_the_callbacks_nodes_and_no_default_overrides_HOCON()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--Physics:Nodes:0", "127.0.0.1:4001"]);
+        builder.AddActorPhysics(
+            "shop",
+            physics => physics.Nodes = ["127.0.0.1:4002"],
+            beforeNode: (akka, _) => akka.AddHocon("actorphysics.node.stays-in-minority = off", HoconAddMode.Prepend));
+        await using WebApplication app = builder.Build();
+
+        Config settings = app.Services.GetRequiredService<AkkaConfigurationBuilder>().Configuration.Value.GetConfig("actorphysics");
+
+        Assert.Contains("4001", Assert.Single(settings.GetValue("cluster.nodes").GetArray()).ToString(), StringComparison.Ordinal);
+        Assert.Equal((false, true), (settings.GetBoolean("node.stays-in-minority"), settings.GetBoolean("cluster.needs-all-founders")));
+    }
+
     [Theory]
     [InlineData("Production")]
     [InlineData("Development")]

@@ -59,7 +59,7 @@ internal static class EntitiesCommand
     private static Command Get(ClusterAccess access)
     {
         var type = new Argument<string>("type") { Description = "The registered name." };
-        var id = new Argument<string>("id") { Description = "The entity's id." };
+        var id = new DataArgument("id") { Description = "The entity's id." };
         var json = new Option<bool>("--json") { Description = "Print the line of an export, which has the version." };
         var command = new Command("get", "Print an entity's state as JSON. Example: actorphysics entities get wallet anna") { type, id, json };
         command.SetAction(async (parsed, cancellation) =>

@@ -12,7 +12,7 @@ namespace ActorPhysics.Cli.Commands;
 internal sealed class EntityRepairCommands(ClusterAccess access)
 {
     private readonly Argument<string> _type = new("type") { Description = "The registered name." };
-    private readonly Argument<string> _id = new("id") { Description = "The entity's id." };
+    private readonly DataArgument _id = new("id") { Description = "The entity's id." };
     private readonly Option<string> _version = new("--if-version") { Description = "The version that 'entities get --json' has shown." };
     private readonly Option<bool> _force = new("--force") { Description = "Change an entity whatever its version is." };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Only check, and say what would change." };
@@ -82,10 +82,15 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         try
         {
             bool isChanged = await RepairerOf(parsed, client).RepairAsync(key, json, version, form: null, cancellation);
-            bool isMissing = !isChanged && state is null;
-            Console.WriteLine(
-                isMissing ? "there is no such entity" : !isChanged ? "unchanged" : parsed.GetValue(_dryRun) ? "would change" : "changed");
-            return isMissing ? ExitCodes.Failed : ExitCodes.Done;
+            if (!isChanged && state is null)
+            {
+                bool hasErased = parsed.GetValue(_erase) && !parsed.GetValue(_dryRun);
+                await Console.Error.WriteLineAsync($"there is no such entity{(hasErased ? "; any events that it had are erased" : "")}");
+                return ExitCodes.Failed;
+            }
+
+            Console.WriteLine(!isChanged ? "unchanged" : parsed.GetValue(_dryRun) ? "would change" : "changed");
+            return ExitCodes.Done;
         }
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using Google.Protobuf;
 
@@ -19,7 +20,7 @@ internal sealed class EntityImport(EntityRepairer repairer)
     private long _ended;
 
     /// <summary>Returns whether every line was good.</summary>
-    /// <exception cref="Client.RequestException">The cluster did not answer, or refuses all repairs.</exception>
+    /// <exception cref="RequestException">The cluster did not answer, or refuses all repairs.</exception>
     public async Task<bool> RunAsync(Stream file, CancellationToken cancellation)
     {
         try
@@ -85,6 +86,11 @@ internal sealed class EntityImport(EntityRepairer repairer)
         catch (Exception fault) when (fault is RefusedException or EntityException)
         {
             Refuse(number, $"{line.Key.ToStringUtf8()}: {fault.Message}");
+        }
+        catch (RequestException)
+        {
+            await Console.Error.WriteLineAsync($"the import stops at line {number}; lines near it may be applied without being counted");
+            throw;
         }
 
         if (Interlocked.Increment(ref _ended) is var ended && ended % LinesPerReport == 0)

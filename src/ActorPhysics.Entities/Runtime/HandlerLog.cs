@@ -70,7 +70,7 @@ internal sealed partial class HandlerLog(NodeCore node)
         Message = "A copy of a state of '{Type}' differed from its stored form, so these states are now decoded for every call. Please report this")]
     private static partial void CopiesDiffer(ILogger logger, string type);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "An operator has {Action} entity {Entity}")]
+    [LoggerMessage(Level = LogLevel.Warning, Message = "An operator has {Action} entity {Entity}")]
     private static partial void Repaired(ILogger logger, string action, string entity);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Entity {Entity} failed to handle {Request}, and nothing was changed")]

@@ -29,7 +29,10 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
     /// <exception cref="EntityException">This build cannot read or store the state.</exception>
     public (Outcome Outcome, StoredState After) ApplyTo(StoredState before, ulong version)
     {
-        ByteString after = call.Message.Json.IsEmpty ? ByteString.Empty : ToStored(before.Bytes);
+        // An entity of a type that this build has dropped can still be deleted.
+        ByteString after = !call.Message.Json.IsEmpty ? ToStored(before.Bytes)
+            : version != 0 || types.Find(call.Key.Span) is not null ? ByteString.Empty
+            : throw UnknownType();
 
         // Whatever the version, so that an import can be run again. A deleted entity may still have events to erase.
         if (after == before.Bytes && !Repair.Erases)
@@ -38,7 +41,7 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
         }
 
         RequireVersion(version);
-        var reply = new CallReply { Json = Changed };
+        var reply = new CallReply { Json = after == before.Bytes ? Unchanged : Changed };
         return Repair.IsDryRun ? (new Outcome { Reply = reply }, before)
             : after.IsEmpty ? (new Outcome { Reply = reply, Deleted = true, Erases = Repair.Erases }, new StoredState(after))
             : (new Outcome { Reply = reply, State = after }, new StoredState(after, Items: before.Items));
@@ -68,6 +71,28 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
             : $"{path} would be stored as {stored.GetRawText()}";
     }
 
+    /// <summary>Names the first collection that has a comparer in the present state, and would get the default one; null if there is none.</summary>
+    private static string? FindLostComparer(JsonElement present, JsonElement given, string path) => (present.ValueKind, given.ValueKind) switch
+    {
+        (JsonValueKind.Object, JsonValueKind.Object or JsonValueKind.Array) when HasComparer(present) && !HasComparer(given) => path,
+        (JsonValueKind.Object, JsonValueKind.Object) => present.EnumerateObject()
+            .Select(member => given.TryGetProperty(member.Name, out JsonElement value)
+                ? FindLostComparer(member.Value, value, $"{path}.{member.Name}")
+                : null)
+            .FirstOrDefault(found => found is not null),
+        (JsonValueKind.Array, JsonValueKind.Array) => present.EnumerateArray().Zip(given.EnumerateArray())
+            .Select((pair, index) => FindLostComparer(pair.First, pair.Second, $"{path}[{index}]"))
+            .FirstOrDefault(found => found is not null),
+        _ => null,
+    };
+
+    private static bool HasComparer(JsonElement collection) =>
+        collection.ValueKind == JsonValueKind.Object && collection.TryGetProperty(StoredCollection.ComparerName, out _);
+
+    private static JsonElement Parse(ByteString json) => JsonElement.Parse(json.Span, JsonOptions);
+
+    private EntityException UnknownType() => types.Unknown($"'{call.Key.ToStringUtf8()}'");
+
     private void RequireVersion(ulong version)
     {
         if (Repair.HasVersion && Repair.Version != version)
@@ -81,10 +106,15 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
 
     private ByteString ToStored(ByteString before)
     {
-        EntityType type = types.Find(call.Key.Span) ?? throw types.Unknown($"'{call.Key.ToStringUtf8()}'");
+        EntityType type = types.Find(call.Key.Span) ?? throw UnknownType();
         string id = Names.RequireId(type.IdOf(call.Key));
         JsonTrailer trailer = Repair.HasForm ? JsonTrailer.OfNumber(Repair.Form) : JsonTrailer.Of(StateStamp.Remove(before.Span));
         var given = ByteString.CopyFrom([.. call.Message.Json.Span, .. trailer.ToBytes()]);
+        if (trailer.Form != JsonForm.Plain && !before.IsEmpty && FindLostComparer(Parse(before), Parse(given), "state") is { } collection)
+        {
+            throw new RefusedException($"The collection {collection} would lose its comparer. Keep the notation that 'entities get' shows.");
+        }
+
         if (Repair.Converts)
         {
             return type.Rewrite(id, given, mayKeepNested: false);
@@ -93,9 +123,9 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
         ByteString stored = type.StateCodec.Encode(type.StateCodec.Decode(given.Span, out ReadContext reading));
         string? difference = reading.WasMigrated
             ? "it lacks the latest \"$version\", so migration steps would run on it"
-            : FindDifference(JsonElement.Parse(given.Span, JsonOptions), JsonElement.Parse(stored.Span, JsonOptions), "state");
+            : FindDifference(Parse(given), Parse(stored), "state");
         return difference is null
             ? type.WithStamp(stored)
-            : throw new RefusedException($"The state would not be stored as it is given: {difference}. Correct it, or pass --convert.");
+            : throw new RefusedException($"The state would not be stored as it is given: {difference}. Correct it, or accept that with --convert.");
     }
 }

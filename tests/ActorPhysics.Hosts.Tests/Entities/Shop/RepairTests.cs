@@ -41,7 +41,8 @@ public sealed class RepairTests
         await cluster.SucceedsAsync("entities", "delete", "customer", "a", "--force");
         Assert.Null(await states.GetAsync("a"));
         Assert.Equal(1, await entities.Events<Renamed>("customer").HistoryAsync("a").CountAsync(each => !each.IsErasure));
-        await cluster.SucceedsAsync("entities", "delete", "customer", "a", "--erase");
+        await RefusedAsync(cluster, "costumer", "delete", "costumer", "a", "--erase");
+        await RefusedAsync(cluster, "no such entity; any events that it had are erased", "delete", "customer", "a", "--erase");
         Assert.Equal(0, await entities.Events<Renamed>("customer").HistoryAsync("a").CountAsync(each => !each.IsErasure));
     }
 
@@ -72,6 +73,7 @@ public sealed class RepairTests
         Assert.Equal(StatesOf(before), StatesOf(await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/")));
         Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("c")));
         Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("C")));
+        await RefusedAsync(cluster, "would lose its comparer", "put", "shelf", "x/1", """{"tags":["a"]}""", "--force", "--convert");
         Assert.Equal(3, await entities.Get<Shelf>("other").AskAsync(new Put("damage")));
 
         await File.WriteAllBytesAsync(file, [.. """
@@ -127,10 +129,12 @@ public sealed class RepairTests
 
     public sealed record Put(string Book) : IRequest<int>;
 
-    /// <summary>Plain JSON holds neither the private field nor its comparer.</summary>
+    /// <summary>Plain JSON holds neither a private field nor a comparer.</summary>
     public sealed class ShelfState
     {
         private SortedSet<string> _books = new(StringComparer.OrdinalIgnoreCase);
+
+        public HashSet<string> Tags { get; set; } = new(StringComparer.OrdinalIgnoreCase);
 
         public int Add(string book)
         {
