@@ -44,18 +44,18 @@ public sealed class ContextTests
         };
         await using HostCluster cluster =
             await new HostCluster(host, nodes: 3, "effects { min-backoff = 20 ms, max-backoff = 100 ms, max-attempts = 100000 }")
-        {
-            Machines = (_, machines) => machines.AddEntity<Bill>("bill"),
-            Effects = (_, effects) => effects.AddHttpService<Debit, string>("cards", new HttpService<Debit>
             {
-                Client = () => http,
-                Method = HttpMethod.Put,
-                Path = debit => $"/cards/{debit.CardId}",
-                Configure = (_, _, request) => request.Headers.Add("Tenant", RequestValues.Get("tenant")),
-                Json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower },
-                ErrorType = typeof(Declined),
-            }),
-        }.StartAsync();
+                Machines = (_, machines) => machines.AddEntity<Bill>("bill"),
+                Effects = (_, effects) => effects.AddHttpService<Debit, string>("cards", new HttpService<Debit>
+                {
+                    Client = () => http,
+                    Method = HttpMethod.Put,
+                    Path = debit => $"/cards/{debit.CardId}",
+                    Configure = (_, _, request) => request.Headers.Add("Tenant", RequestValues.Get("tenant")),
+                    Json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower },
+                    ErrorType = typeof(Declined),
+                }),
+            }.StartAsync();
         await cluster.UntilEntitiesAreCurrentAsync();
 
         ActivityTraceId trace;
