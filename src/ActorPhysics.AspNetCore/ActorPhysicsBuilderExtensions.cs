@@ -38,7 +38,14 @@ public static class ActorPhysicsBuilderExtensions
         builder.Services.AddHealthChecks();
         builder.Services.AddActorPhysicsMonitoring();
         builder.Services.AddEntityClient();
-        builder.Services.AddAkka(name, (akka, services) =>
+        AddStrictRequests(builder.Services);
+
+        // After a failure Akka.Hosting calls back again with the same builder, whose leftovers would cause another error.
+        Lazy<AkkaConfigurationBuilder>? once = null;
+        builder.Services.AddAkka(name, (akka, services) => _ = (once ??= new(() => Configure(akka, services))).Value);
+        return builder;
+
+        AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka, IServiceProvider services)
         {
             akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory()).AddHocon(Hocon, HoconAddMode.Prepend);
             beforeNode?.Invoke(akka, services);
@@ -48,9 +55,8 @@ public static class ActorPhysicsBuilderExtensions
             AddDefaults(options, akka.Configuration.GetOrElse(Config.Empty));
             akka.WithActorPhysics(options);
             afterNode?.Invoke(akka, services);
-        });
-        AddStrictRequests(builder.Services);
-        return builder;
+            return akka;
+        }
     }
 
     private static void Override(ActorPhysicsOptions options, IConfigurationSection settings)

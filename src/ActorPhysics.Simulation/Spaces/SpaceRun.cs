@@ -282,7 +282,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
         return Plan.Control is not { } control ? options : options with
         {
             Groups = [SimulatedSettings.Group(ConfigGroup, ConfigMachine.Name, ConfigMachine.Name, _configSeats)],
-            Config = options.Config with { Group = ConfigGroup, ReportInterval = control.ReportInterval },
+            Config = options.Config with { Group = ConfigGroup, ReportInterval = control.ReportInterval, AutoGrow = Plan.AutoGrow },
             ConfigPolicy = control.Policy with { Spaces = [.. SpacesOfPolicy] },
             Handoffs = new HandoffSettings { PieceBytes = Plan.PieceBytes, MaxBytesPerSecond = control.CourierBytesPerSecond, MaxParcels = 2 },
             Transactions = Plan.Transactions is { } transactions ? new TransactionSettings { InDoubtAfter = transactions.InDoubtAfter } : options.Transactions,

@@ -59,7 +59,7 @@ public sealed class EntityStorageTests : IDisposable
 
         return CliProcess.StartOther(
             Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec",
-            "--runtimeconfig", InFolder("actorphysics.runtimeconfig.json"), "--depsfile", InFolder("actorphysics.deps.json"), InFolder(program),
+            "--runtimeconfig", InFolder("actorphysics.runtimeconfig.json"), "--depsfile", InFolder(TemplateService.Dependencies), InFolder(program),
             "--contentRoot", _folder.CreateSubdirectory("content").FullName, "--urls", _url,
             "--Physics:ConnectionString", Quoted.DataSource(InFolder("node.db")));
 

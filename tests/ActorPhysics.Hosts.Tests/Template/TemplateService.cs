@@ -14,6 +14,8 @@ namespace ActorPhysics.Hosts.Tests.Template;
 /// <summary>The template's program as processes, with the settings of its manifests. Only addresses and paths are replaced.</summary>
 internal sealed partial class TemplateService : IAsyncDisposable
 {
+    public const string Dependencies = "ActorPhysics.Hosts.Tests.deps.json";
+
     private const int WebPort = 8080;
     private const int MaxNodes = 4;
     private const int DownedExitCode = 255;
@@ -61,7 +63,7 @@ internal sealed partial class TemplateService : IAsyncDisposable
         [
             .. EnvironmentOf(node), $"Physics__NodeId={node}", $"Physics__ConnectionString={Quoted.DataSource($"{disk}/node.db")}", "Logging__LogLevel__Default=Warning",
             Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../../dotnet"), "exec", "--runtimeconfig", $"{tool}.runtimeconfig.json",
-            "--depsfile", Path.ChangeExtension(typeof(TemplateService).Assembly.Location, "deps.json"),
+            "--depsfile", Path.Combine(AppContext.BaseDirectory, Dependencies),
             Program.Value, "--contentRoot", PathOf(""), "--urls", $"http://{AddressOf(node, WebPort)}", .. arguments,
         ];
         _nodes.Add(node, CliProcess.StartOther("env", _commandLines[node]));
