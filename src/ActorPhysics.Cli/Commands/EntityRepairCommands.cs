@@ -20,7 +20,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
 
     private readonly Option<bool> _convert = new("--convert")
     {
-        Description = "Take a state as if an older build had stored it: run migration steps, and keep unknown members.",
+        Description = "Run migration steps on a state, and store it even if a value comes out otherwise than given.",
     };
 
     public Command Put()

@@ -43,6 +43,12 @@ internal sealed class EntityImport(EntityRepairer repairer)
         for (long number = 1; reader.ReadLine() is { } text; number++)
         {
             text = text.StartsWith(ByteOrderMark, StringComparison.Ordinal) ? text[ByteOrderMark.Length..] : text;
+            if (number == 1 && text.TrimStart() is not ([] or ['{', not '\0', ..]))
+            {
+                throw new FormatException(
+                    "the file must have one JSON object on each line, in UTF-8; this one may be an array, indented, or in UTF-16");
+            }
+
             if (string.IsNullOrWhiteSpace(text) || TryRead(number, text) is not { } line)
             {
                 continue;

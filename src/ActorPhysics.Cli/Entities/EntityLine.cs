@@ -14,8 +14,8 @@ namespace ActorPhysics.Cli.Entities;
 
 /// <summary>One entity in an export. See docs/operations/repair.md.</summary>
 /// <param name="Version">0 if the line has none.</param>
-/// <param name="Form">See <see cref="JsonTrailer.Number"/>.</param>
-internal sealed record EntityLine(ByteString Key, ulong Version, ByteString State, int Form)
+/// <param name="Form">See <see cref="JsonTrailer.Number"/>. Null if the line was written by hand.</param>
+internal sealed record EntityLine(ByteString Key, ulong Version, ByteString State, int? Form)
 {
     private static readonly string[] Members = ["type", "id", "version", "state", "form"];
 
@@ -23,9 +23,9 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     public static string Write(EntityRow row)
     {
         string[] names = row.Key.ToStringUtf8().Split('/', 2);
-        string form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number is not 0 and int number ? $",\"form\":{number}" : "";
+        int form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number;
         return $"{{\"type\":\"{JsonEncodedText.Encode(names[0])}\",\"id\":\"{JsonEncodedText.Encode(names[1])}\","
-            + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)}{form}}}";
+            + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}}}";
     }
 
     /// <summary>A stored state as JSON on one line.</summary>
@@ -51,7 +51,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             KeyOf(StringOf(json, "type"), StringOf(json, "id")),
             json.TryGetProperty("version", out _) ? ParseVersion(StringOf(json, "version")) : 0,
             json.TryGetProperty("state", out JsonElement state) ? StateOf(state) : throw new FormatException("It has no 'state'."),
-            json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : 0);
+            json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null);
     }
 
     /// <exception cref="ActorPhysics.Entities.EntityException">The type or id is malformed.</exception>
@@ -79,7 +79,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
     {
         try
         {
-            return Utf8.IsValid(json) ? JsonElement.Parse(json, StateRepair.JsonOptions) : throw new FormatException("It is not UTF-8.");
+            return Utf8.IsValid(json) ? JsonElement.Parse(json, GivenState.JsonOptions) : throw new FormatException("It is not UTF-8.");
         }
         catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {

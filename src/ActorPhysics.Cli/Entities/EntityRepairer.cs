@@ -20,7 +20,7 @@ internal sealed class EntityRepairer(ActorPhysicsClient client, Repair options, 
     /// <summary>Returns false if the entity was as wanted already.</summary>
     /// <param name="state">Empty to delete the entity.</param>
     /// <param name="version">0 if the entity must not exist.</param>
-    /// <param name="form">Null for that of the present state.</param>
+    /// <param name="form">Null if the state was written by hand.</param>
     /// <exception cref="RequestException">The repair was refused, or no node answered.</exception>
     public async Task<bool> RepairAsync(ByteString key, ByteString state, ulong version, int? form, CancellationToken cancellation)
     {

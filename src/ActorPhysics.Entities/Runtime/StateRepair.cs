@@ -1,8 +1,4 @@
-using System.Text.Json;
-using ActorPhysics.Entities.Storage;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Wire.Machines;
-using ActorPhysics.Wire.Machines.Json;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -16,8 +12,6 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
 {
     /// <summary>No handler has this name.</summary>
     public const string MessageName = "$repair";
-
-    public static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = 1000, AllowDuplicateProperties = false };
 
     public static readonly ByteString Changed = ByteString.CopyFromUtf8("true");
     private static readonly ByteString Unchanged = ByteString.CopyFromUtf8("false");
@@ -47,85 +41,22 @@ internal sealed class StateRepair(EntityTypes types, EntityCall call)
             : (new Outcome { Reply = reply, State = after }, new StoredState(after, Items: before.Items));
     }
 
-    /// <summary>Names the first given value that the stored state lacks or has otherwise; null if there is none.</summary>
-    private static string? FindDifference(JsonElement given, JsonElement stored, string path)
-    {
-        if (given.ValueKind == JsonValueKind.Object && stored.ValueKind == JsonValueKind.Object)
-        {
-            return given.EnumerateObject()
-                .Select(member => stored.TryGetProperty(member.Name, out JsonElement value)
-                    ? FindDifference(member.Value, value, $"{path}.{member.Name}")
-                    : $"{path}.{member.Name} is no member that this build stores")
-                .FirstOrDefault(difference => difference is not null);
-        }
-
-        if (given.ValueKind == JsonValueKind.Array && stored.ValueKind == JsonValueKind.Array && given.GetArrayLength() == stored.GetArrayLength())
-        {
-            return given.EnumerateArray().Zip(stored.EnumerateArray())
-                .Select((pair, index) => FindDifference(pair.First, pair.Second, $"{path}[{index}]"))
-                .FirstOrDefault(difference => difference is not null);
-        }
-
-        return given.GetRawText() == stored.GetRawText() || JsonElement.DeepEquals(given, stored)
-            ? null
-            : $"{path} would be stored as {stored.GetRawText()}";
-    }
-
-    /// <summary>Names the first collection that has a comparer in the present state, and would get the default one; null if there is none.</summary>
-    private static string? FindLostComparer(JsonElement present, JsonElement given, string path) => (present.ValueKind, given.ValueKind) switch
-    {
-        (JsonValueKind.Object, JsonValueKind.Object or JsonValueKind.Array) when HasComparer(present) && !HasComparer(given) => path,
-        (JsonValueKind.Object, JsonValueKind.Object) => present.EnumerateObject()
-            .Select(member => given.TryGetProperty(member.Name, out JsonElement value)
-                ? FindLostComparer(member.Value, value, $"{path}.{member.Name}")
-                : null)
-            .FirstOrDefault(found => found is not null),
-        (JsonValueKind.Array, JsonValueKind.Array) => present.EnumerateArray().Zip(given.EnumerateArray())
-            .Select((pair, index) => FindLostComparer(pair.First, pair.Second, $"{path}[{index}]"))
-            .FirstOrDefault(found => found is not null),
-        _ => null,
-    };
-
-    private static bool HasComparer(JsonElement collection) =>
-        collection.ValueKind == JsonValueKind.Object && collection.TryGetProperty(StoredCollection.ComparerName, out _);
-
-    private static JsonElement Parse(ByteString json) => JsonElement.Parse(json.Span, JsonOptions);
-
     private EntityException UnknownType() => types.Unknown($"'{call.Key.ToStringUtf8()}'");
 
     private void RequireVersion(ulong version)
     {
         if (Repair.HasVersion && Repair.Version != version)
         {
-            throw new RefusedException(
-                version == 0 ? "It does not exist, or has been deleted since that version."
-                : Repair.Version == 0 ? $"It exists, with the version {version:x16}."
-                : $"It has changed, and has the version {version:x16}.");
+            string found = version == 0 ? "It does not exist, or has been deleted since that version"
+                : Repair.Version == 0 ? $"It exists, with the version {version:x16}"
+                : $"It has changed, and has the version {version:x16}";
+            throw new RefusedException($"{found}. Name its present version, or pass --force.");
         }
     }
 
     private ByteString ToStored(ByteString before)
     {
         EntityType type = types.Find(call.Key.Span) ?? throw UnknownType();
-        string id = Names.RequireId(type.IdOf(call.Key));
-        JsonTrailer trailer = Repair.HasForm ? JsonTrailer.OfNumber(Repair.Form) : JsonTrailer.Of(StateStamp.Remove(before.Span));
-        var given = ByteString.CopyFrom([.. call.Message.Json.Span, .. trailer.ToBytes()]);
-        if (trailer.Form != JsonForm.Plain && !before.IsEmpty && FindLostComparer(Parse(before), Parse(given), "state") is { } collection)
-        {
-            throw new RefusedException($"The collection {collection} would lose its comparer. Keep the notation that 'entities get' shows.");
-        }
-
-        if (Repair.Converts)
-        {
-            return type.Rewrite(id, given, mayKeepNested: false);
-        }
-
-        ByteString stored = type.StateCodec.Encode(type.StateCodec.Decode(given.Span, out ReadContext reading));
-        string? difference = reading.WasMigrated
-            ? "it lacks the latest \"$version\", so migration steps would run on it"
-            : FindDifference(Parse(given), Parse(stored), "state");
-        return difference is null
-            ? type.WithStamp(stored)
-            : throw new RefusedException($"The state would not be stored as it is given: {difference}. Correct it, or accept that with --convert.");
+        return new GivenState(type, Names.RequireId(type.IdOf(call.Key)), Repair).ToStored(call.Message.Json, before);
     }
 }

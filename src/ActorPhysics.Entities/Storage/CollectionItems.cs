@@ -77,6 +77,11 @@ internal sealed class CollectionItems(StoredCollection type, List<(object? Key, 
 
         object? supplied = initial is null ? null : type.ComparerOf(initial);
         object? implied = kind.SortsStrings ? Comparers.Common[context.Trailer.StringOrder] : null;
+        if (context.IsByHand && supplied is not null)
+        {
+            return (type.KindOf(initial!), supplied);
+        }
+
         if (context.LacksFields)
         {
             // Release 0.3.0 stored no comparer that the owner's code supplied.

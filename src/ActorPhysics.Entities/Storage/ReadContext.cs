@@ -33,6 +33,9 @@ internal sealed class ReadContext(JsonRole role, JsonTrailer trailer) : Document
     /// <summary>The path of the first member that the document lacks; null if it has all.</summary>
     public string? Missing { get; set; }
 
+    /// <summary>Whether a person wrote the document, and so a collection that names no comparer has that of its initial value.</summary>
+    public bool IsByHand { get; init; }
+
     public bool WasMigrated { get; set; }
 
     /// <summary>Where the document has its <see cref="OwnMembersMark"/>; null if it has none.</summary>

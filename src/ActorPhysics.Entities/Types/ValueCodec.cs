@@ -95,9 +95,9 @@ internal sealed class ValueCodec
     public object? Decode(ReadOnlySpan<byte> json) => Decode(json, out _);
 
     /// <inheritdoc cref="Decode(ReadOnlySpan{byte})"/>
-    public object? Decode(ReadOnlySpan<byte> json, out ReadContext context)
+    public object? Decode(ReadOnlySpan<byte> json, out ReadContext context, bool isByHand = false)
     {
-        context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json) };
+        context = new ReadContext(Role, JsonTrailer.Of(json)) { OwnMembersEnd = OwnMembersMark.Find(json), IsByHand = isByHand };
         try
         {
             bool hasNotes = Role == JsonRole.Request && DefaultsNote.MayBeIn(json);

@@ -73,7 +73,6 @@ public sealed class RepairTests
         Assert.Equal(StatesOf(before), StatesOf(await cluster.SucceedsAsync("entities", "export", "shelf", "--prefix", "x/")));
         Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("c")));
         Assert.Equal(3, await entities.Get<Shelf>("x/1").AskAsync(new Put("C")));
-        await RefusedAsync(cluster, "would lose its comparer", "put", "shelf", "x/1", """{"tags":["a"]}""", "--force", "--convert");
         Assert.Equal(3, await entities.Get<Shelf>("other").AskAsync(new Put("damage")));
 
         await File.WriteAllBytesAsync(file, [.. """
@@ -92,6 +91,25 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public async Task A_state_that_is_written_by_hand_gets_the_comparers_of_its_class()
+    {
+        await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Shelf>("shelf"));
+        EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Customers.Patience);
+        const string Given = """{"tags":["new"],"boxes":[{"counts":{"ink":1}}],"builtAt":"2030-05-06T07:08:09Z"}""";
+        await entities.Get<Shelf>("used").AskAsync(new Put("a"));
+
+        await cluster.SucceedsAsync("entities", "put", "shelf", "used", Given, "--force");
+        await cluster.SucceedsAsync("entities", "put", "shelf", "new", Given);
+        await cluster.SucceedsAsync("entities", "put", "shelf", "converted", Given, "--convert");
+        await cluster.SucceedsAsync("entities", "put", "shelf", "copy", await cluster.SucceedsAsync("entities", "get", "shelf", "new"));
+        await RefusedAsync(cluster, "state.tags is null", "put", "shelf", "null", """{"tags":null}""");
+
+        IReadOnlyDictionary<string, ShelfState> shelves = (await entities.States<ShelfState>().ListAsync()).Items;
+        Assert.Equal(4, shelves.Count);
+        Assert.All(shelves.Values, shelf => Assert.True(shelf.Tags.Contains("NEW") && shelf.Boxes[0].Counts.ContainsKey("INK")));
+    }
+
+    [Fact]
     public async Task An_unreadable_entity_is_repaired_and_migration_steps_run_only_when_asked()
     {
         bool isNewBuild = false;
@@ -105,7 +123,7 @@ public sealed class RepairTests
         EntityStates<PricedState> states = cluster.EntitiesOf(1).WithTimeout(Customers.Patience).States<PricedState>();
         await EntityCluster.FailsAsync(EntityFailure.IncompatibleState, () => states.GetAsync("a"));
 
-        await RefusedAsync(cluster, "migration steps would run", "put", "thing", "a", """{"price":5}""", "--force");
+        await RefusedAsync(cluster, "add \"$version\":1", "put", "thing", "a", """{"price":5}""", "--force");
         await cluster.SucceedsAsync("entities", "put", "thing", "a", """{"$version":1,"price":5}""", "--force");
         await cluster.SucceedsAsync("entities", "put", "thing", "c", """{"price":5}""", "--convert");
         await cluster.SucceedsAsync("entities", "delete", "thing", "b", "--force");
@@ -135,12 +153,19 @@ public sealed class RepairTests
         private SortedSet<string> _books = new(StringComparer.OrdinalIgnoreCase);
 
         public HashSet<string> Tags { get; set; } = new(StringComparer.OrdinalIgnoreCase);
+        public List<Box> Boxes { get; set; } = [];
+        public DateTimeOffset BuiltAt { get; set; }
 
         public int Add(string book)
         {
             _books = new SortedSet<string>(_books, _books.Comparer) { book };
             return _books.Count;
         }
+    }
+
+    public sealed class Box
+    {
+        public Dictionary<string, int> Counts { get; } = new(StringComparer.OrdinalIgnoreCase);
     }
 
     public sealed class Shelf : Entity<ShelfState>

@@ -1,0 +1,108 @@
+using System.Text.Json;
+using ActorPhysics.Entities.Storage;
+using ActorPhysics.Entities.Types;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Machines.Json;
+using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
+
+namespace ActorPhysics.Entities.Runtime;
+
+/// <summary>Turns the JSON of a repair into this build's stored form, and refuses it if that would not say the same.</summary>
+internal sealed class GivenState(EntityType type, string id, Repair repair)
+{
+    public static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = 1000, AllowDuplicateProperties = false };
+
+    /// <summary>Each line of an export has a form.</summary>
+    private bool IsByHand => !repair.HasForm;
+
+    /// <param name="before">The entity's present state.</param>
+    /// <exception cref="RefusedException">The state would not be stored as it is given.</exception>
+    /// <exception cref="EntityException">This build cannot read or store the state.</exception>
+    public ByteString ToStored(ByteString json, ByteString before)
+    {
+        var given = ByteString.CopyFrom([.. json.Span, .. TrailerOf(json, before).ToBytes()]);
+        if (repair.Converts && !IsByHand)
+        {
+            return type.Rewrite(id, given, mayKeepNested: false);
+        }
+
+        ByteString stored = type.StateCodec.Encode(type.StateCodec.Decode(given.Span, out ReadContext reading, IsByHand));
+        string? problem = reading.Unknown is [var unknown, ..] ? UnknownMember(unknown)
+            : repair.Converts ? null
+            : reading.WasMigrated ? LacksVersion()
+            : FindChange(Parse(given), Parse(stored));
+        return problem is null ? type.WithStamp(stored) : throw new RefusedException(problem);
+    }
+
+    private static JsonElement Parse(ByteString json) => JsonElement.Parse(json.Span, JsonOptions);
+
+    /// <summary>Names the first given value that the stored state lacks or has otherwise; null if there is none.</summary>
+    private static string? FindDifference(JsonElement given, JsonElement stored, string path)
+    {
+        if (IsWrapper(stored) && !IsWrapper(given))
+        {
+            return FindDifference(given, stored.GetProperty("$values"), path);
+        }
+
+        return (given.ValueKind, stored.ValueKind) switch
+        {
+            (JsonValueKind.Object, JsonValueKind.Object) => given.EnumerateObject()
+                .Select(member => stored.TryGetProperty(member.Name, out JsonElement value)
+                    ? FindDifference(member.Value, value, $"{path}.{member.Name}")
+                    : $"{path}.{member.Name} would not be stored under that name")
+                .FirstOrDefault(difference => difference is not null),
+            (JsonValueKind.Array, JsonValueKind.Array) when given.GetArrayLength() == stored.GetArrayLength() => given.EnumerateArray()
+                .Zip(stored.EnumerateArray())
+                .Select((pair, index) => FindDifference(pair.First, pair.Second, $"{path}[{index}]"))
+                .FirstOrDefault(difference => difference is not null),
+            _ => AreAlike(given, stored) ? null : $"{path} would be stored as {stored.GetRawText()}",
+        };
+    }
+
+    private static bool IsWrapper(JsonElement collection) =>
+        collection.ValueKind == JsonValueKind.Object && collection.TryGetProperty(StoredCollection.ComparerName, out _);
+
+    /// <summary>UTC has two spellings.</summary>
+    private static bool AreAlike(JsonElement given, JsonElement stored) => given.GetRawText() == stored.GetRawText()
+        || JsonElement.DeepEquals(given, stored)
+        || (given.ValueKind == JsonValueKind.String && stored.ValueKind == JsonValueKind.String && given.GetString() is [.., 'Z']
+            && given.TryGetDateTimeOffset(out DateTimeOffset one) && stored.TryGetDateTimeOffset(out DateTimeOffset other) && one.EqualsExact(other));
+
+    /// <summary>Names the first member that is null although a new entity has a value there, which handlers may rely on.</summary>
+    private static string? FindNull(JsonElement given, JsonElement initial, string path) => (given.ValueKind, initial.ValueKind) switch
+    {
+        (JsonValueKind.Null, not JsonValueKind.Null) => $"{path} is null, unlike in a new entity",
+        (JsonValueKind.Object, JsonValueKind.Object) => given.EnumerateObject()
+            .Select(
+                member => initial.TryGetProperty(member.Name, out JsonElement value) ? FindNull(member.Value, value, $"{path}.{member.Name}") : null)
+            .FirstOrDefault(found => found is not null),
+        _ => null,
+    };
+
+    private JsonTrailer TrailerOf(ByteString json, ByteString before)
+    {
+        JsonTrailer present = JsonTrailer.Of(StateStamp.Remove(before.Span));
+        return !IsByHand ? JsonTrailer.OfNumber(repair.Form)
+            : json.Span.IndexOf("\"$comparer\""u8) >= 0 ? present with { Form = JsonForm.Fields }
+            : present;
+    }
+
+    private string? FindChange(JsonElement given, JsonElement stored)
+    {
+        string? change = FindDifference(given, stored, "state")
+            ?? (IsByHand ? FindNull(given, Parse(type.StateCodec.Write(Activator.CreateInstance(type.State)).Json), "state") : null);
+        return change is null ? null : $"{change}. Correct it, or accept that with --convert.";
+    }
+
+    private string UnknownMember(UnknownMember member) =>
+        $"{member.Owner} has no member '{member.Path}'. Correct or remove it{(IsByHand ? "" : ", or keep it with --convert")}.";
+
+    private string LacksVersion()
+    {
+        int latest = MigrationSteps.Of(type.State).Latest;
+        string remedy = latest > 0 ? $"add \"$version\":{latest}, and likewise to" : "add \"$version\" with its last step to";
+        return $"Migration steps would run on this state. If it is in today's form, {remedy} each nested object that has steps. "
+            + "Pass --convert only if it is in the form from before those steps.";
+    }
+}
