@@ -42,6 +42,8 @@ internal sealed class PoisonCheck(NodeCore node, GroupConfiguration configuratio
 
     public ReplicaFitness Fitness => IsPoisoned ? ReplicaFitness.Poisoned : ReplicaFitness.Unfit;
 
+    public bool HasSeenAllFail => _peers.Values.All(peer => peer is Peer.Failed or Peer.Poisoned);
+
     // A node that was ready stays so while it asks, or a poisoned command would take all nodes out of service for a moment.
     private bool IsPoisoned => !_peers.ContainsValue(Peer.WentOn) && (failure.IsFirstAttempt
         ? failure.HadCaughtUp || _peers.Count == 0 || _peers.Values.Any(peer => peer != Peer.Unknown)

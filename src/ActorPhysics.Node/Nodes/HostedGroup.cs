@@ -71,6 +71,9 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
     /// <summary>What the replica's actor or its recovery failed with; null while it runs.</summary>
     public Exception? Fault { get; set; }
 
+    /// <summary>Whether the replica has failed on a command, and has seen every other member fail too.</summary>
+    public bool HasSeenAllFail => _poison?.HasSeenAllFail == true;
+
     public ReplicaReopener Reopener => field ??= new ReplicaReopener(this);
 
     /// <summary>Why the replica left its group; null while it is a member.</summary>

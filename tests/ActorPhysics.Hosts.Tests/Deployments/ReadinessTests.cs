@@ -130,6 +130,9 @@ public sealed class ReadinessTests
         await Task.WhenAll(deployment.Nodes.Select(deployment.UntilStoppedAsync));
         await AllReadyAsync();
 
+        // A node asks its peers once a second, and takes one that it never saw fail for a sound one.
+        await Task.WhenAll(deployment.Nodes.Select(node =>
+            HostCluster.UntilAsync(() => deployment.Cluster.OnCoreAsync(node, core => core.Replicas.Find(new GroupId(1))!.HasSeenAllFail))));
         await deployment.DeployAsync(nodes, new Build { FailsOn = Poison });
         await deployment.UntilStoppedAsync(nodes);
         await deployment.UntilAsync(nodes, HealthLevel.Degraded);
