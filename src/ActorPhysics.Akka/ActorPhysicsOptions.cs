@@ -15,10 +15,28 @@ public sealed class ActorPhysicsOptions
     public string? ClusterId { get; set; }
 
     /// <summary>
-    /// The folder that <c>actorphysics restore --data</c> wrote, or this node's copy of it. Nodes with empty storage start from that backup, and its new
-    /// cluster id overrides <see cref="ClusterId"/>. To remove the folder later, put that id into <see cref="ClusterId"/> instead.
+    /// Turns continuous backup on: a folder that all nodes reach, or an address in S3 or Azure Blob Storage, such as <c>s3://backups/shop</c>.
+    /// An archive belongs to one cluster. See docs/operations/continuous-backup.md.
+    /// </summary>
+    public string? Archive { get; set; }
+
+    /// <summary>How many days back a restore from <see cref="Archive"/> can go. 7 by default.</summary>
+    public int? ArchiveRetentionDays { get; set; }
+
+    /// <summary>
+    /// What nodes with empty storage start from: the folder that <c>actorphysics restore --data</c> wrote, or, with <see cref="RestoreTo"/>, another
+    /// cluster's archive. The restored cluster's new id overrides <see cref="ClusterId"/>. To remove this option later, put that id there.
     /// </summary>
     public string? RestoreFrom { get; set; }
+
+    /// <summary>
+    /// The time to which the archive at <see cref="RestoreFrom"/> is restored, such as <c>2027-01-31T14:05:00Z</c>, or <c>latest</c>.
+    /// <see cref="Archive"/> must name an empty archive.
+    /// </summary>
+    public string? RestoreTo { get; set; }
+
+    /// <summary>With <see cref="RestoreTo"/>: whether timers, calls and effects wait for <c>actorphysics outbox resume --all</c>.</summary>
+    public bool? RestoreHeld { get; set; }
 
     /// <summary>This node's number, from 1. It belongs to the node's database and is never given to another node. Required in a cluster of several.</summary>
     public long? NodeId { get; set; }

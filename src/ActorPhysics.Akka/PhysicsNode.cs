@@ -59,6 +59,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         Settings = PhysicsSettings.Read(system.Settings.Config);
         setup.Complete?.Invoke(setup, system);
         SystemChecks.Run(system, Settings);
+        RestoreSettings.CheckClusterId(Settings.Options);
         SingleNode = SingleNodeGuard.StartIfNeeded(system, Settings);
         NodeDiscovery.StartIfConfigured(system, Settings.Options);
         if (!setup.IsInMemory)
@@ -90,7 +91,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _client = new SystemClient(system, Settings, _actor, clock);
         client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
-        _ = CloseClientAsync();
+        _ = CloseClientAsync(StartArchive());
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
         if (system.Settings.HasCluster)
@@ -324,9 +325,18 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private IActorRef ActorOnce(string name, Func<Props> props) =>
         _actors.GetOrAdd(name, new Lazy<IActorRef>(() => _system.SystemActorOf(props(), Uri.EscapeDataString($"{ActorName}-{name}")))).Value;
 
-    private async Task CloseClientAsync()
+    private ArchiveHost? StartArchive() => Settings.Options.Archive is { IsOn: true } archive
+        ? new ArchiveHost(archive, Client, () => AskCoreAsync<bool>((core, answer) => answer(core.Archive!.IsResponsible), Nearby))
+        : null;
+
+    private async Task CloseClientAsync(ArchiveHost? archive)
     {
         await _ended.Task.ConfigureAwait(false);
+        if (archive is not null)
+        {
+            await archive.DisposeAsync().ConfigureAwait(false);
+        }
+
         await Client.GetCore().DisposeAsync().ConfigureAwait(false);
     }
 

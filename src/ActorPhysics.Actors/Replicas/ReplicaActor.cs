@@ -115,6 +115,7 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         Pager = replica.LogCache is { } cache && recovered.PageReader is { } reader ? new LogPager(this, settings.Loop, cache, reader) : null;
         _halts = new HaltHandler(this, _engine, replica, host, settings.Loop);
         _catchUp = new CatchUpWatch(_engine);
+        ArchiveHold = replica.MaxHeldLogBytes > 0 ? new ArchiveHold(_engine, replica) : null;
         _digests = _engine.Results is null ? null : new LeaderDigests(_engine, replica.Options, new WakeTimer(this, settings.Loop), new WakeTimer(this, settings.Loop));
         _quarantines = new QuarantineRequests(Replica, _engine, host);
         _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
@@ -142,6 +143,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
     internal LogPager? Pager { get; }
 
     internal SnapshotDesk Snapshots { get; }
+
+    /// <summary>Null without continuous backup.</summary>
+    internal ArchiveHold? ArchiveHold { get; }
 
     internal ChangeWaiters Waiters => _waiters ??= new ChangeWaiters(this, Loop);
 
@@ -376,6 +380,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
                 break;
             case ReplacementMail hosted:
                 _engine.OnReplacementHosted(new ReplacementHosted(Loop.Now, hosted.Lost, hosted.Replacement));
+                break;
+            case SnapshotMail { Input: SnapshotCaptured captured } when ArchiveHold is not null:
+                _engine.Step(ArchiveHold.AddTo(captured));
                 break;
             case SnapshotMail snapshot:
                 _engine.Step(snapshot.Input);

@@ -33,4 +33,7 @@ public sealed record ReplicaSettings(
 
     /// <summary>Null: the whole log stays in memory.</summary>
     internal LogCache? LogCache { get; init; }
+
+    /// <summary>The size up to which the log keeps entries that the archive lacks; 0 without an archive.</summary>
+    internal long MaxHeldLogBytes { get; init; }
 }

@@ -19,6 +19,8 @@ internal static class InMemorySettings
             nodes = [ { id = 1, name = node-1, address = "127.0.0.1:4053" } ]
             discovery = null
             restore-from = null
+            restore-to = null
+            restore-held = off
             keep-founding = null
             needs-all-founders = off
           }
@@ -26,6 +28,7 @@ internal static class InMemorySettings
           http { address = null, always-tls = off }
           transport.tls { enabled = off, certificate = null, key = null, password = null, ca = null }
           access.grants = []
+          archive.address = null
           store.dir = null
           persistence { journal = "{{Journal}}", snapshots = "{{Snapshots}}" }
           snapshots.stop-timeout = 0 s
@@ -62,7 +65,10 @@ internal static class InMemorySettings
         options.Founders = 1;
         options.DiscoveryService = null;
         options.Address = null;
-        options.RestoreFrom = null;
+        options.RestoreFrom = "";
+        options.RestoreTo = "";
+        options.RestoreHeld = false;
+        options.Archive = null;
         options.Tls = null;
         if (builder.Configuration is { HasValue: true, Value: { IsEmpty: false } application } && application.HasPath("actorphysics.cluster.nodes"))
         {

@@ -28,11 +28,15 @@ internal static class TypedOptions
         string members = string.Join(", ", Enumerable.Range(1, founders));
         bool hasGroups = options.HasGroups;
         (string Name, string Machine, long Id)[] groups = hasGroups ? [.. options.Groups, ("config", ConfigSettings.MachineName, ConfigGroup)] : [];
-        var restore = RestoreSettings.Of(options);
+        var restore = RestoreSettings.Of(options, application);
         (string Key, string? Value)[] settings =
         [
             ("cluster.id", Text(restore?.ClusterId ?? options.ClusterId)),
             ("cluster.restore-from", Text(restore?.Folder)),
+            ("cluster.restore-to", Text(options.RestoreTo is "" ? null : options.RestoreTo)),
+            ("cluster.restore-held", Switch(options.RestoreHeld)),
+            ("archive.address", Text(options.Archive is "" ? null : options.Archive)),
+            ("archive.retention", options.ArchiveRetentionDays is { } days ? $"{days} d" : null),
             ("cluster.needs-all-founders", Switch(options.NeedsAllFounders)),
             ("cluster.keep-founding", Text(options.KeepFounding)),
             ("cluster.discovery", Text(options.DiscoveryService)),

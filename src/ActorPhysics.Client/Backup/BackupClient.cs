@@ -25,6 +25,9 @@ public sealed class BackupClient(ActorPhysicsClient client)
     /// <summary>The spaces to leave out. They need no leaders, and need not exist.</summary>
     public IReadOnlyCollection<string> SkippedSpaces { get; init; } = [];
 
+    /// <summary>The base of an archive must not silence the alert about a nightly backup that fails.</summary>
+    internal bool IsArchiveBase { get; init; }
+
     /// <summary>Writes a backup. It looks for a cut for <see cref="ClientOptions.RequestTimeout"/>; the copying has no time limit.</summary>
     /// <param name="output">If it can seek, the backup starts again when a node is lost or a shard moves half way.</param>
     /// <param name="progress">Told after each chunk.</param>
@@ -72,7 +75,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
         }
     }
 
-    private static async Task CopyAsync(
+    private async Task CopyAsync(
         ClusterCut cut, BackupManifest manifest, Stream output, IProgress<BackupProgress>? progress, CancellationToken cancellation)
     {
         await using ConfiguredAsyncDisposable keepAlive = cut.KeepAlive().ConfigureAwait(false);
@@ -90,7 +93,7 @@ public sealed class BackupClient(ActorPhysicsClient client)
         await writer.CompleteAsync().ConfigureAwait(false);
 
         // A copy of one space must not silence the alert about a nightly backup that fails.
-        if (cut.Spaces.Only.IsEmpty || manifest.SkippedSpaces.IsEmpty)
+        if (!IsArchiveBase && (cut.Spaces.Only.IsEmpty || manifest.SkippedSpaces.IsEmpty))
         {
             await cut.ReportCompletedAsync().ConfigureAwait(false);
         }

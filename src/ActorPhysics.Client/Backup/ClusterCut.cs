@@ -17,6 +17,9 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     private const int ChunkBytes = 64 * 1024;
     private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(15);
+
+    // A restore point is tried again soon, and must not wait long for a node that hangs.
+    private static readonly TimeSpan PointTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ulong _id = client.Options.Runtime.NextId();
@@ -32,7 +35,17 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
 
     public SpaceSelection Spaces { get; init; } = SpaceSelection.All;
 
+    /// <summary>Whether the cut is for a restore point, so that nodes capture no states.</summary>
+    public bool PositionsOnly { get; init; }
+
     public bool HasPaused { get; private set; }
+
+    /// <summary>The groups as the last successful step found them.</summary>
+    public IEnumerable<BackupGroup> Groups => Required().Select(group => _sources[group].Group);
+
+    public string Cluster => _answers[0].Cluster;
+
+    public GroupId ConfigGroup => _answers.Max(answer => answer.ConfigGroup);
 
     /// <summary>Null when the attempt failed.</summary>
     /// <param name="allowsGaps">False makes a gap a failure.</param>
@@ -58,9 +71,12 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         return null;
     }
 
-    public async Task<bool> CaptureAsync(uint pauseMs)
+    public async Task<bool> CaptureAsync(uint pauseMs) => await DescribeAsync().ConfigureAwait(false) && await PauseAsync(pauseMs).ConfigureAwait(false);
+
+    /// <summary>Finds the leader of every group. It disturbs no writes.</summary>
+    public async Task<bool> DescribeAsync()
     {
-        List<NodeReport> reports = await client.SurveyAsync(SurveyTimeout, cancellation).ConfigureAwait(false);
+        List<NodeReport> reports = await client.SurveyAsync(PositionsOnly ? PointTimeout : SurveyTimeout, cancellation).ConfigureAwait(false);
         reports.FindAll(report => report.Status is null).ForEach(report => _troubles.Enqueue(report.Trouble));
         if (FoundingConflict.DescribeRunning(reports.SelectMany(report => report.Status?.Foundings ?? [])) is { } conflict)
         {
@@ -69,10 +85,18 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         }
 
         _nodes = [.. reports.Where(report => report.Status is not null).Select(report => report.Address)];
-        HasPaused = await CoversAllGroupsAsync(new BackupRequest(BackupStep.Describe, _id), "no leader answers for").ConfigureAwait(false);
-        return HasPaused
-            && await CoversAllGroupsAsync(new BackupRequest(BackupStep.Capture, _id, pauseMs), "writes did not finish in").ConfigureAwait(false);
+        return await CoversAllGroupsAsync(new BackupRequest(BackupStep.Describe, _id), "no leader answers for").ConfigureAwait(false);
     }
+
+    /// <summary>Has the leaders hold commands back and capture their states. It follows <see cref="DescribeAsync"/>.</summary>
+    public Task<bool> PauseAsync(uint pauseMs)
+    {
+        HasPaused = true;
+        return CoversAllGroupsAsync(new BackupRequest(BackupStep.Capture, _id, pauseMs) { PositionsOnly = PositionsOnly }, "writes did not finish in");
+    }
+
+    /// <summary>The nodes that answer, with the group's leader first.</summary>
+    public IEnumerable<NodeAddress> NodesFor(GroupId group) => _nodes.Prepend(_sources[group].Node).Distinct();
 
     public async Task<BackupManifest?> ConfirmAsync()
     {
@@ -83,12 +107,11 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         }
 
         // The client's own keys say which groups are Byzantine, since a node could lie about it.
-        GroupId config = _answers.Max(answer => answer.ConfigGroup);
-        return new BackupManifest(_answers[0].Cluster, config, [.. Required().Select(group => _sources[group].Group with { IsByzantine = KeysOf(group) is not null })])
+        return new BackupManifest(Cluster, ConfigGroup, [.. Groups.Select(group => group with { IsByzantine = KeysOf(group.Id) is not null })])
         {
             TakenAt = now,
             Gaps = [.. _answers.SelectMany(answer => answer.Gaps).Distinct()],
-            SkippedSpaces = _answers[Math.Max(0, Array.IndexOf(_nodes, _sources.GetValueOrDefault(config).Node))].SkippedSpaces,
+            SkippedSpaces = _answers[Math.Max(0, Array.IndexOf(_nodes, _sources.GetValueOrDefault(ConfigGroup).Node))].SkippedSpaces,
         };
     }
 
@@ -132,7 +155,15 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
 
     public Task ReleaseAsync() => HasPaused ? NotifyAsync(BackupStep.Release) : Task.CompletedTask;
 
-    private static bool IsTransient(Exception fault) => fault is (DialException or RequestException)
+    /// <summary>Failures do not matter: a node that misses a notice drops the cut by itself, or hears of the archive next time.</summary>
+    public async Task NotifyAsync(BackupRequest notice)
+    {
+        byte[] request = notice.Encode();
+        Task all = Task.WhenAll(_nodes.Select(node => client.OrderAsync(node, RequestKind.Backup, default, request, NoticeTimeout, CancellationToken.None)));
+        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public static bool IsTransient(Exception fault) => fault is (DialException or RequestException)
         and not RequestRefusedException { Outcome: ResponseOutcome.NotAuthorized or ResponseOutcome.Refused };
 
     private IEnumerable<GroupId> Required() => _answers.SelectMany(answer => answer.Required).Distinct().Order();
@@ -160,6 +191,11 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     /// <exception cref="RequestRefusedException">No retry would help.</exception>
     private BackupManifest Checked(BackupManifest answer, NodeAddress node)
     {
+        if (PositionsOnly && !answer.ServesArchive)
+        {
+            throw new RequestRefusedException(ResponseOutcome.Refused, $"{node} runs a release without continuous backup: upgrade it.");
+        }
+
         string? refusal = !Spaces.IsAll && !answer.SelectsSpaces ? $"{node} runs a release that backs up all spaces or none: upgrade it."
             : answer.Groups.FirstOrDefault(group => group.IsByzantine && KeysOf(group.Id) is null) is { } locked
                 ? $"The backup of the Byzantine group '{locked.Name}' needs a client's credentials: --public-keys and --signing-key."
@@ -202,8 +238,9 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     {
         try
         {
+            TimeSpan timeout = PositionsOnly ? PointTimeout + TimeSpan.FromMilliseconds(request.PauseMs) : StepTimeout;
             ReadOnlyMemory<byte> answer =
-                await client.OrderAsync(node, RequestKind.Backup, default, request.Encode(), StepTimeout, cancellation).ConfigureAwait(false);
+                await client.OrderAsync(node, RequestKind.Backup, default, request.Encode(), timeout, cancellation).ConfigureAwait(false);
             return Checked(BackupManifest.Decode(answer.Span) ?? throw new ReplyUnreadableException("expected a backup manifest.", default), node);
         }
         catch (Exception fault) when (IsTransient(fault))
@@ -214,11 +251,5 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         }
     }
 
-    /// <summary>Failures do not matter: a node that misses a notice drops the cut by itself.</summary>
-    private async Task NotifyAsync(BackupStep step)
-    {
-        byte[] request = new BackupRequest(step, _id).Encode();
-        Task all = Task.WhenAll(_nodes.Select(node => client.OrderAsync(node, RequestKind.Backup, default, request, NoticeTimeout, CancellationToken.None)));
-        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
+    private Task NotifyAsync(BackupStep step) => NotifyAsync(new BackupRequest(step, _id));
 }

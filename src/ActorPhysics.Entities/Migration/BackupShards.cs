@@ -30,14 +30,6 @@ internal sealed class BackupShards(
         }
     }
 
-    /// <summary>The manifest does not name the machines of shards.</summary>
-    private static bool HoldsEntities(FileStream section)
-    {
-        Span<byte> start = stackalloc byte[ReplicatedStateFormat.PeekBytes];
-        section.Position = 0;
-        return ReplicatedStateFormat.PeekMachine(start[..section.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)]) == EntityRequests.Name;
-    }
-
     private static FileStream CreateScratch() =>
         new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 * 1024, FileOptions.DeleteOnClose);
 
@@ -45,14 +37,15 @@ internal sealed class BackupShards(
     {
         using FileStream section = CreateScratch();
         reader.CopySection(section);
-        if (!HoldsEntities(section))
+
+        // The manifest does not name the machines of shards.
+        if (BackupState.PeekMachine(section) != EntityRequests.Name)
         {
             return;
         }
 
         _hasShards = true;
-        section.Position = 0;
-        var shard = ReplicatedState.Restore(EntityMachine.Definition, section, out _);
+        ReplicatedState shard = BackupState.Restore(EntityMachine.Definition, section);
         onShard((EntityMachine)shard.Machine, shard.Outbox);
         ReadMovingKeys(shard);
         foreach (ReadOnlyMemory<byte> command in shard.Transactions?.Prepared.SelectMany(part => part.Commands) ?? [])

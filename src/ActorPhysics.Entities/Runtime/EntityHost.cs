@@ -72,8 +72,6 @@ internal sealed class EntityHost(StateMachineRegistry machines, IServiceProvider
     public void AnnounceStorage(NodeCore node) =>
         _storage?.Announce(node, services?.GetService<ILoggerFactory>()?.CreateLogger("ActorPhysics.Entities.Storage") ?? node.Logger);
 
-    public ValueTask CloseAsync() => _client.IsValueCreated ? Client.Caller.Client.GetCore().DisposeAsync() : default;
-
     private void Check(NodeOptions options, SpaceSetting? declared, IReadOnlyList<EntityType> types)
     {
         if (!options.Config.IsOn)

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Effects;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Loops;
 using ActorPhysics.Hosting.Monitoring;
@@ -35,6 +36,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
     private readonly IDiskListener? _disk;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EntityHost _entities;
+    private readonly Lazy<ActorPhysicsClient> _client;
+    private ArchiveHost? _archive;
     private NodeStorage? _storage;
     private BackgroundWorker? _worker;
     private EventLoop? _loop;
@@ -55,15 +58,15 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(machines);
         ArgumentNullException.ThrowIfNull(loggers);
-        _options = CommandLimit.FitDefault(options);
+        _options = WithRestoredId(CommandLimit.FitDefault(options));
         _machines = machines;
         _logger = loggers.CreateLogger("ActorPhysics.Node");
         _time = time ?? TimeProvider.System;
         _clock = new NodeClock(_time);
         _effects = effects ?? new EffectDeliverers();
         _disk = disk;
-        _entities = new EntityHost(machines, services, () => new ActorPhysicsClient(
-            new ClientCore(NodeLinkConnection.OptionsFor(_options, _clock, () => Address is null ? null : _core))));
+        _client = new(() => new ActorPhysicsClient(new ClientCore(NodeLinkConnection.OptionsFor(_options, _clock, () => Address is null ? null : _core))));
+        _entities = new EntityHost(machines, services, () => _client.Value);
     }
 
     /// <summary>The cluster's entities, reached over this node's links.</summary>
@@ -189,6 +192,21 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
 
     private static InvalidOperationException NotStarted() => new("the node has not started");
 
+    /// <summary>A restore from an archive chooses the cluster's id, which the node's client needs before the start.</summary>
+    private static NodeOptions WithRestoredId(NodeOptions options)
+    {
+        try
+        {
+            return RestoreRequest.Of(options) is { } restore
+                ? options with { Cluster = options.Cluster with { Id = ArchiveRestore.ClusterIdOf(restore) } }
+                : options;
+        }
+        catch (Exception fault) when (fault is InvalidDataException or ArgumentException)
+        {
+            throw new NodeStartException(fault.Message, fault);
+        }
+    }
+
     private Task<T> InvokeAsync<T>(EventLoop loop, Func<T> work) => loop.InvokeAsync(() =>
     {
         Core.Loops?.Pause();
@@ -231,18 +249,32 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
             _core.Start(_storage.TakenAt);
             return endpoint.Listen(_options.ListenAddress, _core.Router, _core.Metrics);
         }).GetAwaiter().GetResult();
+        if (_core.Archive is { } watch)
+        {
+            _archive = new ArchiveHost(_options.Archive, _client.Value, () => OnLoopAsync(() => watch.IsResponsible));
+        }
+
         NodeLog.Started(_logger, _options.OwnNode.Name, _options.Cluster.Id, Address.ToString()!, groups, Path.GetFullPath(_options.Node.DataDir));
     }
 
     private async Task ReleaseAsync()
     {
+        if (Interlocked.Exchange(ref _archive, null) is { } archive)
+        {
+            await archive.DisposeAsync().ConfigureAwait(false);
+        }
+
         if (_loop is { } loop)
         {
             loop.Stop();
             await loop.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await _entities.CloseAsync().ConfigureAwait(false);
+        if (_client.IsValueCreated)
+        {
+            await _client.Value.GetCore().DisposeAsync().ConfigureAwait(false);
+        }
+
         _core?.Loops?.Stop();
         _worker?.Dispose();
         _storage?.Dispose();

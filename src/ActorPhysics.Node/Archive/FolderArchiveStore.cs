@@ -1,5 +1,6 @@
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Hosting.Backup;
+using ActorPhysics.Wire.Archive;
 
 namespace ActorPhysics.Hosting.Archive;
 

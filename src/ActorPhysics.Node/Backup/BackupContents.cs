@@ -34,8 +34,7 @@ internal sealed record BackupContents(BackupSummary Summary, ImmutableArray<Back
     {
         try
         {
-            state.Position = 0;
-            return state.Length == 0 ? ConfigState.Empty : ((ConfigMachine)ReplicatedState.Restore(ConfigMachine.Definition, state, out _).Machine).State;
+            return state.Length == 0 ? ConfigState.Empty : ((ConfigMachine)BackupState.Restore(ConfigMachine.Definition, state).Machine).State;
         }
         catch (InvalidDataException)
         {

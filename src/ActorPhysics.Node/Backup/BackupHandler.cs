@@ -2,6 +2,7 @@ using ActorPhysics.Actors.ControlPlane;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
@@ -41,6 +42,13 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
             case { Step: BackupStep.Describe } describe:
                 Describe(asker, describe.Spaces);
                 break;
+            case { Step: BackupStep.ReadLog } read:
+                new LogExport(node, asker, read.After, read.Through).Answer();
+                break;
+            case { Step: BackupStep.Archived } notice:
+                node.Archive?.Hear(notice);
+                asker.Answer([]);
+                break;
             case var known when _cuts.ContainsKey(known.Cut):
                 Continue(asker, request.Group, known);
                 break;
@@ -48,7 +56,7 @@ internal sealed class BackupHandler(NodeCore node) : ITimerTarget, IDisposable
                 asker.Answer(ResponseOutcome.Unavailable, $"{MaxCuts} backups are running already");
                 break;
             case { Step: BackupStep.Capture } capture:
-                var cut = new NodeCut(node, capture.Spaces);
+                var cut = new NodeCut(node, capture.Spaces, capture.PositionsOnly);
                 Keep(capture.Cut, cut);
                 cut.Capture(asker, Leaders(capture.Spaces), TimeSpan.FromMilliseconds(capture.PauseMs));
                 break;

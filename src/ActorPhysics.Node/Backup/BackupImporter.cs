@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
@@ -11,8 +12,9 @@ using ActorPhysics.Wire.Backup;
 namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>Gives the founding replicas of a restored cluster their state from <see cref="ClusterSettings.RestoreFrom"/>.</summary>
-internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFolder> folderAt)
+internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDisposable
 {
+    private readonly ArchiveRestore? _archive = RestoreRequest.Of(options) is { } request ? new ArchiveRestore(request, ports.DataFolder) : null;
     private BackupManifest? _manifest;
     private Dictionary<GroupId, BackupGroup>? _groups;
 
@@ -43,11 +45,16 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
         try
         {
             // At every start, because a crash may come between the import and its marker.
-            folderAt(path).MarkImported(Generation.GetValueOrDefault(), group.Node.Id, group.Id);
+            SourceAt(path).MarkImported(Generation.GetValueOrDefault(), group.Node.Id, group.Id);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw Refusal(group, path, $"{fault.Message} The node records its import there: point cluster.restore-from to a folder that it can write to.");
+            string remedy = _archive is null ? "there: point cluster.restore-from to a folder that it can write to" : "in its own archive";
+            throw Refusal(group, path, $"{fault.Message} The node records its import {remedy}.");
+        }
+        catch (InvalidDataException fault)
+        {
+            throw Refusal(group, path, fault.Message);
         }
     }
 
@@ -59,16 +66,25 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
             return null;
         }
 
-        RestoreFolder folder = PresentFolder(path);
+        IRestoreSource folder = PresentFolder(path);
         _ = Checked(folder.ReadManifest());
-        return folder.ReadState(space.Group);
+        using Stream input = folder.OpenState(space.Group);
+        byte[] state = new byte[input.Length];
+        input.ReadExactly(state);
+
+        // An archive has no state of a space that is younger than its base.
+        return state.Length > 0 ? state : null;
     }
 
     /// <summary>The state of a Byzantine group in the backup; null if there is none. It blocks.</summary>
     public Stream? OpenByzantine(GroupId group) =>
         options.Cluster.RestoreFrom is { } path && PresentFolder(path) is var folder && Checked(folder.ReadManifest()).Groups.Any(each => each.Id == group) ? folder.OpenState(group) : null;
 
-    private RestoreFolder PresentFolder(string path) => folderAt(path) is { IsPresent: true } present ? present
+    public void Dispose() => _archive?.Dispose();
+
+    private IRestoreSource SourceAt(string path) => (IRestoreSource?)_archive ?? ports.RestoreFolderAt(path);
+
+    private IRestoreSource PresentFolder(string path) => SourceAt(path) is { IsPresent: true } present ? present
         : throw new InvalidDataException($"'{path}' is missing. If the restored cluster serves already, remove the setting cluster.restore-from.");
 
     private static UnrecoverableReplicaException Refusal(HostedGroup group, string path, string reason) =>
@@ -82,12 +98,18 @@ internal sealed class BackupImporter(NodeOptions options, Func<string, RestoreFo
         IEnumerable<NodeId> nodes = options.Cluster.Discovery is null ? options.Cluster.Nodes.Select(node => node.Id) : founding.Members.Select(member => member.Node);
         try
         {
-            RestoreFolder folder = folderAt(path);
+            IRestoreSource folder = SourceAt(path);
+            if (_manifest is null && _archive is not null)
+            {
+                NodeLog.Recovery(group.Node.Logger, $"the cluster {_archive.ReadManifest().Cluster} starts with {_archive.Description}");
+            }
+
             _manifest ??= Checked(folder.ReadManifest());
             _groups ??= _manifest.Groups.ToDictionary(each => each.Id);
             if (folder.WasImported(Generation!.Value, group.Node.Id, group.Id))
             {
-                ReplicaImport.WriteLoss("it imported the backup before, and its journal is gone (to start the whole cluster over, run restore again)", replay, storage.Journal);
+                string loss = $"it imported the backup before, and its journal is gone (to start the whole cluster over, {folder.HowToStartOver})";
+                ReplicaImport.WriteLoss(loss, replay, storage.Journal);
             }
             else if (_groups.TryGetValue(founding.Group, out BackupGroup? source))
             {

@@ -4,6 +4,7 @@ using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
+using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Protocol.ControlPlane;
@@ -15,6 +16,8 @@ namespace ActorPhysics.Hosting.Backup;
 internal sealed class LedGroup(ReplicaActor replica)
 {
     private readonly GroupConfiguration _configuration = replica.Configurations.Newest;
+    private readonly (Coordinate Applied, StateDigest Digest) _progress = replica.Progress;
+    private readonly ulong _entryHash = LogExport.HashAt(replica.Engine.Log, replica.Progress.Applied.Index);
     private readonly ConfigState? _config = (replica.Machine<IReplicatedStateMachine>() as ConfigMachine)?.State;
     private readonly string[] _partnerSpaces = [.. replica.Transactions?.Prepared.SelectMany(part => part.Parts).Select(anchor => anchor.Space).Except([""]) ?? []];
 
@@ -48,6 +51,7 @@ internal sealed class LedGroup(ReplicaActor replica)
             ],
             SkippedSpaces = skipped,
             SelectsSpaces = true,
+            ServesArchive = true,
         };
     }
 
@@ -57,5 +61,11 @@ internal sealed class LedGroup(ReplicaActor replica)
 
     /// <param name="settings">Null for a group of a space, whose name and machine the config group has.</param>
     private BackupGroup Describe(GroupSettings? settings) =>
-        new(Replica.Group, settings?.Name ?? "", settings?.MachineWithStorage() ?? "", _configuration.Incarnation, _configuration.Epoch);
+        new(Replica.Group, settings?.Name ?? "", settings?.MachineWithStorage() ?? "", _configuration.Incarnation, _configuration.Epoch)
+        {
+            Index = _progress.Applied.Index,
+            EntryHash = _entryHash,
+            Digest = _progress.Digest.Value,
+            Lineage = Replica.Engine.Stepper.LineageId,
+        };
 }

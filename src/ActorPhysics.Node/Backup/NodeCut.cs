@@ -19,7 +19,8 @@ internal enum CutStage
 }
 
 /// <summary>One node's share of a backup: the captures of the groups that it leads. See docs/design/backup.md. On the loop.</summary>
-internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarget, IDisposable
+/// <param name="positionsOnly">For a restore point, whose entries are read from the logs.</param>
+internal sealed class NodeCut(NodeCore node, SpaceSelection spaces, bool positionsOnly) : ITimerTarget, IDisposable
 {
     private const ulong PollTag = 0;
     private const ulong PauseEndTag = 1;
@@ -64,9 +65,9 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarg
 
     public void Read(IOrderAsker asker, GroupId group, long offsetBytes)
     {
-        if (_captured.TryGetValue(group, out Captured? captured))
+        if (_captured.GetValueOrDefault(group)?.Export is { } export)
         {
-            captured.Export.Read(asker, offsetBytes);
+            export.Read(asker, offsetBytes);
         }
         else
         {
@@ -91,7 +92,7 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarg
     {
         foreach (Captured captured in _captured.Values)
         {
-            captured.Export.Dispose();
+            captured.Export?.Dispose();
         }
 
         _captured.Clear();
@@ -106,7 +107,8 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarg
             LogIndex applied = replica.Progress.Applied.Index;
             if (applied == replica.Boundaries.Appended)
             {
-                var export = new StateExport(replica, node.Ports, Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2));
+                int chunkBytes = Math.Min(MaxChunkBytes, node.Options.Transport.MaxFrameBytes / 2);
+                StateExport? export = positionsOnly ? null : new StateExport(replica, node.Ports, chunkBytes);
                 _captured.Add(replica.Group, new Captured(new LedGroup(replica), applied, export));
             }
             else
@@ -147,7 +149,7 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarg
         if (answer.Proof.IsEmpty || answer.Frontier.Index != captured.Index)
         {
             _captured.Remove(replica.Group);
-            captured.Export.Dispose();
+            captured.Export?.Dispose();
         }
 
         Resume(replica.Group);
@@ -179,5 +181,5 @@ internal sealed class NodeCut(NodeCore node, SpaceSelection spaces) : ITimerTarg
         _paused.Clear();
     }
 
-    private sealed record Captured(LedGroup Group, LogIndex Index, StateExport Export);
+    private sealed record Captured(LedGroup Group, LogIndex Index, StateExport? Export);
 }

@@ -12,7 +12,7 @@ namespace ActorPhysics.Hosting.Backup;
 
 /// <summary>An unpacked backup: one file for each group's state, and the manifest under the new cluster's id. Its settings lie beside it.</summary>
 /// <remarks>A node reaches the disk only through the virtual members, which the simulator replaces.</remarks>
-internal class RestoreFolder(string path)
+internal class RestoreFolder(string path) : IRestoreSource
 {
     private const string ClusterPrefix = "restored-";
 
@@ -25,8 +25,9 @@ internal class RestoreFolder(string path)
 
     private string SettingsPath => path + ".conf";
 
-    /// <summary>Whether the restored groups start with their queues paused.</summary>
     public bool IsHeld => Exists(ManifestPathFor(hold: true));
+
+    public string HowToStartOver => "run restore again";
 
     private string ManifestPath => ManifestPathFor(IsHeld);
 
@@ -38,6 +39,16 @@ internal class RestoreFolder(string path)
         && ulong.TryParse(cluster.AsSpan(ClusterPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out ulong generation)
             ? new ConfigEpoch(generation)
             : null;
+
+    /// <summary>Picks the generation, and with it the id of the restored cluster.</summary>
+    public static BackupManifest UnderNewId(BackupManifest manifest, DateTimeOffset now)
+    {
+        ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
+            .Append(manifest.TakenAt.UnixMilliseconds)
+            .Append((ulong)now.ToUnixTimeMilliseconds())
+            .Max();
+        return manifest with { Cluster = ClusterPrefix + generation.ToString(CultureInfo.InvariantCulture) };
+    }
 
     /// <summary>The end of the group's entry in the settings.</summary>
     public static string FailureModelOf(BackupGroup group) => group.IsByzantine ? ", failure-model = byzantine" : "";
@@ -73,17 +84,12 @@ internal class RestoreFolder(string path)
     /// <returns>The manifest under the new cluster's id.</returns>
     public BackupManifest WriteManifest(BackupManifest manifest, DateTimeOffset now, bool hold = false)
     {
-        ulong generation = manifest.Groups.Select(group => group.ConfigEpoch.Value + GenerationGap)
-            .Append(manifest.TakenAt.UnixMilliseconds)
-            .Append((ulong)now.ToUnixTimeMilliseconds())
-            .Max();
-        manifest = manifest with { Cluster = ClusterPrefix + generation.ToString(CultureInfo.InvariantCulture) };
+        manifest = UnderNewId(manifest, now);
         byte[] encoded = manifest.Encode();
         Write(ManifestPathFor(hold), file => file.Write([.. SHA256.HashData(encoded), .. encoded]));
         return manifest;
     }
 
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
     public BackupManifest ReadManifest()
     {
         ReadOnlySpan<byte> bytes = ReadAll(ManifestPath);
@@ -94,11 +100,9 @@ internal class RestoreFolder(string path)
 
     public Stream OpenState(GroupId group) => OpenRead(StatePath(group));
 
-    public byte[] ReadState(GroupId group) => ReadAll(StatePath(group));
-
     public bool WasImported(ConfigEpoch generation, NodeId node, GroupId group) => Exists(MarkerPath(generation, node, group));
 
-    /// <summary>Leaves a marker that outlives the node's storage. A folder that was deleted needs none.</summary>
+    /// <summary>A folder that was deleted needs no marker.</summary>
     public void MarkImported(ConfigEpoch generation, NodeId node, GroupId group)
     {
         if (Exists(StatePath(group)) && !WasImported(generation, node, group))

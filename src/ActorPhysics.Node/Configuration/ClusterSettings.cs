@@ -26,8 +26,17 @@ public sealed record ClusterSettings
     /// <summary>The name of that service's Akka.Remote port; null if the discovery method needs none.</summary>
     public string? DiscoveryPortName { get; init; }
 
-    /// <summary>The folder that <c>actorphysics restore</c> unpacked, from which founding replicas take their first state; null for none.</summary>
+    /// <summary>
+    /// Where founding replicas take their first state from; null for nowhere. It is a folder that <c>actorphysics restore</c> unpacked, or, with
+    /// <see cref="RestoreTo"/>, the address of an archive.
+    /// </summary>
     public string? RestoreFrom { get; init; }
+
+    /// <summary>The time to which an archive is restored, with its zone, or <c>latest</c>. The restored cluster's id overrides <see cref="Id"/>.</summary>
+    public string? RestoreTo { get; init; }
+
+    /// <summary>Whether a cluster that is restored from an archive starts with its timers, calls and effects paused.</summary>
+    public bool RestoreHeld { get; init; }
 
     /// <summary>Whether a configured group is founded only when all its founders run on empty storage. Otherwise a quorum of them suffices.</summary>
     public bool NeedsAllFounders { get; init; }

@@ -37,6 +37,8 @@ public sealed record NodeOptions
 
     public required SnapshotSettings Snapshots { get; init; }
 
+    public ArchiveSettings Archive { get; init; } = new();
+
     public ResultCheckOptions ResultCheck { get; init; } = new();
 
     public StoreSettings Store { get; init; } = new();

@@ -32,6 +32,7 @@ internal sealed class NodeOptionsValidator(NodeOptions options, Findings finding
         CheckConfigGroup();
         CheckSpaces();
         AuthorityChecks.Run(options, findings);
+        ArchiveChecks.Run(options, findings);
         CheckEffects();
         RequireUnique(options.Effects.Policies, policy => policy.Name, PolicyChecks.Key, "name");
         PolicyChecks.Run(options.Effects.Policies, findings);

@@ -56,6 +56,9 @@ internal enum ProblemKind
 
     /// <summary>A group has one copy by choice, in a cluster of several nodes.</summary>
     SingleCopy,
+
+    /// <summary>Continuous backup fails, or is behind.</summary>
+    Archive,
 }
 
 /// <summary>The health of a node or a cluster. It is derived from status reports alone, so a probe wakes no idle group.</summary>
@@ -71,9 +74,10 @@ public sealed class Health
     public HealthLevel Level => Problems.IsEmpty ? HealthLevel.Healthy : Problems[0].Level;
 
     /// <summary>
-    /// Whether every node and replica is in order. A backlog does not count, since a deployment may be its remedy. Nor does a chosen single copy.
+    /// Whether every node and replica is in order. A backlog or a failing archive does not count, since a deployment may be its remedy.
+    /// Nor does a chosen single copy.
     /// </summary>
-    internal bool IsSound => Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy);
+    internal bool IsSound => Problems.All(problem => problem.Kind is ProblemKind.Backlog or ProblemKind.SingleCopy or ProblemKind.Archive);
 
     /// <summary>
     /// A node is unhealthy until it has started and caught up, while one of its running replicas knows no leader, while its build cannot run one of its
@@ -130,7 +134,8 @@ public sealed class Health
             .. groups.SelectMany(group => MissingMembers(group, answers)),
             .. answers.SelectMany(Shortages),
             .. answers.SelectMany(Splits),
-            .. answers.SelectMany(status => NodeProblems(status, HealthLevel.Degraded)),
+            .. answers.SelectMany(status => NodeProblems(status, HealthLevel.Degraded))
+                .DistinctBy(problem => (problem.Description, problem.Kind == ProblemKind.Archive ? default : problem.Node)),
             .. Divergences(replicas),
             .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),
@@ -234,7 +239,12 @@ public sealed class Health
         .Where(problem => !problem.IsFoundingConflict).Select(problem =>
             new HealthProblem(problem.BlocksReadiness ? blocking : HealthLevel.Degraded, problem.Description)
             {
-                Kind = problem.IsOfClock ? ProblemKind.WrongClock : ProblemKind.NotServing,
+                Kind = problem switch
+                {
+                    { IsOfClock: true } => ProblemKind.WrongClock,
+                    { IsOfArchive: true } => ProblemKind.Archive,
+                    _ => ProblemKind.NotServing,
+                },
                 Node = status.Node,
             });
 

@@ -43,6 +43,7 @@ internal sealed class NodeGauges(NodeCore node)
         AddOfNode("clock.offset", "s", "How far the node's wall clock is ahead of the majority's.", _ => node.Clock.Verdict.LeadMs / 1000.0);
         AddOfNode("certificate.expiry", "s", "The time until a certificate of the node's chain expires.", sample => sample.CertificateLeft?.TotalSeconds);
         AddOfNode("backup.timestamp", "s", "The Unix time of the last backup since the node started.", sample => sample.LastBackup?.UnixMilliseconds / 1000);
+        AddOfNode("archive.age", "s", "The age of the last restore point of continuous backup.", sample => sample.ArchiveAge?.TotalSeconds);
         meter.CreateObservableGauge("actorphysics.disk.available", DiskAvailable, "By", "Free space on the volume of the node's data.");
         meter.CreateObservableGauge("actorphysics.memory.used", () => Environment.WorkingSet, "By", "The working set of the process.");
         meter.CreateObservableGauge("actorphysics.memory.limit", () => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, "By", "The memory that the heap may take.");
@@ -114,7 +115,8 @@ internal sealed class NodeGauges(NodeCore node)
 
     private NodeSample Take() => new(
         QueueGauges.Sample(node),
-        SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted, [.. node.Ports.Network.DirectLinks]);
+        SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted, [.. node.Ports.Network.DirectLinks],
+        node.Archive?.Age);
 
     private Sample[] SampleReplicas() =>
     [
@@ -129,7 +131,8 @@ internal sealed class NodeGauges(NodeCore node)
 
     private sealed record NodeSample(
         QueueGauges Queues,
-        Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup, (NodeId Peer, bool IsUp)[] DirectLinks);
+        Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup, (NodeId Peer, bool IsUp)[] DirectLinks,
+        TimeSpan? ArchiveAge);
 
     private sealed record Sample(GroupStatus Status, bool NeedsLeader, double? OutboxAgeSeconds, double? DivergedSeconds)
     {

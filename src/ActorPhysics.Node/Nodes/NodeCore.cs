@@ -10,6 +10,7 @@ using ActorPhysics.Actors.Transactions;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Effects;
+using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Hosting.Bft;
 using ActorPhysics.Hosting.Capacity;
@@ -90,7 +91,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
             ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time) { Policies = Policies };
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, new ReportingCarrier(carrier, Failures), Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
-        (Backups, Importer) = (new BackupHandler(this), new BackupImporter(options, ports.RestoreFolderAt));
+        Backups = new BackupHandler(this);
+        Importer = new BackupImporter(options, ports);
+        Archive = options.Archive.IsOn ? new ArchiveWatch(this) : null;
         Capacity.Policies = Policies;
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))
@@ -202,6 +205,9 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     public BackupImporter Importer { get; }
 
+    /// <summary>Null without continuous backup.</summary>
+    public ArchiveWatch? Archive { get; }
+
     public NodeRequests Requests { get; }
 
     public RelayHandler Relays => field ??= new RelayHandler(this);
@@ -258,6 +264,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         ExpectedShards.Start();
         FoundingWatch.Start();
         ClockWatch.Start();
+        Archive?.Start();
 
         // A host whose links start out as up reports no connection.
         foreach (NodeId peer in Directory.Others.Where(Ports.Network.IsConnected))
@@ -290,6 +297,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     public void Dispose()
     {
         Backups.Dispose();
+        Importer.Dispose();
         Capacity.Dispose();
         Audit.Dispose();
         Metrics.Dispose();

@@ -48,6 +48,7 @@ internal sealed class StatusReporter(NodeCore node)
             SupportsAssignedAuthority = true,
             GrowingSpaces = node.Control?.Policy.GrowingSpaces ?? [],
             GrowsConfigGroup = node.Control?.Policy.GrowsConfigGroup ?? false,
+            Archive = node.Archive?.Status,
             DiskShortage = node.Capacity.Reading.DiskShortage ?? (only == default && node.AllReplicas().Any(replica => replica.IsDiskFull) ? "the journal finds no room" : ""),
             ClusterSplit = node.Ports.ClusterSplit?.Invoke() ?? "",
             Waits = requester is not null && (only == default || only == node.Options.Config.Group) ? [.. node.Control?.Waits() ?? []] : [],
@@ -90,6 +91,7 @@ internal sealed class StatusReporter(NodeCore node)
             .Select(space => new NodeProblem($"the space '{space.Description.Name}' is being created, and does not serve yet", BlocksReadiness: false))
             .Concat(node.FoundingWatch.Problems)
             .Concat(node.ClockWatch.Problems)
+            .Concat(node.Archive?.Problems ?? [])
             .Concat(node.DeclaredSpaces.Problems)
             .Concat(node.ExpectedShards.Problems)
             .Concat(node.Ports.HostProblem?.Invoke() is { } problem ? [new NodeProblem($"{node.Id}: {problem}", BlocksReadiness: true)] : []);

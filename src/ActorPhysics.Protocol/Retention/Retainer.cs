@@ -177,6 +177,7 @@ internal sealed class Retainer(ReplicaState state, Applier applier)
     {
         LogIndex target = _previousSnapshot.Index;
         target = heldBack is { } needed ? LogIndex.Min(target, needed) : target;
+        target = captured.KeepsLogAfter is { } archived ? LogIndex.Min(target, archived) : target;
         if (target <= state.Boundaries.TrimmedThrough.Index || state.Damage is not null)
         {
             // A damaged replica deletes nothing: the record that keeps it from voting must outlive its repair.

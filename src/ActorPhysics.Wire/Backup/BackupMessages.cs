@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Protobuf;
 using Google.Protobuf;
 
@@ -19,6 +20,8 @@ internal enum BackupStep
     Attest = 7,
     ReadAttested = 8,
     Completed = 20,
+    ReadLog = 21,
+    Archived = 22,
 }
 
 /// <summary>Message BackupRequest of backup.proto, which describes the fields.</summary>
@@ -33,12 +36,27 @@ internal sealed record BackupRequest(BackupStep Step, ulong Cut, uint PauseMs = 
 
     public GroupId ByzantineGroup { get; init; }
 
+    public bool PositionsOnly { get; init; }
+
+    public LogMark After { get; init; }
+
+    public LogIndex Through { get; init; }
+
+    public ArchiveStatus? Archive { get; init; }
+
+    public ImmutableArray<LogMark> Archived { get; init; } = [];
+
     public static BackupRequest? Decode(ReadOnlySpan<byte> bytes) =>
         GeneratedMessages.TryParse(Protos.BackupRequest.Parser, bytes, out Protos.BackupRequest? message) && Enum.IsDefined((BackupStep)message.Step)
             ? new BackupRequest((BackupStep)message.Step, message.Cut, Math.Min(message.PauseMs, MaxPauseMs), message.OffsetBytes)
             {
                 Spaces = new SpaceSelection([.. message.Spaces], [.. message.SkippedSpaces]),
                 ByzantineGroup = new GroupId(message.ByzantineGroup),
+                PositionsOnly = message.PositionsOnly,
+                After = message.After is null ? default : LogMark.FromMessage(message.After),
+                Through = new LogIndex(message.ThroughIndex),
+                Archive = ArchiveStatus.FromMessage(message.Archive),
+                Archived = [.. message.Archived.Select(LogMark.FromMessage)],
             }
             : null;
 
@@ -51,10 +69,29 @@ internal sealed record BackupRequest(BackupStep Step, ulong Cut, uint PauseMs = 
         Spaces = { Spaces.Only },
         SkippedSpaces = { Spaces.Skipped },
         ByzantineGroup = ByzantineGroup.Value,
+        PositionsOnly = PositionsOnly,
+        After = After == default ? null : After.ToMessage(),
+        ThroughIndex = Through.Value,
+        Archive = Archive?.ToMessage(),
+        Archived = { Archived.Select(mark => mark.ToMessage()) },
     }.ToByteArray();
 }
 
-internal sealed record BackupGroup(GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch, bool IsByzantine = false);
+internal sealed record BackupGroup(GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch, bool IsByzantine = false)
+{
+    /// <summary>Zero for a causal or Byzantine group, whose log is not archived.</summary>
+    public LogIndex Index { get; init; }
+
+    public ulong EntryHash { get; init; }
+
+    public ulong Digest { get; init; }
+
+    public ulong Lineage { get; init; }
+
+    public bool HasLog => Index != LogIndex.Zero;
+
+    public LogMark Mark => new(Id, Incarnation, Index, EntryHash);
+}
 
 /// <summary>Message BackupManifest of backup.proto, which describes the fields.</summary>
 internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, ImmutableArray<BackupGroup> Groups)
@@ -70,23 +107,32 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
 
     public ImmutableArray<string> MajoritySpaces { get; init; } = [];
 
+    public bool ServesArchive { get; init; }
+
     public BackupSummary Summary => new(Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)TakenAt.UnixMilliseconds), Groups.Length) { Gaps = Gaps, SkippedSpaces = SkippedSpaces };
 
     public static BackupManifest? Decode(ReadOnlySpan<byte> bytes) =>
-        GeneratedMessages.TryParse(Protos.BackupManifest.Parser, bytes, out Protos.BackupManifest? message)
-            ? new BackupManifest(message.Cluster, new GroupId(message.ConfigGroup), [.. message.Groups.Select(FromMessage)])
-            {
-                TakenAt = new LogTime(message.TakenAtMs),
-                Required = [.. message.Required.Select(id => new GroupId(id))],
-                Obstacle = message.Obstacle,
-                Gaps = [.. message.Gaps.Select(gap => new BackupGap(gap.Space, new NodeId(gap.Node), gap.Reason) { IsOfTransactions = gap.OpenTransactions })],
-                SkippedSpaces = [.. message.SkippedSpaces],
-                SelectsSpaces = message.SelectsSpaces,
-                MajoritySpaces = [.. message.MajoritySpaces],
-            }
-            : null;
+        GeneratedMessages.TryParse(Protos.BackupManifest.Parser, bytes, out Protos.BackupManifest? message) ? FromMessage(message) : null;
 
-    public byte[] Encode() => new Protos.BackupManifest
+    public static BackupManifest FromMessage(Protos.BackupManifest message) =>
+        new(message.Cluster, new GroupId(message.ConfigGroup), [.. message.Groups.Select(FromMessage)])
+        {
+            TakenAt = new LogTime(message.TakenAtMs),
+            Required = [.. message.Required.Select(id => new GroupId(id))],
+            Obstacle = message.Obstacle,
+            Gaps =
+            [
+                .. message.Gaps.Select(gap => new BackupGap(gap.Space, new NodeId(gap.Node), gap.Reason) { IsOfTransactions = gap.OpenTransactions }),
+            ],
+            SkippedSpaces = [.. message.SkippedSpaces],
+            SelectsSpaces = message.SelectsSpaces,
+            MajoritySpaces = [.. message.MajoritySpaces],
+            ServesArchive = message.ServesArchive,
+        };
+
+    public byte[] Encode() => ToMessage().ToByteArray();
+
+    public Protos.BackupManifest ToMessage() => new()
     {
         Cluster = Cluster,
         ConfigGroup = ConfigGroup.Value,
@@ -98,10 +144,17 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         SkippedSpaces = { SkippedSpaces },
         SelectsSpaces = SelectsSpaces,
         MajoritySpaces = { MajoritySpaces },
-    }.ToByteArray();
+        ServesArchive = ServesArchive,
+    };
 
     private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) =>
-        new(new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch), group.Byzantine);
+        new(new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch), group.Byzantine)
+        {
+            Index = new LogIndex(group.Index),
+            EntryHash = group.EntryHash,
+            Digest = group.Digest,
+            Lineage = group.Lineage,
+        };
 
     private static Protos.BackupManifest.Types.Group ToMessage(BackupGroup group) => new()
     {
@@ -111,6 +164,10 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         Incarnation = group.Incarnation.Value,
         ConfigEpoch = group.ConfigEpoch.Value,
         Byzantine = group.IsByzantine,
+        Index = group.Index.Value,
+        EntryHash = group.EntryHash,
+        Digest = group.Digest,
+        Lineage = group.Lineage,
     };
 }
 

@@ -9,6 +9,7 @@ using ActorPhysics.Protocol.Assignments;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Transactions;
+using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Certificates;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Handshake;
@@ -49,6 +50,9 @@ public sealed record NodeStatus(NodeId Node, ClusterId Cluster, ProcessRun Run, 
     internal ImmutableArray<string> GrowingSpaces { get; init; } = [];
 
     internal bool GrowsConfigGroup { get; init; }
+
+    /// <summary>Null on a node without continuous backup.</summary>
+    internal ArchiveStatus? Archive { get; init; }
 
     /// <summary>The known nodes to which it has no connection.</summary>
     internal ImmutableArray<NodeId> Unlinked { get; init; } = [];
@@ -174,6 +178,8 @@ internal sealed record NodeProblem(string Description, bool BlocksReadiness)
     public bool IsFoundingConflict { get; init; }
 
     public bool IsOfClock { get; init; }
+
+    public bool IsOfArchive { get; init; }
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -248,6 +254,7 @@ internal static class StatusMapping
             SupportsAssignedAuthority = status.SupportsAssignedAuthority,
             GrowingSpaces = { status.GrowingSpaces },
             GrowsConfigGroup = status.GrowsConfigGroup,
+            Archive = status.Archive?.ToMessage(),
             Evidence = status.Evidence?.ToMessage(),
             Waits = { status.Waits.Select(wait => new Protos.ControlWait { Subject = (uint)wait.Subject, Id = wait.Id, Change = wait.Change, Reason = wait.Reason }) },
             ConfiguredGroups = { status.ConfiguredGroups.Select(group => group.Value) },
@@ -278,6 +285,7 @@ internal static class StatusMapping
         SupportsAssignedAuthority = message.SupportsAssignedAuthority,
         GrowingSpaces = message.GrowingSpaces.Count == 0 ? [] : [.. message.GrowingSpaces],
         GrowsConfigGroup = message.GrowsConfigGroup,
+        Archive = ArchiveStatus.FromMessage(message.Archive),
         Evidence = NodeEvidence.FromMessage(message.Evidence),
         Waits = message.Waits.Count == 0 ? [] : [.. message.Waits.Select(wait => new ControlWait((WaitSubject)wait.Subject, wait.Id, wait.Change, wait.Reason))],
         ConfiguredGroups = message.ConfiguredGroups.Count == 0 ? [] : [.. message.ConfiguredGroups.Select(group => new GroupId(group))],
@@ -293,10 +301,16 @@ internal static class StatusMapping
         BlocksReadiness = problem.BlocksReadiness,
         FoundingConflict = problem.IsFoundingConflict,
         Clock = problem.IsOfClock,
+        Archive = problem.IsOfArchive,
     };
 
     private static NodeProblem FromMessage(Protos.NodeProblem message) =>
-        new(message.Description, message.BlocksReadiness) { IsFoundingConflict = message.FoundingConflict, IsOfClock = message.Clock };
+        new(message.Description, message.BlocksReadiness)
+        {
+            IsFoundingConflict = message.FoundingConflict,
+            IsOfClock = message.Clock,
+            IsOfArchive = message.Archive,
+        };
 
     private static Protos.GroupStatus ToMessage(GroupStatus status)
     {

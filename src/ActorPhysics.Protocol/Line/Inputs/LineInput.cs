@@ -173,6 +173,9 @@ public sealed class SnapshotCaptured(MonotonicTime now, VerifiedStateSnapshot pr
 {
     public VerifiedStateSnapshot Proof { get; } = proof;
     public SnapshotDescription Snapshot { get; } = snapshot;
+
+    /// <summary>The log after this index is not to be trimmed yet, because an archive lacks it; null if nothing waits.</summary>
+    internal LogIndex? KeepsLogAfter { get; init; }
 }
 
 /// <summary>The snapshot asked for by <c>CaptureSnapshot</c> could not be written; the next threshold tries again.</summary>

@@ -1,4 +1,4 @@
-namespace ActorPhysics.Hosting.Archive;
+namespace ActorPhysics.Wire.Archive;
 
 /// <summary>Where continuous backup keeps its objects: a folder, or a bucket of a cloud provider. See docs/operations/continuous-backup.md.</summary>
 /// <remarks>

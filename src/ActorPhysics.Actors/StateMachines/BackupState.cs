@@ -1,0 +1,139 @@
+using System.Buffers.Binary;
+using ActorPhysics.Actors.StateMachines.Results;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Commands;
+using Google.Protobuf;
+using ArchivedLog = ActorPhysics.Wire.Protos.ArchivedLog;
+
+namespace ActorPhysics.Actors.StateMachines;
+
+/// <summary>
+/// Reads a group's section of a backup. That is a state, or, if it comes from an archive, a state and the entries to apply to it:
+/// <code>replay := "APREPLAY"  u64 incarnation  u64 last index  u64 digest after it  state  (u32 length  ArchivedLog)*</code>
+/// </summary>
+internal static class BackupState
+{
+    private const int HeaderBytes = 32;
+
+    private static ReadOnlySpan<byte> Magic => "APREPLAY"u8;
+
+    /// <summary>The start of a section whose entries lead to the position and the digest of <paramref name="end"/>.</summary>
+    public static byte[] ReplayHeader(BackupGroup end)
+    {
+        byte[] header = new byte[HeaderBytes];
+        Magic.CopyTo(header);
+        BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(8), end.Incarnation.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(16), end.Index.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(24), end.Digest);
+        return header;
+    }
+
+    /// <summary>The machine's name, unchecked; null if the section holds no replicated state.</summary>
+    public static string? PeekMachine(Stream section)
+    {
+        Span<byte> start = stackalloc byte[HeaderBytes + ReplicatedStateFormat.PeekBytes];
+        section.Position = 0;
+        start = start[..section.ReadAtLeast(start, start.Length, throwOnEndOfStream: false)];
+        return ReplicatedStateFormat.PeekMachine(IsReplay(start) ? start[HeaderBytes..] : start);
+    }
+
+    /// <param name="section">It must be able to seek.</param>
+    /// <exception cref="InvalidDataException">The section is damaged, or this build does not arrive at the state that the cluster had.</exception>
+    public static ReplicatedState Restore(StateMachineDefinition definition, Stream section)
+    {
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        section.Position = 0;
+        if (!IsReplay(header[..section.ReadAtLeast(header, HeaderBytes, throwOnEndOfStream: false)]))
+        {
+            section.Position = 0;
+            return ReplicatedState.Restore(definition, section, out _);
+        }
+
+        var state = ReplicatedState.Restore(definition, section, out _);
+        try
+        {
+            state.Incarnation = new GroupIncarnation(BinaryPrimitives.ReadUInt64LittleEndian(header[8..]));
+            Replay(state, section);
+            if (state.Applied.Index.Value != BinaryPrimitives.ReadUInt64LittleEndian(header[16..]))
+            {
+                throw new InvalidDataException($"The archived entries end early, at {state.Applied.Index.Value}.");
+            }
+
+            return state.Digest.Value == BinaryPrimitives.ReadUInt64LittleEndian(header[24..])
+                ? state
+                : throw OtherBuild(definition, "gives other results than the cluster did");
+        }
+        catch
+        {
+            state.Close();
+            throw;
+        }
+    }
+
+    private static bool IsReplay(ReadOnlySpan<byte> start) => start.Length >= HeaderBytes && start.StartsWith(Magic);
+
+    private static InvalidDataException OtherBuild(StateMachineDefinition definition, string problem) => new(
+        $"On the archived commands, state machine '{definition.Name}' {problem}. Restore with the build that ran at that time, "
+        + "or to the time of a base, which 'actorphysics archive' lists.");
+
+    private static void Replay(ReplicatedState state, Stream logs)
+    {
+        using var results = new AppliedBatch();
+        ResultDigester digester = state.NewDigester();
+        while (ReadLog(logs) is { } log)
+        {
+            // The first points after a base begin before its cut.
+            foreach (ArchivedLog.Types.Entry entry in log.Entries.Where(entry => entry.Index > state.Applied.Index.Value))
+            {
+                Apply(state, entry, results, digester);
+            }
+        }
+    }
+
+    private static ArchivedLog? ReadLog(Stream logs)
+    {
+        if (logs.Position == logs.Length)
+        {
+            return null;
+        }
+
+        try
+        {
+            Span<byte> prefix = stackalloc byte[sizeof(uint)];
+            logs.ReadExactly(prefix);
+            byte[] encoded = new byte[Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(prefix), logs.Length)];
+            logs.ReadExactly(encoded);
+            return ArchivedLog.Parser.ParseFrom(encoded);
+        }
+        catch (Exception fault) when (fault is EndOfStreamException or InvalidProtocolBufferException)
+        {
+            throw new InvalidDataException("The archived entries are damaged.", fault);
+        }
+    }
+
+    private static void Apply(ReplicatedState state, ArchivedLog.Types.Entry entry, AppliedBatch results, ResultDigester digester)
+    {
+        var at = new Coordinate(
+            state.Applied.Group, new ConfigEpoch(entry.ConfigEpoch), new LeaderEpoch(entry.LeaderEpoch), new LogIndex(entry.Index));
+        try
+        {
+            if (!entry.HasCommands)
+            {
+                state.PassEntry(at);
+                return;
+            }
+
+            // As on a replica, transactions record the digests of their results only in entries that carry digests.
+            bool hasDigests = LoggedDigests.TryFind(entry.Commands.Span, out _);
+            digester.Begin(isAccepted: true);
+            state.ApplyExcept(at, new LogTime(entry.TimeMs), entry.Commands.Span, quarantined: [], results, hasDigests ? digester : null);
+        }
+        catch (InvariantViolationException fault)
+        {
+            throw OtherBuild(state.Definition, $"fails at entry {entry.Index} ({fault.Message.Split('\n')[0].TrimEnd('.')})");
+        }
+    }
+}

@@ -1,0 +1,20 @@
+namespace ActorPhysics.Client.Archive;
+
+/// <summary>When an <see cref="Archiver"/> writes, and what it keeps.</summary>
+/// <param name="Interval">Between two restore points of a cluster that changes.</param>
+/// <param name="BaseInterval">The longest time between two bases.</param>
+/// <param name="Retention">How far back a restore must be able to go.</param>
+internal sealed record ArchivePolicy(TimeSpan Interval, TimeSpan BaseInterval, TimeSpan Retention)
+{
+    /// <summary>The size of the objects into which a base or a long log is divided, before compression.</summary>
+    public int PartBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>A base is due early when the log since the last one is longer than this and than that base, which bounds a restore's replay.</summary>
+    public long MinLogBytesPerBase { get; init; } = 256 * 1024 * 1024;
+
+    /// <summary>An early base comes no sooner than this after the last one.</summary>
+    public TimeSpan MinBaseInterval { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>How often the store is read again, so that an archive which somebody has emptied gets a new base.</summary>
+    public TimeSpan RecheckInterval { get; init; } = TimeSpan.FromMinutes(5);
+}

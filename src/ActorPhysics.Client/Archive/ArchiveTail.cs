@@ -1,0 +1,96 @@
+using System.Collections.Immutable;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
+using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
+using ArchiveOwner = ActorPhysics.Wire.Protos.ArchiveOwner;
+
+namespace ActorPhysics.Client.Archive;
+
+/// <summary>What an archiver knows of the end of its archive. All of it is read from the store, so any node can take over after any crash.</summary>
+/// <param name="Number">Of the last point; 0 in an empty archive.</param>
+/// <param name="Last">Null if there is none, or it cannot be read.</param>
+/// <param name="Bases">The oldest comes first.</param>
+/// <param name="BaseBytes">The length of the newest base.</param>
+internal sealed record ArchiveTail(ulong Number, RestorePoint? Last, ImmutableArray<BaseName> Bases, long BaseBytes)
+{
+    private const int MaxGaps = 32;
+
+    /// <summary>Whether the last point can be restored.</summary>
+    public bool HasBase => Last is not null && Bases is [.., BaseName newest] && Last.Continues(newest);
+
+    public ImmutableArray<ArchiveGap> Gaps => Last?.GapsAmong(Bases) ?? [];
+
+    /// <summary>The latest time that can be restored; <c>default</c> if none is known.</summary>
+    public LogTime Restorable
+    {
+        get
+        {
+            LogTime ofPoints = HasBase ? Last!.Time : Gaps.LastOrDefault(gap => gap.IsOpen)?.From ?? default;
+            return Bases is [.., BaseName newest] && newest.TakenAt > ofPoints ? newest.TakenAt : ofPoints;
+        }
+    }
+
+    public static async Task<ArchiveTail> ReadAsync(ArchiveObjects archive)
+    {
+        List<BaseName> bases = await archive.ListBasesAsync().ConfigureAwait(false);
+        ulong number = await archive.FindLastPointAsync(bases).ConfigureAwait(false);
+        ArchivedBytes? newest = null;
+        while (bases.Count > 0 && (newest = await OrNullAsync(archive.ReadBaseAsync(bases[^1])).ConfigureAwait(false)) is null)
+        {
+            bases.RemoveAt(bases.Count - 1);
+        }
+
+        RestorePoint? last = number == 0 ? null : await OrNullAsync(archive.ReadPointAsync(number)).ConfigureAwait(false);
+        return new ArchiveTail(number, last, [.. bases], newest?.Length ?? 0);
+    }
+
+    /// <summary>The point that follows the last one.</summary>
+    /// <param name="obstacle">Why its logs do not continue that one; null if they do.</param>
+    /// <param name="trouble">What kept earlier attempts from succeeding, if anything is known.</param>
+    public RestorePoint Next(BackupManifest cut, ArchivedBytes logs, string? obstacle, string? trouble)
+    {
+        ArchiveGap? gap = (Last, obstacle) switch
+        {
+            (null, _) when Bases is [.., BaseName newest] => new(newest.TakenAt, default, "the last restore point was damaged or missing"),
+            _ when !HasBase => null,
+            (_, not null) => new(Restorable, default, obstacle),
+            _ when ArchiveTime.Between(Restorable, cut.TakenAt) > ArchiveTime.MaxDistance =>
+                new(Restorable, cut.TakenAt, trouble ?? "the cluster was not running, or could not write to the archive"),
+            _ => null,
+        };
+        ImmutableArray<ArchiveGap> gaps = gap is null ? Gaps : [.. Gaps.TakeLast(MaxGaps - 1), gap];
+        return new RestorePoint(Number + 1, cut, Last is null || obstacle is not null ? Number + 1 : Last.Since, logs, gaps);
+    }
+
+    /// <summary>Takes an empty archive for a cluster.</summary>
+    /// <exception cref="InvalidDataException">The archive is another cluster's.</exception>
+    public static async Task ClaimAsync(ArchiveObjects archive, ArchiveOwner own)
+    {
+        ArchiveOwner owner = await archive.FindAsync(ArchiveNames.Owner).ConfigureAwait(false) is { } stored
+            ? ArchiveOwner.Parser.ParseFrom(stored)
+            : await archive.CreateOrReadAsync(ArchiveNames.Owner, own, ArchiveOwner.Parser).ConfigureAwait(false);
+        if (owner.Equals(own))
+        {
+            return;
+        }
+
+        string whose = owner.Cluster != own.Cluster ? $"the cluster '{owner.Cluster}'"
+            : owner.Incarnation != own.Incarnation ? $"'{owner.Cluster}' as it was before a forced recovery, or to another cluster of that id"
+            : $"another cluster with the id '{owner.Cluster}', or to this one before it lost its disks";
+        throw new InvalidDataException($"The archive belongs to {whose}. Nothing is written to it: restore from it, or set an empty one.");
+    }
+
+    private static async Task<T?> OrNullAsync<T>(Task<T> read)
+        where T : class
+    {
+        try
+        {
+            return await read.ConfigureAwait(false);
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Buffers;
+using ActorPhysics.Wire.Archive;
+using Google.Protobuf;
+
+namespace ActorPhysics.Client.Archive;
+
+/// <summary>Stores what is written to it as numbered objects of one folder. Only the asynchronous writes work.</summary>
+internal sealed class PartWriter(ArchiveObjects archive, string folder, int partBytes, ClientRuntime runtime) : Stream
+{
+    private readonly ArrayBufferWriter<byte> _part = new();
+    private uint _parts;
+    private long _length;
+
+    public override bool CanRead => false;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => true;
+
+    public override long Length => _length;
+
+    public override long Position { get => _length; set => throw new NotSupportedException(); }
+
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        _length += buffer.Length;
+        while (!buffer.IsEmpty)
+        {
+            int taken = Math.Min(buffer.Length, partBytes - _part.WrittenCount);
+            _part.Write(buffer.Span[..taken]);
+            buffer = buffer[taken..];
+            if (_part.WrittenCount == partBytes)
+            {
+                await StorePartAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Stores the rest as a short part.</summary>
+    public override Task FlushAsync(CancellationToken cancellationToken) => _part.WrittenCount > 0 ? StorePartAsync() : Task.CompletedTask;
+
+    /// <summary>Names the parts, and holds what has not been stored.</summary>
+    public Wire.Protos.ArchivedBytes Describe() =>
+        new() { Folder = _parts > 0 ? folder : "", Parts = _parts, Tail = ByteString.CopyFrom(_part.WrittenSpan), Length = _length };
+
+    /// <summary>Deletes the parts of an upload that was given up. What remains after a failure goes with the retention.</summary>
+    public async Task AbandonAsync()
+    {
+        try
+        {
+            for (; _parts > 0; _parts--)
+            {
+                await archive.DeleteAsync(ArchiveNames.Part(folder, _parts - 1)).ConfigureAwait(false);
+            }
+        }
+        catch (IOException)
+        {
+            // The caller reports the failure that made it give up.
+        }
+    }
+
+    public override void Flush() => throw new NotSupportedException();
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    private async Task StorePartAsync()
+    {
+        // Compression must not run on the thread that brought a node's answer.
+        await runtime.Yield();
+
+        // The folder's name is random, so a part that exists comes from an earlier attempt of this very call.
+        await archive.TryCreateAsync(ArchiveNames.Part(folder, _parts), _part.WrittenSpan).ConfigureAwait(false);
+        _parts++;
+        _part.ResetWrittenCount();
+    }
+}

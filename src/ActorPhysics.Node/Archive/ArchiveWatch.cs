@@ -1,0 +1,122 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
+using ActorPhysics.Wire.Requests;
+using Microsoft.Extensions.Logging;
+
+namespace ActorPhysics.Hosting.Archive;
+
+/// <summary>
+/// What a node knows of continuous backup. Every node ages the last notice by itself, so an archiver that has died shows too. Used on the loop.
+/// </summary>
+internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    // An election or a restart may cost this much, beside the interval of points.
+    private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
+
+    private MonotonicTime? _startedAt;
+    private bool _isReported;
+    private LogTime _reportedGap;
+
+    public ArchiveStatus Status { get; private set; } = ArchiveStatus.Unknown;
+
+    /// <summary>Whether this node is to write the archive: it leads the config group, or the first group if there is none.</summary>
+    public bool IsResponsible => !node.IsStopping && node.Replicas.Find(LeadingGroup)?.Leading is not null;
+
+    /// <summary>Of the last restore point; the time since the node started if it knows none.</summary>
+    public TimeSpan Age => Status.Restorable == default
+        ? node.Loop.Now.Since(_startedAt ?? node.Loop.Now)
+        : TimeSpan.FromTicks(Math.Max(0, ArchiveTime.Between(Status.Restorable, node.Clock.WallTime).Ticks));
+
+    /// <summary>All nodes word it alike, so that a cluster's health names it once.</summary>
+    public IEnumerable<NodeProblem> Problems =>
+        Describe() is { } problem ? [new NodeProblem($"continuous backup: {problem}", BlocksReadiness: false) { IsOfArchive = true }] : [];
+
+    private GroupId LeadingGroup =>
+        node.Options.Config.IsOn ? node.Options.Config.Group : node.Options.Groups.Select(group => group.Id).DefaultIfEmpty().Min();
+
+    public void Start()
+    {
+        _startedAt ??= node.Loop.Now;
+        node.Loop.SetTimer(node.Loop.Now + Interval, this, tag: 0);
+    }
+
+    public void TimerFired(TimerHandle timer, ulong tag)
+    {
+        Report();
+        Start();
+    }
+
+    public void Hear(BackupRequest notice)
+    {
+        foreach (LogMark mark in notice.Archived)
+        {
+            if (node.Replicas.ActorOf(mark.Group) is { ArchiveHold: { } hold } replica && replica.Configurations.Newest.Incarnation == mark.Incarnation)
+            {
+                hold.ArchivedThrough = mark.Index;
+            }
+        }
+
+        // An archiver that has just taken over knows nothing while the store fails.
+        ArchiveStatus heard = notice.Archive ?? Status;
+        Status = heard.Restorable == default && heard.Trouble.Length > 0 ? heard with { Restorable = Status.Restorable } : heard;
+        Report();
+    }
+
+    [LoggerMessage(1120, LogLevel.Warning, "Continuous backup: {Problem}")]
+    private static partial void LogProblem(ILogger logger, string problem);
+
+    [LoggerMessage(1121, LogLevel.Information, "Continuous backup is in order again")]
+    private static partial void LogRecovered(ILogger logger);
+
+    private string? Describe()
+    {
+        if (!Status.NeedsAttention && Age <= Tolerance + node.Options.Archive.Interval)
+        {
+            return null;
+        }
+
+        string last = Status.Restorable == default ? "there is no restore point yet"
+            : Age < TimeSpan.FromMinutes(1) ? "the last restore point is less than a minute old"
+            : $"the last restore point is of {ArchiveTime.Text(Status.Restorable)}, {(int)Age.TotalMinutes} min ago";
+        string reason = Status switch
+        {
+            { Trouble.Length: > 0 } => Status.Trouble.TrimEnd('.'),
+            { LastGap: { IsOpen: true } gap } => $"a new base is being stored, because {gap.Reason}",
+            _ when Status.Restorable == default && !ReferenceEquals(Status, ArchiveStatus.Unknown) => "the first base is being stored",
+            _ => $"the leader of group {LeadingGroup.Value}, which writes the archive, has not reported",
+        };
+        return $"{last}: {reason}";
+    }
+
+    /// <summary>Says once that it fails, once that it works again, and once where a gap is.</summary>
+    private void Report()
+    {
+        string? problem = Describe();
+        if (problem is not null && !_isReported)
+        {
+            LogProblem(node.Logger, problem);
+        }
+        else if (problem is null && _isReported)
+        {
+            LogRecovered(node.Logger);
+        }
+
+        _isReported = problem is not null;
+        if (Status.LastGap is { IsOpen: false } gap && gap.From != _reportedGap)
+        {
+            _reportedGap = gap.From;
+
+            // A node that starts does not repeat the gaps of past days.
+            if (IsResponsible && ArchiveTime.Between(gap.Until, node.Clock.WallTime) <= node.Loop.Now.Since(_startedAt ?? node.Loop.Now))
+            {
+                LogProblem(node.Logger, gap.ToString());
+            }
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Wire.Archive;
+
+namespace ActorPhysics.Hosting.Archive;
+
+/// <summary>A restore from an archive, as the settings ask for it.</summary>
+/// <param name="Time">See <see cref="ArchiveTime.Parse"/>.</param>
+/// <param name="Target">The address of the restored cluster's own archive.</param>
+internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, string Target)
+{
+    /// <inheritdoc cref="Of(string, string, bool, string)"/>
+    public static RestoreRequest? Of(NodeOptions options) =>
+        Of(options.Cluster.RestoreFrom, options.Cluster.RestoreTo, options.Cluster.RestoreHeld, options.Archive.Address);
+
+    /// <returns>Null if the settings ask for no such restore.</returns>
+    /// <exception cref="ArgumentException">They contradict each other.</exception>
+    public static RestoreRequest? Of(string? source, string? time, bool isHeld, string? target)
+    {
+        if (string.IsNullOrWhiteSpace(source))
+        {
+            return string.IsNullOrWhiteSpace(time) && !isHeld ? null
+                : throw new ArgumentException("RestoreTo and RestoreHeld need RestoreFrom (cluster.restore-from). After a restore, remove all three.");
+        }
+
+        if (string.IsNullOrWhiteSpace(time))
+        {
+            if (ArchiveReader.IsArchive(source))
+            {
+                throw new ArgumentException($"A restore from an archive needs RestoreTo (cluster.restore-to): a time, or '{ArchiveTime.Latest}'.");
+            }
+
+            return isHeld ? throw new ArgumentException("RestoreHeld is for an archive. For a folder, run 'actorphysics restore --hold'.") : null;
+        }
+
+        _ = ArchiveTime.Parse(time);
+        using IArchiveStore old = ArchiveStores.Open(source);
+        using IArchiveStore? own = string.IsNullOrWhiteSpace(target) ? null : ArchiveStores.Open(target);
+        return own is not null && !Overlap(old.Location, own.Location) ? new RestoreRequest(source, time, isHeld, target!)
+            : throw new ArgumentException(
+                "A restored cluster needs an empty archive of its own, in which its nodes agree on the restore: "
+                + $"set Archive (archive.address) to an address beside '{old.Location}'.");
+    }
+
+    private static bool Overlap(string one, string other)
+    {
+        static string AsFolder(string location) => location.Replace('\\', '/').TrimEnd('/') + '/';
+
+        return AsFolder(one).StartsWith(AsFolder(other), StringComparison.Ordinal) || AsFolder(other).StartsWith(AsFolder(one), StringComparison.Ordinal);
+    }
+}

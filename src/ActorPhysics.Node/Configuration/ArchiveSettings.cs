@@ -1,0 +1,28 @@
+using ActorPhysics.Hosting.Configuration.Binding;
+
+namespace ActorPhysics.Hosting.Configuration;
+
+/// <summary>Continuous backup; the same on every node. See docs/operations/continuous-backup.md.</summary>
+public sealed record ArchiveSettings
+{
+    /// <summary>A folder that all nodes reach, or an address in S3 or Azure Blob Storage; null for no continuous backup.</summary>
+    public string? Address { get; init; }
+
+    /// <summary>The time between two restore points of a cluster that changes.</summary>
+    [Within("100 ms", "1 min")]
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(4);
+
+    /// <summary>The longest time between two copies of the whole state.</summary>
+    [Within("1 s", "365 d")]
+    public TimeSpan BaseInterval { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>How far back a restore can go.</summary>
+    [Within("1 s", "36500 d")]
+    public TimeSpan Retention { get; init; } = TimeSpan.FromDays(7);
+
+    /// <summary>The size up to which a replica's log keeps entries that the archive lacks. Beyond it the archive gets a gap.</summary>
+    [Within("1 KiB", "1 TiB")]
+    public long MaxHeldLogBytes { get; init; } = 256 * 1024 * 1024;
+
+    internal bool IsOn => !string.IsNullOrWhiteSpace(Address);
+}

@@ -1,0 +1,33 @@
+using ActorPhysics.Core.Time;
+
+namespace ActorPhysics.Wire.Archive;
+
+/// <summary>How far continuous backup has come.</summary>
+/// <param name="Restorable">The latest time whose state can be restored; <c>default</c> if none is known.</param>
+/// <param name="Trouble">Why the last attempt failed; empty if it did not.</param>
+/// <param name="NeedsAttention">Whether the trouble is more than an election or a restart brings.</param>
+internal sealed record ArchiveStatus(LogTime Restorable, string Trouble, bool NeedsAttention, ArchiveGap? LastGap)
+{
+    public static ArchiveStatus Unknown { get; } = new(default, "", NeedsAttention: false, LastGap: null);
+
+    public static ArchiveStatus? FromMessage(Protos.ArchiveStatus? status) => status is null ? null : new(
+        new LogTime(status.RestorableMs), status.Trouble, status.NeedsAttention, status.LastGap is { } gap ? ArchiveGap.FromMessage(gap) : null);
+
+    public Protos.ArchiveStatus ToMessage() =>
+        new() { RestorableMs = Restorable.UnixMilliseconds, Trouble = Trouble, NeedsAttention = NeedsAttention, LastGap = LastGap?.ToMessage() };
+}
+
+/// <summary>The time between two restore points, when that is long or the later one needed a new base.</summary>
+/// <param name="Until"><c>default</c> while it lasts.</param>
+internal sealed record ArchiveGap(LogTime From, LogTime Until, string Reason)
+{
+    public bool IsOpen => Until == default;
+
+    public static ArchiveGap FromMessage(Protos.ArchiveGap gap) => new(new LogTime(gap.FromMs), new LogTime(gap.UntilMs), gap.Reason);
+
+    public Protos.ArchiveGap ToMessage() => new() { FromMs = From.UnixMilliseconds, UntilMs = Until.UnixMilliseconds, Reason = Reason };
+
+    public override string ToString() => IsOpen
+        ? $"no restore point after {ArchiveTime.Text(From)} until a new base is complete: {Reason}"
+        : $"no restore point between {ArchiveTime.Text(From)} and {ArchiveTime.Text(Until)}: {Reason}";
+}
