@@ -91,6 +91,7 @@ internal static class CommandTree
         RecoverCommand.Create(),
         BackupCommands.CreateBackup(),
         BackupCommands.CreateRestore(),
+        ArchiveCommand.Create(),
         VerifyCommand.Create(),
         KeysCommand.Create(),
         QuarantineCommand.Create(),

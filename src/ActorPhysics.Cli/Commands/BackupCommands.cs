@@ -20,18 +20,31 @@ internal static class BackupCommands
         var complete = new Option<bool>("--require-complete") { Description = "Wait for missing members of causal spaces, and then fail. By default they are left out and named." };
         var only = new Option<string[]>("--space") { Description = "Take only this space, and the groups of the settings. Can be repeated." };
         var skipped = new Option<string[]>("--skip-space") { Description = "Leave this space out. Can be repeated." };
+        var from = new Option<string?>("--from") { Description = "Make the file from this archive of continuous backup, and not from the cluster." };
+        Option<string?> at = BackupInput.TimeOption();
         var access = new ClusterAccess();
         Option<bool> json = JsonText.Option();
         var command = new Command("backup", "Save all groups of a running cluster as they are at one instant. Example: actorphysics backup monday.backup")
         {
-            file, only, skipped, complete, json,
+            file, only, skipped, complete, from, at, json,
         };
         access.AddTo(command, withGroup: false);
         command.SetAction(async (parsed, cancellation) =>
         {
             string path = parsed.GetValue(file)!;
+            bool selects = parsed.GetValue(only) is [_, ..] || parsed.GetValue(skipped) is [_, ..] || parsed.GetValue(complete);
+            if (parsed.GetValue(from) is null ? parsed.GetValue(at) is not null : selects)
+            {
+                throw new ArgumentException("--at needs --from, and --from takes the whole archive");
+            }
+
             BackupSummary summary = await BackupFile.SaveAsync(path, async output =>
             {
+                if (parsed.GetValue(from) is { } archive)
+                {
+                    return BackupInput.Export(archive, parsed.GetValue(at), output, cancellation).Manifest.Summary;
+                }
+
                 await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
                 var backup = new BackupClient(client) { RequiresComplete = parsed.GetValue(complete), Spaces = parsed.GetValue(only) ?? [], SkippedSpaces = parsed.GetValue(skipped) ?? [] };
                 return await backup.WriteAsync(output, new ProgressLines(), cancellation).ConfigureAwait(false);
@@ -48,7 +61,8 @@ internal static class BackupCommands
 
     public static Command CreateRestore()
     {
-        var file = new Argument<string>("file") { Description = "A file that 'backup' wrote." };
+        var file = new Argument<string>("file") { Description = "A file that 'backup' wrote, or the address of an archive." };
+        Option<string?> at = BackupInput.TimeOption("--to");
         var data = new Option<string?>("--data") { Description = "A new or empty folder for the restored cluster." };
         var majority = new Option<string[]>("--majority") { Description = "Give this space majority quorums for good, if its own rule does not fit the new nodes. Can be repeated." };
         var hold = new Option<bool>("--hold") { Description = "Start with timers, calls and effects paused, until 'outbox resume --all'." };
@@ -56,20 +70,25 @@ internal static class BackupCommands
         Option<bool> json = JsonText.Option();
         var command = new Command("restore", "Make a new cluster from a backup. Example: actorphysics restore monday.backup --data ./restored")
         {
-            file, data, majority, hold, verify, json,
+            file, at, data, majority, hold, verify, json,
         };
-        command.SetAction(parsed =>
+        command.SetAction((parsed, cancellation) =>
         {
-            string path = parsed.GetValue(file)!;
-            return (parsed.GetValue(data), parsed.GetValue(verify)) switch
+            string? folder = (parsed.GetValue(data), parsed.GetValue(verify)) switch
             {
                 (null, true) when parsed.GetValue(hold) => throw new ArgumentException("--hold needs --data, because --verify restores nothing"),
-                (null, true) => Verify(path, parsed.GetValue(json)),
-                ({ Length: > 0 } folder, false) => Report("restored", path, Restore(folder), folder, parsed.GetValue(json)),
+                (null, true) => null,
+                ({ Length: > 0 } given, false) => given,
                 _ => throw new ArgumentException("give either --data with a folder, or --verify"),
             };
+            using var backup = BackupInput.Open(parsed.GetValue(file)!, parsed.GetValue(at), cancellation);
+            if (folder is null)
+            {
+                return Task.FromResult(Verify(backup.Path, parsed.GetValue(json)));
+            }
 
-            BackupSummary Restore(string folder) => BackupFile.Restore(path, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
+            BackupSummary summary = BackupFile.Restore(backup.Path, folder, parsed.GetValue(majority) ?? [], parsed.GetValue(hold));
+            return Task.FromResult(Report("restored", backup.Path, summary, folder, parsed.GetValue(json)));
         });
         return command;
     }

@@ -61,12 +61,20 @@ internal static class EntitiesCommand
         var type = new Argument<string>("type") { Description = "The registered name." };
         var id = new DataArgument("id") { Description = "The entity's id." };
         var json = new Option<bool>("--json") { Description = "Print the line of an export, which has the version." };
-        var command = new Command("get", "Print an entity's state as JSON. Example: actorphysics entities get wallet anna") { type, id, json };
+        var past = new PastStates();
+        const string Description = "Print an entity's state as JSON. Example: actorphysics entities get wallet anna";
+        var command = new Command("get", Description) { type, id, json, past.Backup, past.Time };
         command.SetAction(async (parsed, cancellation) =>
         {
+            var key = ByteString.CopyFromUtf8($"{Names.Require(parsed.GetValue(type), "type")}/{Names.Require(parsed.GetValue(id), "id")}");
+            using BackupInput? backup = past.Open(parsed, cancellation);
+            if (backup is not null)
+            {
+                return PastStates.Print(backup.Path, key, parsed.GetValue(json));
+            }
+
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             var caller = new EntityCaller(client);
-            var key = ByteString.CopyFromUtf8($"{Names.Require(parsed.GetValue(type), "type")}/{Names.Require(parsed.GetValue(id), "id")}");
             Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Load = true }), cancellation: cancellation);
             if (EntityRow.Parser.ParseFrom(loaded.Result.Span) is { Version: not 0 } row)
             {
@@ -89,15 +97,16 @@ internal static class EntitiesCommand
     {
         var type = new Argument<string>("type") { Description = "The registered name." };
         var prefix = new Option<string>("--prefix") { Description = "Only ids that begin with this." };
-        var backup = new Option<string>("--backup") { Description = "Read this backup file, and not the cluster." };
+        var past = new PastStates();
         const string Description = "Print the states of a type as JSON Lines. Example: actorphysics entities export wallet --prefix acme/";
-        var command = new Command("export", Description) { type, prefix, backup };
+        var command = new Command("export", Description) { type, prefix, past.Backup, past.Time };
         command.SetAction(async (parsed, cancellation) =>
         {
             var export = new EntityExport(EntityLine.PrefixOf(parsed.GetValue(type), parsed.GetValue(prefix)));
-            if (parsed.GetValue(backup) is { } path)
+            using BackupInput? backup = past.Open(parsed, cancellation);
+            if (backup is not null)
             {
-                export.ReadBackup(path);
+                export.ReadBackup(backup.Path);
                 return export.Count > 0 ? ExitCodes.Done : ExitCodes.Failed;
             }
 

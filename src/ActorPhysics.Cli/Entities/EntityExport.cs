@@ -33,8 +33,7 @@ internal sealed class EntityExport(ByteString prefix)
     {
         foreach (ByteString key in BackupStates.Read(path, prefix, Print))
         {
-            Console.Error.WriteLine(TerminalText.Escape(
-                $"check {key.ToStringUtf8()}: a transaction, split or merge was changing it, and the export has what it was before"));
+            PastStates.WarnOfUnsettled(key);
         }
 
         Summarize();

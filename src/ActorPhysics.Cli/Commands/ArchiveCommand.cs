@@ -1,0 +1,77 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using ActorPhysics.Client.Archive;
+using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Wire.Archive;
+
+namespace ActorPhysics.Cli.Commands;
+
+/// <summary>Shows to which times an archive of continuous backup can restore. It needs no running cluster.</summary>
+internal static class ArchiveCommand
+{
+    public static Command Create()
+    {
+        var address = new Argument<string>("address") { Description = "The value of the option Archive." };
+        Option<bool> json = JsonText.Option();
+        const string Description = "Show to which times continuous backup can restore. Example: actorphysics archive s3://backups/shop";
+        var command = new Command("archive", Description) { address, json };
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            using IArchiveStore store = ArchiveStores.Open(parsed.GetRequiredValue(address));
+            var archive = new ArchiveObjects(store, cancellation);
+            ArchiveTail tail = await ArchiveTail.ReadAsync(archive);
+            if (tail.Bases.IsEmpty)
+            {
+                throw new InvalidDataException($"The archive '{store.Location}' has no restore point.");
+            }
+
+            string cluster = tail.Last?.Manifest.Cluster ?? "";
+            if (parsed.GetValue(json))
+            {
+                JsonText.Print(JsonOf(cluster, tail));
+            }
+            else
+            {
+                Print(cluster, tail);
+            }
+
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+
+    private static JsonObject JsonOf(string cluster, ArchiveTail tail) => new()
+    {
+        ["cluster"] = cluster,
+        ["earliest"] = ArchiveTime.Text(tail.Bases[0].TakenAt),
+        ["latest"] = ArchiveTime.Text(tail.Restorable),
+        ["bases"] = JsonText.ArrayOf(tail.Bases, each => ArchiveTime.Text(each.TakenAt)),
+        ["gaps"] = JsonText.ArrayOf(tail.Gaps, gap => new JsonObject
+        {
+            ["from"] = ArchiveTime.Text(gap.From),
+            ["until"] = gap.IsOpen ? null : ArchiveTime.Text(gap.Until),
+            ["reason"] = gap.Reason,
+        }),
+    };
+
+    private static void Print(string cluster, ArchiveTail tail)
+    {
+        Console.WriteLine($"cluster: {cluster}");
+        Console.WriteLine($"restores to times from {ArchiveTime.Text(tail.Bases[0].TakenAt)} to {ArchiveTime.Text(tail.Restorable)}");
+        foreach (ArchiveGap gap in tail.Gaps)
+        {
+            Console.WriteLine($"gap: {TerminalText.Escape(gap.ToString())}");
+        }
+
+        foreach (BaseName each in tail.Bases)
+        {
+            Console.WriteLine($"base: {ArchiveTime.Text(each.TakenAt)}");
+        }
+
+        if (tail.Last is null)
+        {
+            Console.WriteLine($"warning: the object '{ArchiveNames.Point(tail.Number)}' is damaged or missing");
+        }
+    }
+}
