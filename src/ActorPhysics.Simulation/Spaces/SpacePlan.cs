@@ -65,6 +65,9 @@ public sealed record SpacePlan(
     /// <summary>How many backups an operator begins under faults. Above 0, one more follows the healing, and one is restored. Needs a space that comes from the settings.</summary>
     internal int Backups { get; init; }
 
+    /// <summary>Whether continuous backup runs, and a random restore point is tried. It excludes <see cref="Backups"/>.</summary>
+    internal bool HasArchive { get; init; }
+
     /// <summary>Whether an operator changes the space's number of replicas under faults.</summary>
     internal bool ChangesReplicaCounts { get; init; }
 

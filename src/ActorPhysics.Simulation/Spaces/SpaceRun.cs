@@ -116,6 +116,7 @@ public sealed class SpaceRun : IClusterRun, IClientWorld
             _deployment,
             _counts,
             plan.Backups > 0 ? new BackupOperator(this, (ConfigDriver)Driver, SeededRandom.For(world.Seed, 75)) : null,
+            plan.HasArchive ? new ArchiveOperator(this, SeededRandom.For(world.Seed, 170)) : null,
             new MistakenOrders(this, SeededRandom.For(world.Seed, 90)),
         ];
         Parts = [.. parts.OfType<IWorldPart>()];

@@ -22,6 +22,7 @@ internal static class WorldSwarm
     private const ulong DeploymentPurpose = 83;
     private const ulong EntitiesPurpose = 84;
     private const ulong CountsPurpose = 153;
+    private const ulong ArchivePurpose = 171;
 
     public static SpacePlan Draw(ulong seed) => WrongClocks.MayAdd(DrawWithRightClocks(seed));
 
@@ -84,6 +85,9 @@ internal static class WorldSwarm
         };
         plan = WithOtherKinds(plan, SeededRandom.For(seed, KindsPurpose));
         plan = WithDeployment(plan, SeededRandom.For(seed, DeploymentPurpose));
+
+        // Continuous backup refuses Byzantine groups.
+        plan = plan with { HasArchive = plan is { Backups: 0, HasByzantineGroup: false } && SeededRandom.For(seed, ArchivePurpose).OneIn(2) };
 
         // Entities take backups of their own.
         if (plan.Backups == 0 && SeededRandom.For(seed, EntitiesPurpose).OneIn(2))

@@ -1,11 +1,9 @@
 using ActorPhysics.Checking.Diagnosis;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Backup;
-using ActorPhysics.Core;
 using ActorPhysics.Simulation.Clients;
 using ActorPhysics.Simulation.Randomness;
 using ActorPhysics.Simulation.Spaces.Control;
-using ActorPhysics.Simulation.Spaces.Streams;
 using ActorPhysics.Simulation.Workloads;
 using ActorPhysics.Simulation.World;
 using ActorPhysics.Wire.Backup;
@@ -63,25 +61,7 @@ internal sealed class BackupOperator(SpaceRun run, ConfigDriver driver, SeededRa
         }
 
         TakenBackup chosen = random.OneIn(2) ? _taken[random.Below(_taken.Count)] : _taken.MaxBy(WritesDuring)!;
-        using var cluster = new RestoredCluster(run, chosen, random.Fork());
-        run.Trace?.Note($"== {chosen} is restored onto {cluster.Nodes} nodes");
-        AppendAttempt[] appends = [.. run.Parts.OfType<StreamWorkload>().SelectMany(streams => streams.Attempts)];
-        var reader = new RestoreReader(run, appends.Select(append => append.Stream).Distinct(StringComparer.Ordinal));
-        string? stall = cluster.Serve(reader.ReadAndWriteAsync);
-        Count("Restored");
-        Count("RestoredOntoOtherNodeCount", cluster.Nodes != run.Plan.Nodes);
-        Count("CrashAtFirstStart", cluster.HasCrashed);
-
-        List<Evidence> evidence = [.. cluster.Evidence.Select(found => found with { Detail = $"after the restore of {chosen}: {found.Detail}" })];
-        IEnumerable<(string Invariant, string Detail)> faults = !reader.HasScanned ? reader.Faults
-            : reader.Faults.Concat(new CutJudge(chosen, reader.Values).Judge(run.History.Operations, run.Transactions?.Records ?? [], appends));
-        evidence.AddRange(faults.Select(fault => new Evidence(Symptom.RecoveredWrong, fault.Invariant, $"in {chosen}, {fault.Detail}", cluster.Now.SinceBeginning)));
-        if (stall is not null)
-        {
-            evidence.Add(new Evidence(Symptom.Unanswered, InvariantNames.Liveness, $"after the restore of {chosen}, {stall}. {reader.Trouble}".TrimEnd(), cluster.Now.SinceBeginning));
-        }
-
-        return new Judgement(evidence);
+        return RestoreTrial.Judge(run, chosen, random, _tally);
     }
 
     private int WritesDuring(TakenBackup backup) =>
