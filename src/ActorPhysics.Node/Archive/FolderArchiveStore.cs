@@ -1,48 +1,97 @@
+using System.IO.Enumeration;
 using ActorPhysics.Actors.Platform;
 using ActorPhysics.Hosting.Backup;
 using ActorPhysics.Wire.Archive;
 
 namespace ActorPhysics.Hosting.Archive;
 
-/// <summary>An archive in a folder that all nodes reach, with a file for each object.</summary>
+/// <summary>An archive in a folder that all nodes reach, with a file for each object. The first write creates the folder.</summary>
 internal sealed class FolderArchiveStore(string path) : IArchiveStore
 {
-    private const string PartialSuffix = ".partial";
+    /// <summary>Holds files while they are written. No name of an object has an underscore.</summary>
+    private const string PartialFolder = "_partial";
+    private const int MaxThreads = 16;
+    private const int MaxLinkAttempts = 10;
 
-    public string Location { get; } = Path.GetFullPath(path);
+    /// <summary>Longer than any write, and than any likely difference between the clocks of a node and a file server.</summary>
+    private static readonly TimeSpan StaleAge = TimeSpan.FromDays(1);
+
+    private readonly SemaphoreSlim _threads = new(MaxThreads);
+    private volatile bool _isRootDurable;
+
+    public string Location { get; } = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
     public Task<bool> TryCreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation) =>
-        RunAsync(() => TryCreate(PathOf(name), content), cancellation);
+        RunAsync(() => TryCreate(name, content, cancellation), cancellation);
 
-    public Task<byte[]?> ReadAsync(string name, CancellationToken cancellation) => RunAsync(() => Read(PathOf(name)), cancellation);
+    public Task<byte[]?> ReadAsync(string name, CancellationToken cancellation) => RunAsync(() => Read(name), cancellation);
 
-    public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellation) => RunAsync(() => List(PathOf(folder)), cancellation);
+    public Task<IReadOnlyList<string>> ListAsync(string folder, CancellationToken cancellation) => RunAsync(() => List(folder), cancellation);
 
-    public Task DeleteAsync(string name, CancellationToken cancellation) => RunAsync(() => Delete(PathOf(name)), cancellation);
+    public Task DeleteAsync(string name, CancellationToken cancellation) => RunAsync(() => Delete(name), cancellation);
 
     public void Dispose()
     {
     }
 
-    /// <summary>A network file system can hang, so the caller may stop waiting.</summary>
-    private static async Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellation)
+    private static bool TryTidy(Action tidy)
     {
         try
         {
-            return await Task.Run(work, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            tidy();
+            return true;
         }
-        catch (UnauthorizedAccessException fault)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new IOException(fault.Message, fault);
+            return false;
         }
     }
 
-    private static bool TryCreate(string file, ReadOnlyMemory<byte> content)
+    private static void DeleteStale(DirectoryInfo partials)
     {
-        string folder = Path.GetDirectoryName(file)!;
-        bool isNewFolder = !Directory.Exists(folder);
-        Directory.CreateDirectory(folder);
-        string partial = $"{file}.{Guid.NewGuid():N}{PartialSuffix}";
+        foreach (FileInfo file in partials.EnumerateFiles("*.partial").Where(file => DateTime.UtcNow - file.LastWriteTimeUtc > StaleAge))
+        {
+            file.Delete();
+        }
+    }
+
+    private static bool TryLink(string partial, string file)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+                return FileLink.TryCreate(partial, file);
+            }
+            catch (IOException) when (attempt < MaxLinkAttempts)
+            {
+                // A delete may have just removed the folder, because it was empty. .NET reports that in several ways.
+                continue;
+            }
+        }
+    }
+
+    /// <summary>A network file system can hang, so calls get a few threads of their own and leave the pool to the node.</summary>
+    private async Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellation)
+    {
+        await _threads.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return await Task.Factory.StartNew(work, cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+        }
+        finally
+        {
+            _threads.Release();
+        }
+    }
+
+    private bool TryCreate(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation)
+    {
+        RefuseFileAsRoot();
+        DirectoryInfo partials = Directory.CreateDirectory(PathOf(PartialFolder));
+        TryTidy(() => DeleteStale(partials));
+        string partial = Path.Combine(partials.FullName, $"{Guid.NewGuid():N}.partial");
         try
         {
             using (FileStream output = BackupFile.Create(partial))
@@ -51,53 +100,107 @@ internal sealed class FolderArchiveStore(string path) : IArchiveStore
                 BackupFile.Sync(output);
             }
 
-            File.Move(partial, file, overwrite: false);
-        }
-        catch (IOException) when (File.Exists(file))
-        {
-            return false;
+            // A caller that has stopped waiting may have changed the content meanwhile.
+            cancellation.ThrowIfCancellationRequested();
+            bool isCreated = TryLink(partial, PathOf(name));
+
+            // Also if the name existed: whoever created it may have crashed before this step.
+            SyncFolders(name);
+            return isCreated;
         }
         finally
         {
-            File.Delete(partial);
+            TryTidy(() => File.Delete(partial));
         }
-
-        FileSync.SyncFolder(folder);
-        foreach (string parent in isNewFolder ? FileSync.ParentsToSync(folder) : [])
-        {
-            FileSync.SyncFolder(parent);
-        }
-
-        return true;
     }
 
-    private static byte[]? Read(string file)
+    private void SyncFolders(string name)
+    {
+        IEnumerable<string> aboveRoot = _isRootDurable ? [] : FileSync.ParentsToSync(Location);
+        foreach (string folder in FoldersOf(name).Append(Location).Concat(aboveRoot))
+        {
+            FileSync.SyncFolder(folder);
+        }
+
+        _isRootDurable = true;
+    }
+
+    private byte[]? Read(string name)
     {
         try
         {
-            return File.ReadAllBytes(file);
+            return File.ReadAllBytes(PathOf(name));
         }
         catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException)
         {
+            RefuseFileAsRoot();
             return null;
         }
     }
 
-    private static bool Delete(string file)
+    private IReadOnlyList<string> List(string folder)
     {
-        if (File.Exists(file))
+        try
         {
-            File.Delete(file);
+            // A folder that cannot be read is an error, except the one that a file system keeps for itself at the top of a volume.
+            var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false, AttributesToSkip = 0 };
+            var files = new FileSystemEnumerable<string>(PathOf(folder), (ref entry) => entry.ToFullPath(), options)
+            {
+                ShouldRecursePredicate = (ref entry) => entry.FileName is not "lost+found",
+
+                // NFS gives such a name to a deleted file that is still open.
+                ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && !entry.FileName.StartsWith(".nfs", StringComparison.Ordinal),
+            };
+            return [.. files.Select(file => Path.GetRelativePath(Location, file).Replace(Path.DirectorySeparatorChar, '/'))];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            RefuseFileAsRoot();
+            return [];
+        }
+    }
+
+    private bool Delete(string name)
+    {
+        try
+        {
+            File.Delete(PathOf(name));
+        }
+        catch (DirectoryNotFoundException)
+        {
+            RefuseFileAsRoot();
+            return false;
+        }
+
+        foreach (string folder in FoldersOf(name))
+        {
+            // The system refuses to delete a folder that is not empty.
+            if (!TryTidy(() => Directory.Delete(folder)))
+            {
+                break;
+            }
         }
 
         return true;
     }
 
-    private IReadOnlyList<string> List(string folder) => !Directory.Exists(folder) ? []
-        : [.. Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories)
-            .Where(file => !file.EndsWith(PartialSuffix, StringComparison.Ordinal))
-            .Select(file => Path.GetRelativePath(Location, file).Replace(Path.DirectorySeparatorChar, '/'))
-            .Order(StringComparer.Ordinal)];
+    /// <summary>.NET reports a file in the place of a folder as a missing folder.</summary>
+    private void RefuseFileAsRoot()
+    {
+        if (File.Exists(Location))
+        {
+            throw new IOException("It is a file, and not a folder.");
+        }
+    }
+
+    /// <summary>The folders between an object and the root, from the deepest.</summary>
+    private IEnumerable<string> FoldersOf(string name)
+    {
+        for (int end = name.LastIndexOf('/'); end > 0; end = name.LastIndexOf('/', end - 1))
+        {
+            yield return PathOf(name[..end]);
+        }
+    }
 
     private string PathOf(string name) => Path.Combine(Location, name);
 }
