@@ -18,6 +18,8 @@ public sealed class ProjectArrowTests
         ["Receivers"] = ["Core", "Protocol", "Wire", "Actors"],
         ["Node"] = ["Core", "Protocol", "Checking", "Wire", "Actors", "Effects"],
         ["RocksDb"] = ["Actors"],
+        ["S3"] = ["Node"],
+        ["AzureBlobs"] = ["Node"],
         ["Entities"] = ["Node", "Client"],
         ["Http"] = ["Node", "Client", "Entities"],
         ["Hosting"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Entities"],
@@ -26,7 +28,7 @@ public sealed class ProjectArrowTests
         ["Akka"] = ["Core", "Protocol", "Wire", "Actors", "Effects", "Node", "Hosting", "Client"],
         ["Simulation"] = ["Core", "Protocol", "Wire", "Actors", "Checking", "Client", "Node", "Entities"],
         ["Client"] = ["Core", "Wire"],
-        ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "Client", "Simulation", "Checking"],
+        ["Cli"] = ["Akka", "Hosting", "Http", "RocksDb", "S3", "AzureBlobs", "Client", "Simulation", "Checking"],
     };
 
     private static readonly string[] Pure = ["Core", "Protocol", "Checking"];

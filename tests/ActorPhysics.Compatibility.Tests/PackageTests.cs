@@ -50,6 +50,19 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     }
 
     [Fact]
+    public async Task The_packages_for_archives_bring_only_their_providers_SDKs()
+    {
+        Application application = await feed.RestoreAsync(["ActorPhysics.S3", "ActorPhysics.AzureBlobs"]);
+
+        Assert.Equal(
+            ["AWSSDK.S3", "AWSSDK.SecurityToken", "Azure.Identity", "Azure.Storage.Blobs", "Google.Protobuf", "System.IO.Hashing"],
+            application.DependenciesOfOurs
+                .Where(name => !PackedFeed.IsOurs(name) && !name.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal))
+                .Distinct()
+                .Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task An_application_compiles_the_async_operators_of_the_framework_and_runs_a_mended_SQLite()
     {
         // Only the test kit is named, so the Akka.NET host's build file has to arrive through another package.
