@@ -54,6 +54,7 @@
     - href: operations/clocks.md
     - href: operations/backup.md
     - href: operations/verify.md
+    - href: operations/archive-stores.md
     - href: operations/upgrades.md
     - href: operations/earlier-releases.md
     - href: operations/capacity.md
