@@ -87,9 +87,17 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "A certificate of {{ $labels.instance }} expires within a week. Renew it." }
-      # A node forgets the last backup when it restarts, so this looks at earlier samples too.
+      - alert: ActorPhysicsArchiveBehind
+        expr: min by (job) (actorphysics_archive_age_seconds) > 120
+        for: 3m
+        labels: { severity: critical }
+        annotations: { summary: "The last restore point of {{ $labels.job }} is {{ $value }} s old. Run actorphysics health." }
+      # A node forgets the last backup when it restarts, so this looks at earlier samples too. Continuous backup has the rule above.
       - alert: ActorPhysicsBackupOld
-        expr: count by (job) (up{job=~"actorphysics.*"}) unless time() - max by (job) (max_over_time(actorphysics_backup_timestamp_seconds[25h])) < 25 * 3600
+        expr: >-
+          count by (job) (up{job=~"actorphysics.*"})
+          unless time() - max by (job) (max_over_time(actorphysics_backup_timestamp_seconds[25h])) < 25 * 3600
+          unless count by (job) (actorphysics_archive_age_seconds)
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.job }} has had no backup for more than a day." }
