@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Wire.Archive;
 using Azure.Identity;
 using Azure.Storage.Blobs;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Wire.Archive;
 using Amazon.S3;
 using Amazon.S3.Model;
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Wire.Archive;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;

@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Archive;
+
 namespace ActorPhysics.Hosting.Archive;
 
 /// <summary>Makes all kinds of store behave alike: valid names in order, a time limit for each call, and errors that say what failed.</summary>

@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Archive;
+
 namespace ActorPhysics.Hosting.Archive;
 
 /// <summary>What the packages ActorPhysics.S3 and ActorPhysics.AzureBlobs supply. <see cref="ArchiveStores"/> finds it by name.</summary>

@@ -1,3 +1,5 @@
+using ActorPhysics.Wire.Archive;
+
 namespace ActorPhysics.Hosting.Archive;
 
 /// <summary>

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Testing;
+using ActorPhysics.Wire.Archive;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

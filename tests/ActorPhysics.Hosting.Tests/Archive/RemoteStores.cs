@@ -1,5 +1,6 @@
 using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Testing;
+using ActorPhysics.Wire.Archive;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

@@ -1,4 +1,5 @@
 using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Wire.Archive;
 
 namespace ActorPhysics.Hosting.Tests.Archive;
 

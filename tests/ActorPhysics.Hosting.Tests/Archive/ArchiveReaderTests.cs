@@ -1,0 +1,217 @@
+using ActorPhysics.Client.Archive;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Wire.Archive;
+using ActorPhysics.Wire.Backup;
+using Google.Protobuf;
+using ArchivedBytes = ActorPhysics.Wire.Protos.ArchivedBytes;
+
+namespace ActorPhysics.Hosting.Tests.Archive;
+
+/// <summary>Archives of one group, whose index is the time in seconds.</summary>
+public sealed class ArchiveReaderTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
+    private ulong _points;
+    private ulong _since = 1;
+
+    private ArchiveObjects Objects => new(ArchiveStores.Open(_folder.FullName), CancellationToken.None);
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Theory]
+    [InlineData(11, 11)]
+    [InlineData(19, 11)]
+    [InlineData(20, 20)]
+    [InlineData(34, 30)]
+    [InlineData(36, 35)]
+    [InlineData(100, 50)]
+    [InlineData(null, 50)]
+    public async Task A_time_gives_the_last_point_or_base_at_or_before_it(int? asked, int found)
+    {
+        await WriteUsualAsync();
+
+        Assert.Equal(At(found), Find(asked).Manifest.TakenAt);
+    }
+
+    [Theory]
+    [InlineData(10, "begins at 1970-01-01T00:00:11.000Z")]
+    [InlineData(171, "or after its end. The latest whole point before it is 1970-01-01T00:00:50.000Z")]
+    public async Task A_time_outside_the_archive_is_refused(int asked, string reason)
+    {
+        await WriteUsualAsync();
+
+        AssertRefused(asked, reason);
+    }
+
+    [Theory]
+    [InlineData("delete", "is missing")]
+    [InlineData("flip", "is damaged")]
+    [InlineData("cut", "is damaged")]
+    [InlineData("swap", "is damaged")]
+    public async Task A_bad_point_is_named_with_the_latest_whole_one(string damage, string reason)
+    {
+        await WriteUsualAsync();
+        Damage(ArchiveNames.Point(3), damage);
+
+        AssertRefused(33, $"'points/000000/0000000003' {reason}", "before it is 1970-01-01T00:00:20.000Z");
+        Assert.Equal((At(20), At(50)), (Find(20).Manifest.TakenAt, Find(null).Manifest.TakenAt));
+    }
+
+    [Fact]
+    public async Task An_older_base_stands_in_for_a_damaged_one()
+    {
+        await WriteUsualAsync();
+        Damage("parts/0000000003-0000000000000023/000000", "flip");
+
+        RestoreChoice choice = Find(null);
+        Assert.Equal((At(11), At(50)), (choice.Base.TakenAt, choice.Manifest.TakenAt));
+        Assert.Contains("parts/0000000003", Assert.Single(choice.Warnings), StringComparison.Ordinal);
+        AssertRefused(36, "parts/0000000003", "before it is 1970-01-01T00:00:30.000Z");
+    }
+
+    [Fact]
+    public async Task No_restore_crosses_a_break_or_hides_a_gap()
+    {
+        await WriteUsualAsync();
+        await PointAsync(600, isBreak: true);
+        await PointAsync(610);
+
+        RestoreChoice latest = Find(null);
+        Assert.Equal(At(50), latest.Manifest.TakenAt);
+        Assert.Contains("need another base", Assert.Single(latest.Warnings), StringComparison.Ordinal);
+
+        await BaseAsync(615);
+        await PointAsync(620);
+        AssertRefused(612, "in a gap", "before it is 1970-01-01T00:00:50.000Z");
+        Assert.Equal(At(620), Find(null).Manifest.TakenAt);
+    }
+
+    [Fact]
+    public async Task A_point_that_was_cut_before_the_base_is_passed_over()
+    {
+        await PointAsync(10);
+        await BaseAsync(25);
+        await PointAsync(20);
+
+        Assert.Equal(At(25), Find(null).Manifest.TakenAt);
+    }
+
+    [Fact]
+    public async Task The_last_point_is_found_across_folders()
+    {
+        _points = ArchiveNames.PointsPerFolder - 2;
+        await PointAsync(10);
+        await BaseAsync(11);
+        await PointAsync(20);
+        await PointAsync(30);
+
+        Assert.Equal(At(30), Find(null).Manifest.TakenAt);
+    }
+
+    [Theory]
+    [InlineData(54, 11)]
+    [InlineData(55, 35)]
+    [InlineData(1_000_000, 35)]
+    public async Task Retention_keeps_the_whole_window_and_a_clock_that_jumps_ahead_takes_no_more(int now, int earliest)
+    {
+        await WriteUsualAsync();
+        await BaseAsync(52);
+        await PointAsync(53);
+        await BaseAsync(54);
+
+        var policy = new ArchivePolicy(TimeSpan.FromSeconds(1), BaseInterval: TimeSpan.FromSeconds(10), Retention: TimeSpan.FromSeconds(20));
+        await ArchiveRetention.PruneAsync(Objects, At(now), policy);
+
+        Assert.Equal((At(earliest), At(40)), (Find(earliest).Manifest.TakenAt, Find(41).Manifest.TakenAt));
+        AssertRefused(earliest - 1, "begins at");
+        Assert.Equal(earliest == 11, (await Objects.ListAsync("")).Any(name => ArchiveNames.PointOf(name) < 3));
+    }
+
+    [Theory]
+    [InlineData("2027-01-31T14:05:00Z", "2027-01-31T14:05:00.000Z")]
+    [InlineData("2027-01-31 15:05+01:00", "2027-01-31T14:05:00.000Z")]
+    [InlineData("2027-01-31T14:05:00.123Z", "2027-01-31T14:05:00.123Z")]
+    [InlineData("2027-01-31T14:05:00", null)]
+    [InlineData("2027-01-31", null)]
+    [InlineData("yesterday", null)]
+    public void A_time_needs_its_zone(string text, string? meaning)
+    {
+        if (meaning is null)
+        {
+            Assert.Throws<ArgumentException>(() => ArchiveTime.Parse(text));
+        }
+        else
+        {
+            Assert.Equal(meaning, ArchiveTime.Text(ArchiveTime.Parse(text)!.Value));
+        }
+    }
+
+    [Theory]
+    [InlineData("old", "latest", null, "an empty archive of its own")]
+    [InlineData("old", "latest", "old/", "an empty archive of its own")]
+    [InlineData("old", "latest", "old/new", "an empty archive of its own")]
+    [InlineData(null, "latest", "new", "need RestoreFrom")]
+    [InlineData("s3://backups/shop", null, "new", "needs RestoreTo")]
+    public void Settings_that_cannot_restore_say_what_is_missing(string? source, string? time, string? target, string remedy) => Assert.Contains(
+        remedy, Assert.Throws<ArgumentException>(() => RestoreRequest.Of(source, time, isHeld: false, target)).Message, StringComparison.Ordinal);
+
+    private static LogTime At(int seconds) => new((ulong)seconds * 1000);
+
+    private static BackupManifest ManifestAt(int seconds) =>
+        new("shop", default, [new BackupGroup(new GroupId(1), "main", "kv", default, default) { Index = new LogIndex((ulong)seconds) }])
+        {
+            TakenAt = At(seconds),
+        };
+
+    private RestoreChoice Find(int? seconds) => new ArchiveReader(Objects).Find(seconds is { } time ? At(time) : null);
+
+    private void AssertRefused(int seconds, params string[] parts)
+    {
+        string message = Assert.Throws<InvalidDataException>(() => Find(seconds)).Message;
+        Assert.All(parts, part => Assert.Contains(part, message, StringComparison.Ordinal));
+    }
+
+    private async Task WriteUsualAsync()
+    {
+        await PointAsync(10);
+        await BaseAsync(11);
+        await PointAsync(20);
+        await PointAsync(30);
+        await BaseAsync(35);
+        await PointAsync(40);
+        await PointAsync(50);
+    }
+
+    private Task<bool> PointAsync(int seconds, bool isBreak = false)
+    {
+        _points++;
+        _since = isBreak ? _points : _since;
+        var point = new RestorePoint(_points, ManifestAt(seconds), _since, new ArchivedBytes(), Gaps: []);
+        return Objects.TryCreateAsync(ArchiveNames.Point(_points), point.ToMessage().ToByteArray());
+    }
+
+    private async Task BaseAsync(int seconds)
+    {
+        await using var file = new PartWriter(Objects, ArchiveNames.PartFolder(_points, (ulong)seconds), partBytes: 64, Client.ClientRuntime.Default);
+        using var writer = new BackupWriter(file, CancellationToken.None);
+        await writer.BeginAsync(ManifestAt(seconds));
+        await writer.WriteChunkAsync(new byte[200]);
+        await writer.WriteChunkAsync(default);
+        await writer.CompleteAsync();
+        await Objects.TryCreateAsync(new BaseName(_points, At(seconds)).ToString(), file.Describe().ToByteArray());
+    }
+
+    private void Damage(string name, string how)
+    {
+        string path = Path.Combine(_folder.FullName, name);
+        byte[] bytes = File.ReadAllBytes(how == "swap" ? Path.Combine(_folder.FullName, ArchiveNames.Point(2)) : path);
+        bytes[20] ^= (byte)(how == "flip" ? 1 : 0);
+        File.Delete(path);
+        if (how != "delete")
+        {
+            File.WriteAllBytes(path, how == "cut" ? bytes[..10] : bytes);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using System.Text.Json;
+using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Time;
+using ActorPhysics.Entities;
+using ActorPhysics.Hosting.Archive;
+using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Wire.Archive;
+
+namespace ActorPhysics.Hosts.Tests.Archive;
+
+/// <summary>Clusters with continuous backup, which write a restore point five times a second.</summary>
+internal static class ArchivedCluster
+{
+    public static HostCluster New(Host host, string archive, int nodes = 3, string settings = "", Action<StateMachineRegistry>? register = null) =>
+        new(host, nodes, $"archive {{ address = {JsonSerializer.Serialize(archive)}, interval = 200 ms }}\n{settings}")
+        {
+            Machines = (_, machines) => (register ?? AddWallet)(machines),
+        };
+
+    /// <summary>A cluster that starts from an archive. Only the typed options of Akka.Hosting and the standalone host set the new id themselves.</summary>
+    public static HostCluster Restored(
+        Host host, string source, string time, string archive, int nodes = 3, string settings = "", Action<StateMachineRegistry>? register = null)
+    {
+        HostCluster cluster = New(host, archive, nodes, settings, register);
+        string id = host == Host.Akka ? ArchiveRestore.ClusterIdOf(new RestoreRequest(source, time, IsHeld: false, archive)) : "specs";
+        cluster.Overrides = _ => $"actorphysics.cluster {{ id = {id}, restore-from = {JsonSerializer.Serialize(source)}, restore-to = \"{time}\" }}";
+        return cluster;
+    }
+
+    /// <summary>Waits until the archive has all that was acknowledged before this call.</summary>
+    /// <returns>A time that restores that.</returns>
+    public static async Task<string> UntilArchivedAsync(this HostCluster cluster, int node = 1)
+    {
+        var now = new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        return ArchiveTime.Text((await cluster.UntilArchiveAsync(status => status.Restorable > now, node)).Restorable);
+    }
+
+    public static async Task<ArchiveStatus> UntilArchiveAsync(this HostCluster cluster, Func<ArchiveStatus, bool> isWanted, int node = 1)
+    {
+        ArchiveStatus status = ArchiveStatus.Unknown;
+        Exception? late = await Record.ExceptionAsync(
+            () => HostCluster.UntilAsync(async () => isWanted(status = (await cluster.StatusAsync(node)).Archive!)));
+        Assert.True(late is null, $"{status}\n{late}");
+        return status;
+    }
+
+    public static Task<long> AddAsync(this HostCluster cluster, string wallet, long cents, int node = 1) =>
+        cluster.EntitiesOf(node).Get<Wallet>(wallet).AskAsync(new Add(cents));
+
+    private static void AddWallet(StateMachineRegistry machines) => machines.AddEntity<Wallet>("wallet");
+}

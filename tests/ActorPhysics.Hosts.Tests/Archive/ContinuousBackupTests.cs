@@ -1,0 +1,182 @@
+using System.Text.Json.Nodes;
+using ActorPhysics.Cli.Tests;
+using ActorPhysics.Client;
+using ActorPhysics.Client.Control;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Hosts.Tests.Deployments;
+using ActorPhysics.Hosts.Tests.Entities;
+using ActorPhysics.Testing;
+using ActorPhysics.Wire.Archive;
+using CommandLine = ActorPhysics.Cli.Tests.Cli;
+
+namespace ActorPhysics.Hosts.Tests.Archive;
+
+public sealed class ContinuousBackupTests : IDisposable
+{
+    private const int Wallets = 12;
+    private const int LargeBytes = 1_000_000;
+    private const string SumGroup = """
+        groups = [ { id = 1, name = main, machine = sum, members = [1] }, { id = 2, name = config, machine = config, members = [1] } ]
+        """;
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-");
+
+    private string Archive => Path.Combine(_folder.FullName, "first");
+
+    private string NextArchive => Path.Combine(_folder.FullName, "second");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Theory]
+    [BothHosts]
+    public async Task A_cluster_restores_to_a_time_across_a_split_and_the_death_of_its_archiver(Host host)
+    {
+        string afterSplit;
+        await using (HostCluster old = await ArchivedCluster.New(host, Archive).StartAsync())
+        {
+            await AddToAllAsync(old, 1);
+            string atFirst = await old.UntilArchivedAsync();
+            ActorPhysicsClient client = await old.ConnectAsync();
+            await new KvClient(client, new GroupId(1)).PutAsync("large", new byte[LargeBytes]);
+            await new ControlClient(client).SplitIntoAsync("entities", 6);
+            await HostCluster.UntilLeadsAsync(client, new GroupId(2), new NodeId(3));
+            await old.KillAsync(3);
+            await AddToAllAsync(old, 10);
+            afterSplit = await old.UntilArchivedAsync();
+            await AddToAllAsync(old, 100);
+            await old.UntilArchivedAsync();
+
+            Assert.Equal((1, 11, 111), (await CentsAtAsync(atFirst), await CentsAtAsync(afterSplit), await CentsAtAsync("latest")));
+            JsonNode summary = JsonNode.Parse((await CommandLine.RunAsync("archive", Archive, "--json")).Output)!;
+            Assert.Empty(summary["gaps"]!.AsArray());
+        }
+
+        await using HostCluster restored = await ArchivedCluster.Restored(host, Archive, afterSplit, NextArchive).StartAsync();
+        Assert.Equal(Enumerable.Repeat(12L, Wallets), await AddToAllAsync(restored, 1));
+        var large = await new KvClient(await restored.ConnectAsync(), new GroupId(1)).GetAsync("large");
+        Assert.Equal(LargeBytes, large.Result.Value!.Value.Length);
+        await restored.UntilArchivedAsync();
+        Assert.Equal(12, await CentsAtAsync("latest", NextArchive));
+    }
+
+    [Theory]
+    [OnArchive(ArchiveKind.Folder)]
+    [OnArchive(ArchiveKind.S3)]
+    [OnArchive(ArchiveKind.Azure)]
+    public async Task A_node_restores_straight_from_the_store_and_not_again_after_it_loses_its_disk(ArchiveKind kind)
+    {
+        string source = TestArchives.NewAddress(kind, _folder.FullName);
+        string target = TestArchives.NewAddress(kind, _folder.FullName);
+        await using (HostCluster old = await ArchivedCluster.New(Host.Standalone, source, nodes: 1).StartAsync())
+        {
+            await old.AddAsync("w0", 1);
+            await old.UntilArchivedAsync();
+        }
+
+        await using HostCluster restored = await ArchivedCluster.Restored(Host.Standalone, source, "latest", target, nodes: 1).StartAsync();
+        Assert.Equal(2, await restored.AddAsync("w0", 1));
+        await restored.UntilArchivedAsync();
+        Assert.Equal((1, 2), (await CentsAtAsync("latest", source), await CentsAtAsync("latest", target)));
+        await restored.WipeAsync(1);
+
+        var refusal = await Assert.ThrowsAsync<NodeStartException>(() => restored.StartAsync(1));
+        Assert.Contains("it imported the backup before", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("256 MiB", false)]
+    [InlineData("1 KiB", true)]
+    public async Task A_failing_store_stops_no_write_and_leaves_a_gap_only_beyond_the_held_log(string held, bool hasGap)
+    {
+        string settings = $"archive.max-held-log-bytes = {held}, snapshots.every-entries = 8, limits.log-cache-bytes = 1 MiB";
+        await using HostCluster cluster = await ArchivedCluster.New(Host.Standalone, Archive, nodes: 1, settings).StartAsync();
+        await cluster.AddAsync("w0", 1);
+        await cluster.UntilArchivedAsync();
+
+        // A file in the place of a folder makes the store's calls fail in the operating system.
+        string points = Path.Combine(Archive, "points");
+        await cluster.KillAsync(1);
+        Directory.Move(points, points + ".away");
+        await File.WriteAllTextAsync(points, "");
+        await cluster.StartAsync(1);
+        await cluster.AddAsync("w0", 1);
+        await cluster.UntilArchiveAsync(status => status.NeedsAttention);
+        for (int seed = 0; seed < 60; seed++)
+        {
+            await cluster.EntitiesOf(1).Get<Wallet>("w0").AskAsync(new Scramble(StateBytes: 60_000, seed));
+        }
+
+        Health health = Health.OfNode(await cluster.StatusAsync(1));
+        Assert.StartsWith("continuous backup: the last restore point is", Assert.Single(health.Problems).Description, StringComparison.Ordinal);
+        Assert.Equal((HealthLevel.Degraded, true), (health.Level, health.IsSound));
+
+        await cluster.StopAsync(1);
+        File.Delete(points);
+        Directory.Move(points + ".away", points);
+        await cluster.StartAsync(1);
+        await cluster.AddAsync("w0", 1);
+        await cluster.UntilArchivedAsync();
+        ArchiveStatus status = await cluster.UntilArchiveAsync(status => !status.NeedsAttention);
+        Assert.Equal(hasGap, status.LastGap?.Reason.Contains("has trimmed entries", StringComparison.Ordinal) == true);
+        Assert.Equal(hasGap, (await CommandLine.RunAsync("archive", Archive)).Output.Contains("gap: no restore point between", StringComparison.Ordinal));
+        Assert.Equal(3, await CentsAtAsync("latest"));
+        Assert.Equal(HealthLevel.Healthy, Health.OfNode(await cluster.StatusAsync(1)).Level);
+    }
+
+    [Fact]
+    public async Task A_second_cluster_with_the_same_settings_writes_nothing_into_the_archive()
+    {
+        await using (HostCluster first = await ArchivedCluster.New(Host.Standalone, Archive, nodes: 1).StartAsync())
+        {
+            await first.AddAsync("w0", 1);
+            await first.UntilArchivedAsync();
+        }
+
+        string[] before = Directory.GetFiles(Archive, "*", SearchOption.AllDirectories);
+        await using HostCluster second = await ArchivedCluster.New(Host.Standalone, Archive, nodes: 1).StartAsync();
+        await second.AddAsync("w0", 5);
+
+        ArchiveStatus status = await second.UntilArchiveAsync(status => status.NeedsAttention);
+        Assert.Contains("belongs to another cluster with the id 'specs'", status.Trouble, StringComparison.Ordinal);
+        Assert.Equal(before, Directory.GetFiles(Archive, "*", SearchOption.AllDirectories));
+        Assert.Equal(1, await CentsAtAsync("latest"));
+    }
+
+    [Fact]
+    public async Task A_state_machine_replays_only_under_a_build_that_gives_the_same_results()
+    {
+        await using (HostCluster old = await ArchivedCluster.New(Host.Standalone, Archive, nodes: 1, SumGroup, new Build().AddTo).StartAsync())
+        {
+            await old.UntilArchivedAsync();
+            Assert.Equal(7, await SumAsync(old, 7));
+            await old.UntilArchivedAsync();
+        }
+
+        await using HostCluster changed =
+            ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive, nodes: 1, SumGroup, new Build { Factor = 2 }.AddTo);
+        var refusal = await Assert.ThrowsAsync<NodeStartException>(changed.StartAsync);
+        Assert.Contains("state machine 'sum' gives other results", refusal.Message, StringComparison.Ordinal);
+
+        await using HostCluster same =
+            await ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive + "-again", nodes: 1, SumGroup, new Build().AddTo).StartAsync();
+        Assert.Equal(8, await SumAsync(same, 1));
+    }
+
+    private static Task<long[]> AddToAllAsync(HostCluster cluster, long cents) =>
+        Task.WhenAll(Enumerable.Range(0, Wallets).Select(wallet => cluster.AddAsync($"w{wallet}", cents)));
+
+    private static async Task<long> SumAsync(HostCluster cluster, long number)
+    {
+        ActorPhysicsClient client = await cluster.ConnectAsync();
+        return (await new MachineClient<long, long, int, long>(client, new GroupId(1)).ApplyAsync(number)).Result;
+    }
+
+    private async Task<long> CentsAtAsync(string time, string? archive = null)
+    {
+        CliResult result = await CommandLine.RunAsync("entities", "get", "wallet", "w0", "--backup", archive ?? Archive, "--at", time);
+        Assert.True(result.ExitCode == 0, result.ToString());
+        return (long)JsonNode.Parse(result.Output)!["cents"]!;
+    }
+}
