@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Entities.Storage;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Machines.Json;
@@ -17,15 +18,19 @@ namespace ActorPhysics.Cli.Entities;
 /// <param name="Form">See <see cref="JsonTrailer.Number"/>. Null if the line was written by hand.</param>
 internal sealed record EntityLine(ByteString Key, ulong Version, ByteString State, int? Form)
 {
-    private static readonly string[] Members = ["type", "id", "version", "state", "form"];
+    /// <summary>Stands for the <see cref="OwnMembersMark"/>, which is white space that tools for JSON drop.</summary>
+    private const string LastOwnMember = "lastOwnMember";
+
+    private static readonly string[] Members = ["type", "id", "version", "state", "form", LastOwnMember];
 
     /// <param name="row">With its key.</param>
     public static string Write(EntityRow row)
     {
         string[] names = row.Key.ToStringUtf8().Split('/', 2);
         int form = JsonTrailer.Of(StateStamp.Remove(row.State.Span)).Number;
+        string mark = OwnMembersMark.FindMember(row.State.Span) is { } last ? $",\"{LastOwnMember}\":\"{JsonEncodedText.Encode(last)}\"" : "";
         return $"{{\"type\":\"{JsonEncodedText.Encode(names[0])}\",\"id\":\"{JsonEncodedText.Encode(names[1])}\","
-            + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}}}";
+            + $"\"version\":\"{row.Version:x16}\",\"state\":{TextOf(row.State)},\"form\":{form}{mark}}}";
     }
 
     /// <summary>A stored state as JSON on one line.</summary>
@@ -50,7 +55,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         return new EntityLine(
             KeyOf(StringOf(json, "type"), StringOf(json, "id")),
             json.TryGetProperty("version", out _) ? ParseVersion(StringOf(json, "version")) : 0,
-            json.TryGetProperty("state", out JsonElement state) ? StateOf(state) : throw new FormatException("It has no 'state'."),
+            json.TryGetProperty("state", out JsonElement state) ? WithMark(StateOf(state), json) : throw new FormatException("It has no 'state'."),
             json.TryGetProperty("form", out JsonElement form) ? FormOf(form) : null);
     }
 
@@ -71,7 +76,7 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
             ? version
             : throw new FormatException($"A version has 16 hexadecimal digits, unlike '{text}'.");
 
-    private static string RequireType(string? type) => Names.Require(type, "type") is not ['$', ..] and string name && !name.Contains('/')
+    private static string RequireType(string? type) => Names.Require(type, "type") is var name && Names.IsOfApplicationType(name)
         ? name
         : throw new FormatException($"'{type}' is no name of an entity type.");
 
@@ -97,6 +102,18 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
         {
             throw new FormatException($"It needs '{name}' as a valid string.", fault);
         }
+    }
+
+    private static ByteString WithMark(ByteString state, JsonElement line)
+    {
+        if (!line.TryGetProperty(LastOwnMember, out _))
+        {
+            return state;
+        }
+
+        string last = StringOf(line, LastOwnMember);
+        return ByteString.CopyFrom(OwnMembersMark.InsertAfter(state.Span, last)
+            ?? throw new FormatException($"Its state lacks '{last}', which '{LastOwnMember}' names. Name the member that came before it."));
     }
 
     private static int FormOf(JsonElement form) =>

@@ -12,6 +12,9 @@ internal static class Names
         ? throw new EntityException(EntityFailure.InvalidRequest, "The entity's id has '%2F', which ASP.NET Core does not decode in a path. Pass an id with a slash in the query, or by a route with {*id}.")
         : id!;
 
+    /// <summary>The runtime's own rows have types that begin with '$'.</summary>
+    public static bool IsOfApplicationType(string name) => !name.StartsWith('$') && !name.Contains('/', StringComparison.Ordinal);
+
     /// <exception cref="EntityException">The text is empty, too long or no valid text.</exception>
     public static string Require(string? text, string what)
     {

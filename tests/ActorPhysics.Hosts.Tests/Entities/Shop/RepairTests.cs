@@ -133,6 +133,35 @@ public sealed class RepairTests
         Assert.Equal(500, (await states.GetAsync("c"))?.Price);
     }
 
+    [Fact]
+    public async Task An_export_keeps_which_members_an_older_build_has_left_stale()
+    {
+        bool isOlderBuild = false;
+        await using HostCluster cluster = await Customers.StartAsync(
+            Host.Standalone, machines => _ = isOlderBuild ? machines.AddEntity<OlderOven>("oven") : machines.AddEntity<Oven>("oven"));
+        await cluster.EntitiesOf(1).Get<Oven>("a").AskAsync(new Heat(100));
+        await RestartAsync(isOlder: true);
+        await cluster.EntitiesOf(1).Get<OlderOven>("a").AskAsync(new Heat(200));
+        await RestartAsync(isOlder: false);
+        EntityStates<OvenState> states = cluster.EntitiesOf(1).States<OvenState>();
+        Assert.Equal(200, (await states.GetAsync("a"))?.Degrees);
+
+        JsonNode line = JsonNode.Parse(await cluster.SucceedsAsync("entities", "export", "oven"))!;
+        line["id"] = "copy";
+        string file = Path.Combine(cluster.Folder, "ovens.jsonl");
+        await File.WriteAllTextAsync(file, line.ToJsonString());
+        await cluster.SucceedsAsync("entities", "import", file, "--force", "--convert");
+
+        Assert.Equal(200, (await states.GetAsync("copy"))?.Degrees);
+
+        async Task RestartAsync(bool isOlder)
+        {
+            await cluster.StopAsync(1);
+            isOlderBuild = isOlder;
+            await cluster.StartAsync(1);
+        }
+    }
+
     private static string[] Lines(string output) => output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     private static IEnumerable<string> StatesOf(string export) =>
@@ -171,6 +200,30 @@ public sealed class RepairTests
     public sealed class Shelf : Entity<ShelfState>
     {
         public int Handle(Put put) => State.Add(put.Book);
+    }
+
+    public sealed record Heat(int Degrees);
+
+    public sealed class OvenState
+    {
+        private int _tenths;
+
+        public int Degrees { get => _tenths / 10; set => _tenths = value * 10; }
+    }
+
+    public sealed class OlderOvenState
+    {
+        public int Degrees { get; set; }
+    }
+
+    public sealed class Oven : Entity<OvenState>
+    {
+        public void Handle(Heat heat) => State.Degrees = heat.Degrees;
+    }
+
+    public sealed class OlderOven : Entity<OlderOvenState>
+    {
+        public void Handle(Heat heat) => State.Degrees = heat.Degrees;
     }
 
     public sealed class PricedState
