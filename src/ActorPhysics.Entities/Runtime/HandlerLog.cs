@@ -14,6 +14,7 @@ namespace ActorPhysics.Entities.Runtime;
 internal sealed partial class HandlerLog(NodeCore node)
 {
     private readonly ConcurrentDictionary<EntityType, bool> _distrusted = [];
+    private readonly RepairLog _repairs = new(node.Loop, node.Logger);
 
     /// <summary>A refusal is news only if no caller hears it. Timers and messages are retried, so their failures are summarized.</summary>
     public void Ended(PendingCall call, Outcome outcome, Exception? fault)
@@ -54,7 +55,8 @@ internal sealed partial class HandlerLog(NodeCore node)
     {
         if (outcome.HasEffect())
         {
-            Repaired(node.Logger, outcome.Erases ? "erased" : outcome.Deleted ? "deleted" : "set the state of", entity.ToStringUtf8());
+            string action = outcome.Erases ? "erased" : outcome.Deleted ? "deleted" : "set the state of";
+            GroupLoop.TellNode((Log: _repairs, Action: action, Key: entity), static each => each.Log.Report(each.Action, each.Key.ToStringUtf8()));
         }
     }
 
@@ -69,9 +71,6 @@ internal sealed partial class HandlerLog(NodeCore node)
         Level = LogLevel.Warning,
         Message = "A copy of a state of '{Type}' differed from its stored form, so these states are now decoded for every call. Please report this")]
     private static partial void CopiesDiffer(ILogger logger, string type);
-
-    [LoggerMessage(Level = LogLevel.Warning, Message = "An operator has {Action} entity {Entity}")]
-    private static partial void Repaired(ILogger logger, string action, string entity);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Entity {Entity} failed to handle {Request}, and nothing was changed")]
     private static partial void HandlerFailed(ILogger logger, Exception fault, string entity, string request);
