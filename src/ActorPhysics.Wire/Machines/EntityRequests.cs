@@ -87,6 +87,7 @@ internal static class EntityRequests
             Operation.Items => hasKey && request.Items is { Limit: >= 0 and <= MaxPageRows, From.Length: <= MaxNameBytes + 1 },
             Operation.Load or Operation.Receipt => hasKey,
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
+            Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
             Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
             Operation.Feed => request.Key.IsEmpty

@@ -23,6 +23,7 @@ internal static class EntityQueries
         Operation.Scan => Scan(tables, request.Scan),
         Operation.CountAt => Count(tables, request.CountAt),
         Operation.History => EventRows.ReadHistory(tables, request.Key.Span, request.History),
+        Operation.DetailsBefore => EntityInspection.Read(tables, request.Key, request.DetailsBefore),
         _ when request.Feed.ReadFeed is { } feed =>
             request.ReadsEvents ? EventRows.ReadFeed(tables, feed) : ChangeFeed.Read(tables, feed, request.OmitsStates),
         _ => new StreamReply { Outcome = StreamOutcome.Done, Clock = tables.Clock },

@@ -72,6 +72,24 @@ internal static class EventRows
         return page;
     }
 
+    /// <summary>Reads a page of an entity's events, newest first.</summary>
+    /// <param name="before">An event's number; 0 to begin with the newest.</param>
+    public static HistoryPage ReadBackwards(EntityTables tables, ReadOnlySpan<byte> entity, long before, int most)
+    {
+        var page = new HistoryPage();
+        HistoryHead head = HeadOf(tables, entity);
+        long number = before == 0 ? head.Count : Math.Min(before - 1, head.Count);
+        for (int bytes = 0; number > head.ErasedThrough && page.Events.Count < most && bytes < EntityQueries.PageBytes; number--)
+        {
+            EventRow row = tables.Find(KeyOf(entity, number), EventRow.Parser)!;
+            page.Events.Add(row);
+            bytes += row.CalculateSize();
+        }
+
+        page.HasMore = number > head.ErasedThrough;
+        return page;
+    }
+
     public static StreamReply ReadFeed(EntityTables tables, ReadFeed read)
     {
         var reply = new StreamReply { Outcome = StreamOutcome.Done, Clock = read.ThroughClock };

@@ -112,11 +112,11 @@ internal static class TimerRows
         return timer;
     }
 
-    public static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity)
+    public static List<TimerRow> ReadAll(EntityTables tables, ReadOnlySpan<byte> entity, int most = int.MaxValue)
     {
         byte[] prefix = KeyOf(entity, "");
         List<TimerRow> timers = [];
-        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); timers.Count < most && row.MoveNext();)
         {
             timers.Add(TimerRow.Parser.ParseFrom(row.Value));
         }

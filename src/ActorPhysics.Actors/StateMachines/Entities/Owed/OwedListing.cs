@@ -3,6 +3,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Protocol.Outbox;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Actors.StateMachines.Entities.Owed;
 
@@ -57,6 +58,19 @@ internal static class OwedListing
                 {
                     yield return ToEffect(EntityKeys.EntityOf(key), item);
                 }
+            }
+        }
+    }
+
+    /// <summary>The pending items of one entity, lane by lane.</summary>
+    public static IEnumerable<OwedItem> ReadPendingOf(EntityTables tables, ByteString entity)
+    {
+        byte[] prefix = EntityKeys.Owned(EntityTable.Lanes, entity.Span, []);
+        for (StoreCursor row = tables.Store.Scan(prefix, EntityKeys.After(prefix)); row.MoveNext();)
+        {
+            foreach (OwedItem item in ItemsOf(tables, row.Key.ToArray()))
+            {
+                yield return item;
             }
         }
     }
