@@ -110,8 +110,7 @@ public sealed class EntityEvents<TEvent>
         return ConsumerOf(name).RunAsync((stored, token) => HandleAsync(name, stored, happened => handle(happened, token)), cancellation);
     }
 
-    internal NamedConsumer ConsumerOf(string name) =>
-        new(_entities, Feed, ByteString.CopyFromUtf8($"$consumer/{_type.Name}/{Names.Require(name, "consumer's name")}"));
+    internal NamedConsumer ConsumerOf(string name) => new(_entities, Feed, _type.Name, Names.Require(name, "consumer's name"));
 
     /// <summary>Runs a consumer's function under the event's values, in a span that links to its trace.</summary>
     internal async Task HandleAsync(string consumer, StoredEvent stored, Func<EntityEvent<TEvent>, Task> handle)

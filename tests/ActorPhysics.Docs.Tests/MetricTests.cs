@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using ActorPhysics.Akka;
 using ActorPhysics.Akka.Testing;
 using Markdig.Extensions.Tables;
 using Markdig.Syntax;
@@ -35,6 +36,9 @@ public sealed class MetricTests
         listener.Start();
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Nodes = 1 });
         await cluster.LeaderAsync("main");
+
+        // The gauge of consumers comes with a process's first client of entities.
+        _ = cluster[1].GetActorPhysics().Entities;
         return [.. instruments.Where(instrument => instrument.Meter.Name == "ActorPhysics").Select(PrometheusName)];
     }
 

@@ -7,6 +7,7 @@ using ActorPhysics.Client.Transactions;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Events;
 using ActorPhysics.Entities.Runtime;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Watches;
@@ -47,6 +48,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     /// <summary>Null unless this is the client of a node that has metrics.</summary>
     public CallMeter? Meter { get; set; }
+
+    public RunningConsumers Consumers { get; } = new(client.Options.Clock);
 
     public TimeProvider Clock => client.Options.Clock;
 

@@ -31,7 +31,12 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout)
         IReadOnlyList<(KeyRange Range, ScanPage Page)> pages, CancellationToken cancellation)
     {
         ShardingKind kind = (await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false)).Kind;
+        return Join(pages, kind);
+    }
 
+    /// <inheritdoc cref="JoinAsync"/>
+    public static (List<EntityRow> Rows, ByteString? Next) Join(IReadOnlyList<(KeyRange Range, ScanPage Page)> pages, ShardingKind kind)
+    {
         // Beyond the first page that was cut short, rows may be missing. After a merge a shard also answers for other ranges.
         ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => PlaceOf(each.Page.Rows[^1])).Min(KeyOrder);
         List<EntityRow> rows = [.. pages.SelectMany(each => each.Page.Rows.Where(row => each.Range.Contains(kind, row.Key.Span)))

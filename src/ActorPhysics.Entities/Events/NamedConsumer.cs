@@ -11,12 +11,13 @@ namespace ActorPhysics.Entities.Events;
 /// Hands events to a function, and keeps its position in the cluster. Of all processes that run it, one holds it for a batch. Another takes over
 /// once the row has stood still for a while by its own clock. An idle consumer holds and writes nothing. See docs/design/events.md.
 /// </summary>
-internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteString key)
+internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, string type, string name)
 {
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Takeover = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StandbyPause = TimeSpan.FromMilliseconds(250);
 
+    private readonly ByteString _key = ByteString.CopyFromUtf8($"$consumer/{type}/{name}");
     private readonly ulong _id = entities.Caller.Runtime.NextId() | 1;
 
     private EntityCaller Caller => entities.Caller;
@@ -30,18 +31,30 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
     /// <summary>Ends only by an exception: of the function, of the token, or of a cluster that does not answer.</summary>
     public async Task RunAsync(Func<StoredEvent, CancellationToken, Task> handle, CancellationToken cancellation)
     {
-        while (true)
+        ConsumerProgress progress = Caller.Consumers.Add(type, name);
+        try
         {
-            Row row = await WaitForTurnAsync(cancellation).ConfigureAwait(false);
-            List<StoredEvent> events = await feed.ReadAsync(row.Position, waits: true, cancellation).ConfigureAwait(false);
-            if (await TrySaveAsync(row with { Holder = _id }).ConfigureAwait(false) is { } held)
+            while (true)
             {
-                await HoldAsync(held, events, handle, cancellation).ConfigureAwait(false);
+                Row row = await WaitForTurnAsync(progress, cancellation).ConfigureAwait(false);
+                List<StoredEvent> events = await feed.ReadAsync(row.Position, waits: true, cancellation).ConfigureAwait(false);
+                if (await TrySaveAsync(row with { Holder = _id }).ConfigureAwait(false) is { } held)
+                {
+                    await HoldAsync(held, events, handle, progress, cancellation).ConfigureAwait(false);
+                }
+            }
+        }
+        finally
+        {
+            // After a failure the lag goes on growing, until the consumer is started again and gets past the event.
+            if (cancellation.IsCancellationRequested)
+            {
+                Caller.Consumers.Remove(type, name);
             }
         }
     }
 
-    private async Task<Row> WaitForTurnAsync(CancellationToken cancellation)
+    private async Task<Row> WaitForTurnAsync(ConsumerProgress progress, CancellationToken cancellation)
     {
         Row row = await LoadAsync(cancellation).ConfigureAwait(false);
         for (long since = Caller.Clock.GetTimestamp(); row.Holder != 0 && row.Holder != _id && Caller.Clock.GetElapsedTime(since) < Takeover;)
@@ -50,12 +63,16 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
             Row later = await LoadAsync(cancellation).ConfigureAwait(false);
             since = later.Version == row.Version ? since : Caller.Clock.GetTimestamp();
             row = later;
+            progress.NotePosition(row.Position);
         }
 
+        progress.NotePosition(row.Position);
         return row;
     }
 
-    private async Task HoldAsync(Row row, List<StoredEvent> events, Func<StoredEvent, CancellationToken, Task> handle, CancellationToken cancellation)
+    private async Task HoldAsync(
+        Row row, List<StoredEvent> events, Func<StoredEvent, CancellationToken, Task> handle, ConsumerProgress progress,
+        CancellationToken cancellation)
     {
         using var lost = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         FeedOffset done = row.Position;
@@ -76,6 +93,11 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
             return;
         }
 
+        if (!work.IsCompletedSuccessfully)
+        {
+            progress.Fail();
+        }
+
         await TrySaveAsync(held with { Position = done, Holder = 0 }).ConfigureAwait(false);
         await work.ConfigureAwait(false);
 
@@ -86,6 +108,7 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
             foreach (StoredEvent each in events)
             {
                 lost.Token.ThrowIfCancellationRequested();
+                progress.Begin(done, each);
                 await handle(each, lost.Token).ConfigureAwait(false);
                 done = each.After;
             }
@@ -100,7 +123,7 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
 
     private async Task<Row> LoadAsync(CancellationToken cancellation)
     {
-        EntityRow stored = await Caller.LoadAsync(key, entities.Timeout, cancellation).ConfigureAwait(false);
+        EntityRow stored = await Caller.LoadAsync(_key, entities.Timeout, cancellation).ConfigureAwait(false);
         if (stored.State.IsEmpty)
         {
             return new Row(Version: 0, FeedOffset.Start, Holder: 0);
@@ -121,7 +144,7 @@ internal sealed class NamedConsumer(EntityClient entities, EventFeed feed, ByteS
         {
             Reply<ReadOnlyMemory<byte>> verdict =
                 await Caller.AskShardAsync(
-                    new EntityRequest { Key = key, Commit = commit }, Takeover / 2, CancellationToken.None).ConfigureAwait(false);
+                    new EntityRequest { Key = _key, Commit = commit }, Takeover / 2, CancellationToken.None).ConfigureAwait(false);
             return verdict.Result.Span is [(byte)Verdict.Done] ? row with { Version = commit.Version } : null;
         }
         catch (Exception fault) when (isHeartbeat || fault is RequestTimedOutException or OutcomeUnknownException)

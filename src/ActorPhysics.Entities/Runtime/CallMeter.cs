@@ -1,3 +1,4 @@
+using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Wire.Protos.Entities;
@@ -5,11 +6,16 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Runtime;
 
-/// <summary>Gives a node's <see cref="EntityMetrics"/> their labels. Names that only a client knows share one label. Thread-safe.</summary>
-internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types)
+/// <summary>
+/// Gives a node's <see cref="EntityMetrics"/> and <see cref="RecentCalls"/> their labels. Names that only a client knows share one label.
+/// Thread-safe.
+/// </summary>
+internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types, RecentCalls recent)
 {
     private const string Unknown = "$unknown";
     private const string Transaction = "transaction";
+
+    public RecentCalls Recent => recent;
 
     /// <param name="stateBytes">0 unless the call has changed the state.</param>
     public void CallEnded(PendingCall call, ReplyKind kind, int stateBytes, TimeSpan duration)
@@ -41,6 +47,7 @@ internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types)
     {
         (string type, string request) = NamesOf(call.Call.Key, call.Call.Message);
         metrics.Conflicted(type, request);
+        recent.Conflicted(type, request);
     }
 
     public void TransactionConflicted(IEnumerable<ByteString> keys)
@@ -48,17 +55,24 @@ internal sealed class CallMeter(EntityMetrics metrics, EntityTypes types)
         foreach (EntityType type in keys.Select(key => types.Find(key.Span)).OfType<EntityType>().Distinct())
         {
             metrics.Conflicted(type.Name, $"${Transaction}");
+            recent.Conflicted(type.Name, $"${Transaction}");
         }
     }
 
     private void Record(ByteString key, Message message, string cause, ReplyKind kind, int stateBytes, TimeSpan duration)
     {
-        if (!metrics.IsObserved || kind is not (ReplyKind.Done or ReplyKind.Refused or ReplyKind.Failed))
+        if (kind is not (ReplyKind.Done or ReplyKind.Refused or ReplyKind.Failed))
         {
             return;
         }
 
         (string type, string request) = NamesOf(key, message);
+        recent.CallEnded(key, type, request, kind, stateBytes, duration);
+        if (!metrics.IsObserved)
+        {
+            return;
+        }
+
         metrics.CallEnded(type, request, cause, kind switch { ReplyKind.Done => "done", ReplyKind.Refused => "refused", _ => "failed" }, duration);
         if (stateBytes > 0)
         {

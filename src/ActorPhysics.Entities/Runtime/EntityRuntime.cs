@@ -7,6 +7,7 @@ using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines.Entities;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Activities;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Migration;
@@ -47,7 +48,7 @@ internal sealed class EntityRuntime : IEntityRuntime
         RunHandlers = runHandlers;
         States = new StateCache(node.Options.Store.ActiveStateBytes);
         Caller = caller;
-        caller.Meter = node.Metrics.Entities is { } metrics ? new CallMeter(metrics, Types) : null;
+        caller.Meter = node.Metrics.Entities is { } metrics ? new CallMeter(metrics, Types, new RecentCalls(caller.Clock)) : null;
         Deliverer = new EntityDeliverer(caller);
         Replies = new ReplySender(node);
         Log = new HandlerLog(node);
@@ -90,6 +91,13 @@ internal sealed class EntityRuntime : IEntityRuntime
     public void WakeScheduler(ReplicaActor replica) => (_schedulers.TryGetValue(replica, out ShardScheduler? scheduler) ? scheduler : null)?.Post();
 
     public byte[] EncodeSchemas() => EntityRequests.Encode(new Schemas { Rows = { Types.All.Select(type => type.Schema) } });
+
+    public byte[] EncodeActivity()
+    {
+        NodeActivity activity = Caller.Meter?.Recent.Read() ?? new NodeActivity();
+        activity.Consumers.Add(Caller.Consumers.Read());
+        return EntityRequests.Encode(activity);
+    }
 
     /// <summary>Callable on any loop.</summary>
     public void OnClientCall(MonotonicTime now) => Volatile.Write(ref _hasClientsUntilUs, (now + ClientPresence).Microseconds);

@@ -46,6 +46,8 @@ internal sealed class AccessPolicy(PeerCertificate client, AccessGrant[] grants,
     public static AccessRule ReadsGroup => (policy, in request, group, _) =>
         request.Group == policy.ConfigGroup ? policy.RequireAnywhere(AccessRole.Read) : policy.RequireInGroup(AccessRole.Read, group);
 
+    public static AccessRule ReadsEntities => (policy, in _, _, _) => policy.Require(AccessRole.Read, EntityRequests.Name);
+
     public static AccessRule ByEntityCall => (policy, in request, group, _) =>
         policy.RequireInGroup(EntityRequests.IsRepair(request.Operation) ? AccessRole.Admin : AccessRole.Write, group);
 

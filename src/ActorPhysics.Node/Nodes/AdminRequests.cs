@@ -54,6 +54,18 @@ internal sealed class AdminRequests(NodeCore node, ForcedRecovery recovery, Repl
         }
     }
 
+    public static void AnswerActivity(NodeCore node, PendingReply reply, in ClientRequest request)
+    {
+        if (request.Operation.IsEmpty)
+        {
+            reply.Answer(node.Entities?.EncodeActivity() ?? []);
+        }
+        else
+        {
+            reply.AnswerMalformed();
+        }
+    }
+
     public static void AnswerStatus(NodeCore node, PendingReply reply, StatusOperation status) =>
         node.Status.Answer(reply.Requester, reply.Group, status, encoded => reply.Answer(encoded.Span));
 

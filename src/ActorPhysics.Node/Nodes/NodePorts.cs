@@ -104,6 +104,9 @@ internal interface IEntityRuntime
     /// <summary>The answer to <see cref="RequestKind.EntitySchemas"/>.</summary>
     byte[] EncodeSchemas();
 
+    /// <summary>The answer to <see cref="RequestKind.EntityActivity"/>.</summary>
+    byte[] EncodeActivity();
+
     /// <summary>Takes a call, or returns why not. Called on the replica's loop.</summary>
     RequestRefusal? Accept(HostedGroup group, in ClientRequest request, RequestToken token);
 }

@@ -19,6 +19,7 @@ internal static class RequestTable
         new(RequestKind.ReadPosition, InCluster(Admin), ToReplica(Offer)),
         new(RequestKind.Entity, ByEntityCall, ToReplica(OfferToEntity)),
         new(RequestKind.EntitySchemas, Anywhere(Read), ToNode(AnswerSchemas)),
+        new(RequestKind.EntityActivity, ReadsEntities, ToNode(AnswerActivity)),
         new(RequestKind.WeakWrite, InGroup(Write), ToReplica(Offer)),
         new(RequestKind.WeakWriteQuery, Anywhere(Write), (node, _, in request, token) => node.Levels.QueryWeakWrite(request.Operation, token)),
         new(RequestKind.History, InGroup(Read), ToReplica(AnswerHistory)),

@@ -46,6 +46,7 @@ public enum RequestKind
     Byzantine = 60,
     Entity = 70,
     EntitySchemas = 71,
+    EntityActivity = 72,
 }
 
 /// <summary>The consistency of a read or a write.</summary>

@@ -20,6 +20,7 @@ public sealed class RequestTableTests
     private const string GroupReader = "read:main write:main admin:main read consume write admin open node";
     private const string GroupWriter = "write:main admin:main write admin open node";
     private const string GroupAdmin = "admin:main admin open node";
+    private const string ClusterReader = "read consume write admin open node";
     private const string ClusterAdmin = "admin open node";
     private const string NoRole = "open node";
     private const string Nodes = "node";
@@ -50,6 +51,7 @@ public sealed class RequestTableTests
         [RequestKind.ReadPosition] = ClusterAdmin,
         [RequestKind.Entity] = GroupWriter,
         [RequestKind.EntitySchemas] = AnyReader,
+        [RequestKind.EntityActivity] = ClusterReader,
         [RequestKind.WeakWrite] = GroupWriter,
         [RequestKind.WeakWriteQuery] = AnyWriter,
         [RequestKind.ReplaceLostReplica] = Nodes,
