@@ -16,7 +16,7 @@ public static class DashboardEndpointExtensions
 
     /// <summary>
     /// Serves the dashboard through the node of <c>AddActorPhysics</c> or <c>WithActorPhysics</c>, or one registered as <see cref="IMonitoredNode"/>.
-    /// Whoever passes the application's authorization sees all of it.
+    /// Whoever passes the application's authorization sees all of it but the entities themselves: see <see cref="ShowEntitiesTo"/>.
     /// </summary>
     /// <returns>Call <c>RequireAuthorization</c> on it. If clients of the cluster need certificates, the page is refused until the application has a rule for it.</returns>
     public static IEndpointConventionBuilder MapActorPhysicsDashboard(this IEndpointRouteBuilder endpoints, string prefix = DefaultPrefix)
@@ -34,6 +34,19 @@ public static class DashboardEndpointExtensions
         ArgumentNullException.ThrowIfNull(client);
         var site = new DashboardSite(new ClientSource(client));
         return Map(endpoints, prefix, (context, path) => ServeAsync(site, context, path, needsRule: client.Options.Tls is not null || client.IsOwnedByNode));
+    }
+
+    /// <summary>
+    /// Lets the viewers who meet an authorization policy search for entities, and see their ids, states, timers, owed work and events. That covers
+    /// all entities, and no <c>IEntityFilter</c> runs. Without this call, a mapped dashboard shows those to nobody.
+    /// </summary>
+    /// <param name="dashboard">What <c>MapActorPhysicsDashboard</c> has returned.</param>
+    /// <param name="policy">The name of a policy of ASP.NET Core's authorization. Its resource is the <see cref="HttpContext"/>.</param>
+    public static IEndpointConventionBuilder ShowEntitiesTo(this IEndpointConventionBuilder dashboard, string policy)
+    {
+        ArgumentNullException.ThrowIfNull(dashboard);
+        ArgumentException.ThrowIfNullOrEmpty(policy);
+        return dashboard.WithMetadata(new EntityReaders(policy));
     }
 
     private static RouteGroupBuilder Map(IEndpointRouteBuilder endpoints, string prefix, Func<HttpContext, string, Task> serve)
@@ -60,7 +73,8 @@ public static class DashboardEndpointExtensions
             return;
         }
 
-        await site.ServeAsync(context, path, viewer: null).ConfigureAwait(false);
+        var viewer = new Viewer(Roles: null, await EntityReaders.FindRefusalAsync(context).ConfigureAwait(false));
+        await site.ServeAsync(context, path, viewer).ConfigureAwait(false);
     }
 
     private static async Task<bool> HasAuthorizationRuleAsync(HttpContext context) =>

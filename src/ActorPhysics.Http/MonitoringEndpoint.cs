@@ -91,7 +91,11 @@ public sealed class MonitoringEndpoint : IAsyncDisposable
     }
 
     /// <summary>Names the source of the probes' answers. The dashboard is served only if that is a node's own <see cref="IMonitoredNode.GetStatusAsync"/>.</summary>
-    public void Watch(Func<Task<NodeStatus>> status) => (_status, _dashboard) = (status, status?.Target is IMonitoredNode node ? new NodeDashboard(node) : null);
+    public void Watch(Func<Task<NodeStatus>> status)
+    {
+        _dashboard = status?.Target is IMonitoredNode node ? new NodeDashboard(node, _options.Http.Address is { IsLoopback: true }) : null;
+        _status = status;
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -5,7 +5,9 @@ using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Membership;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Hosting.Diagnostics;
+using ActorPhysics.Http.Dashboard.Application;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Http.Dashboard;
@@ -60,6 +62,11 @@ internal sealed class ClusterPoll
     public ILookup<GroupId, PolledReplica> Replicas { get; }
 
     public ClusterView View { get; }
+
+    public bool HasEntities => View.Groups.Any(group => group.Space == EntityRequests.Name);
+
+    /// <summary>Null without entities, and if the config group did not answer.</summary>
+    public EntityShards? Shards { get; set; }
 
     /// <inheritdoc cref="ClusterView.Entities"/>
     public EntityCounts[]? Entities { get; set; }

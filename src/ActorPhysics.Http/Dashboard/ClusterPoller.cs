@@ -1,13 +1,12 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Http.Dashboard.Application;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Causal;
 using ActorPhysics.Wire.Requests;
-using ActorPhysics.Wire.Space;
 using Google.Protobuf;
 
 namespace ActorPhysics.Http.Dashboard;
@@ -50,30 +49,22 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         NodeAnswer[] answers = NodesNamedIn(known).Any() ? await AskAsync(NodesNamedIn(known)).ConfigureAwait(false) : known;
         List<GroupRecord> expected = Array.TrueForAll(answers, answer => answer.Status is not null) ? [] : await ExpectedGroupsAsync(answers).ConfigureAwait(false);
         var poll = new ClusterPoll(answers, expected, started, Now, started - _last?.Ended < MaxGap ? _last : null);
-        poll.Entities = poll.View.Groups.Any(group => group.Space == EntityRequests.Name) ? await CountEntitiesAsync(poll).ConfigureAwait(false) : [];
+        poll.Shards = poll.HasEntities ? await EntityShards.FindAsync(source, poll).ConfigureAwait(false) : null;
+        poll.Entities = poll.HasEntities ? await CountEntitiesAsync(poll.Shards).ConfigureAwait(false) : [];
         return _last = poll;
     }
 
     /// <summary>Null unless every shard answers.</summary>
-    private async Task<EntityCounts[]?> CountEntitiesAsync(ClusterPoll poll)
+    private async Task<EntityCounts[]?> CountEntitiesAsync(EntityShards? shards)
     {
-        GroupId config = poll.Nodes.Max(node => node.Status?.ConfigGroup ?? default);
-        PeerAnswer space = await ReadAsync(config, FollowerRead(ConfigCodec.Encode(new AskSpace(EntityRequests.Name, default)))).ConfigureAwait(false);
-        if (!space.IsDone || !ConfigCodec.TryRead(space.Result.Span, out ConfigAnswer? known, out _) || known is not SpaceAnswer { Map: { } map })
+        if (shards is null)
         {
             return null;
         }
 
-        PeerAnswer[] counts = await Task.WhenAll(map.Shards.Select(shard => ReadAsync(shard.Group, FollowerRead(EntityCounts.Query(time), KeyScopeCodec.Encode(shard.Range))))).ConfigureAwait(false);
+        PeerAnswer[] counts = await shards.ReadAllAsync(EntityCounts.Query(time)).ConfigureAwait(false);
         return Array.TrueForAll(counts, answer => answer.IsDone) ? EntityCounts.Sum(counts.Select(answer => answer.Result)) : null;
-
-        Task<PeerAnswer> ReadAsync(GroupId group, byte[] read) => poll.Replicas[group].FirstOrDefault() is { } best
-            ? source.AskAsync(best.Answer.Node, group, RequestKind.Read, read)
-            : Task.FromResult(PeerAnswer.Failed(ResponseOutcome.Unavailable, "no replica has answered"));
     }
-
-    private static byte[] FollowerRead(byte[] query, ReadOnlyMemory<byte> scope = default) =>
-        ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(new ReadOperation { Query = query, Scope = scope.Span, Level = ConsistencyLevel.FollowerRead });
 
     private static IEnumerable<ClusterNodeStatus> NodesNamedIn(NodeAnswer[] answers) => answers
         .SelectMany(answer => answer.Status?.Nodes ?? [])
@@ -107,7 +98,7 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         for (bool hasMore = config != default; hasMore;)
         {
             byte[] query = ConfigCodec.Encode(new AskGroups("", groups is [.., var last] ? new GroupId(last.Group.Value + 1) : default, GroupsPerPage));
-            PeerAnswer answer = await source.AskAsync(host!.Node, config, RequestKind.Read, FollowerRead(query)).ConfigureAwait(false);
+            PeerAnswer answer = await source.AskAsync(host!.Node, config, RequestKind.Read, ClusterSource.FollowerRead(query)).ConfigureAwait(false);
             GroupsAnswer? page = answer.IsDone && ConfigCodec.TryRead(answer.Result.Span, out ConfigAnswer? known, out _) ? known as GroupsAnswer : null;
             groups.AddRange(page?.Groups ?? []);
             hasMore = page is { More: true, Groups.IsEmpty: false };

@@ -4,6 +4,7 @@ using ActorPhysics.Client.Connections;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Http.Dashboard;
@@ -18,6 +19,11 @@ internal abstract class ClusterSource
 
     /// <summary>Ends within a few seconds. A failure is an answer, not an exception. Reads must be follower reads.</summary>
     public abstract Task<PeerAnswer> AskAsync(ClusterNodeStatus node, GroupId group, RequestKind kind, ReadOnlyMemory<byte> operation);
+
+    /// <summary>The operation of a read.</summary>
+    public static byte[] FollowerRead(byte[] query, ReadOnlyMemory<byte> scope = default) =>
+        ProtoEncoding.ToArray<ReadOperation.Encoder, ReadOperation>(
+            new ReadOperation { Query = query, Scope = scope.Span, Level = ConsistencyLevel.FollowerRead });
 }
 
 /// <summary>Asks over the links of the node in this process.</summary>

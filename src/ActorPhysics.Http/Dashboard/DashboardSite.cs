@@ -2,22 +2,33 @@ using System.Globalization;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Access;
 using ActorPhysics.Hosting.Configuration;
-using ActorPhysics.Wire.Machines;
+using ActorPhysics.Http.Dashboard.Application;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http.Dashboard;
 
 /// <summary>Serves the page and its data to a viewer whom the caller has admitted. All its links are relative, so it works under any prefix.</summary>
-internal sealed class DashboardSite(ClusterSource source)
+internal sealed class DashboardSite
 {
     private const string SecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
-    private readonly ClusterSource _source = source;
-    private readonly ClusterPoller _poller = new(source, TimeProvider.System);
+    private readonly ClusterSource _source;
+    private readonly ClusterPoller _poller;
+    private readonly ApplicationData _application;
+
+    public DashboardSite(ClusterSource source)
+    {
+        _source = source;
+        _poller = new ClusterPoller(source, TimeProvider.System);
+        _application = new ApplicationData(source, _poller);
+    }
 
     public static IReadOnlyList<string> Paths { get; } =
-        ["/", "/cluster.json", "/group.json", .. typeof(DashboardSite).Assembly.GetManifestResourceNames().Where(name => name != "index.html").Select(name => "/" + name)];
+    [
+        "/", "/cluster.json", "/group.json", "/application.json", "/search.json", "/entity.json",
+        .. typeof(DashboardSite).Assembly.GetManifestResourceNames().Where(name => name != "index.html").Select(name => "/" + name),
+    ];
 
     public static Task RefuseAsync(HttpContext context, int status, string reason)
     {
@@ -27,8 +38,7 @@ internal sealed class DashboardSite(ClusterSource source)
     }
 
     /// <param name="path">One of <see cref="Paths"/>.</param>
-    /// <param name="viewer">Null if the viewer may see everything.</param>
-    public Task ServeAsync(HttpContext context, string path, AccessPolicy? viewer)
+    public Task ServeAsync(HttpContext context, string path, Viewer viewer)
     {
         Protect(context.Response);
         string asked = (context.Request.PathBase + context.Request.Path).ToUriComponent();
@@ -41,7 +51,10 @@ internal sealed class DashboardSite(ClusterSource source)
         return path switch
         {
             "/cluster.json" => ServeClusterAsync(context, viewer),
-            "/group.json" => ServeGroupAsync(context, viewer),
+            "/group.json" => ServeGroupAsync(context, viewer.Roles),
+            "/application.json" => _application.ServeOverviewAsync(context, viewer),
+            "/search.json" => _application.ServeSearchAsync(context, viewer),
+            "/entity.json" => _application.ServeEntityAsync(context, viewer),
             _ => ServeFileAsync(context, path == "/" ? "index.html" : path[1..]),
         };
     }
@@ -69,13 +82,13 @@ internal sealed class DashboardSite(ClusterSource source)
         }
     }
 
-    private async Task ServeClusterAsync(HttpContext context, AccessPolicy? viewer)
+    private async Task ServeClusterAsync(HttpContext context, Viewer viewer)
     {
         ClusterPoll poll = await _poller.LatestAsync().ConfigureAwait(false);
         ClusterView view = poll.View with
         {
-            Entities = poll.Entities is [] || viewer?.Require(AccessRole.Read, EntityRequests.Name) is null ? poll.Entities : null,
-            Consumers = [.. poll.Consumers.Where(lag => viewer?.Require(AccessRole.Read, lag.Space) is null)],
+            Entities = poll.Entities is [] || viewer.FiguresRefusal is null ? poll.Entities : null,
+            Consumers = [.. poll.Consumers.Where(lag => viewer.Roles?.Require(AccessRole.Read, lag.Space) is null)],
         };
         await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterView, contentType: null, context.RequestAborted).ConfigureAwait(false);
     }

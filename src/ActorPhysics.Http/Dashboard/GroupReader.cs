@@ -114,7 +114,7 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
         return answer.IsDone && OutboxPage.TryDecode(answer.Result.Span, out OutboxPage? page) ? (page, null) : (null, $"Not shown: {answer.Detail}");
     }
 
-    private static QueueRow RowOf(QueueStatus queue)
+    public static QueueRow RowOf(QueueStatus queue)
     {
         var now = new LogTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         long? ageSeconds = queue.Oldest is { } oldest ? (long)now.MillisecondsSince(oldest) / 1000 : null;

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using ActorPhysics.Akka;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Entities;
 using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Tests.Transport;
@@ -72,6 +73,43 @@ public sealed class DashboardAccessTests : IDisposable
         Assert.Empty(JsonNode.Parse(await GetAsync(url, HttpStatusCode.OK, "lacks the role read in group", "other"))!["lines"]!.AsArray());
         Assert.DoesNotContain("customer-7", await GetAsync(url, HttpStatusCode.OK, "acknowledgements", "reader"), StringComparison.Ordinal);
         Assert.DoesNotContain("payload", await GetAsync(url, HttpStatusCode.OK, "customer-7", "admin"), StringComparison.OrdinalIgnoreCase);
+    }
+
+    [Fact]
+    public async Task Entities_need_a_certificate_with_the_role_read_and_dead_letters_the_role_admin()
+    {
+        TlsOptions files = _certificates.Issue("node", ["node-1.test"]);
+        string settings = $$"""
+            transport.tls {
+              enabled = true, node-name-pattern = "{{Pattern}}", ca = {{Quoted.Hocon(files.AuthorityPath)}}
+              certificate = {{Quoted.Hocon(files.CertificatePath)}}, key = {{Quoted.Hocon(files.KeyPath!)}}
+            }
+            access.grants = [
+              { client = admin, role = admin }, { client = reader, role = read, space = entities }, { client = other, role = admin, group = main }
+            ]
+            """;
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, settings)
+        {
+            Machines = (_, machines) => machines.AddEntity<Parcel>("parcel"),
+            Effects = (_, effects) => Parcel.AddCarriers(effects),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await cluster.EntitiesOf(1).Get<Parcel>("anna").AskAsync(new Label("secret"));
+        await cluster.EntitiesOf(1).Get<Parcel>("anna").AskAsync(new Ship("closed"));
+        int port = LoopbackPorts.Find(1)[0];
+        await using MonitoringEndpoint endpoint = await StartAsync(port, $"{settings}, http.always-tls = true");
+        endpoint.Watch(cluster.MonitoredOf(1));
+
+        foreach (string path in (string[])["application.json", "search.json?type=parcel", "entity.json?type=parcel&id=anna"])
+        {
+            string url = $"https://127.0.0.1:{port}/{path}";
+            bool isSearch = path.StartsWith("search", StringComparison.Ordinal);
+            await GetAsync(url, HttpStatusCode.Forbidden, "certificate");
+            await GetAsync(url, HttpStatusCode.Forbidden, "lacks the role read in space", "other");
+            await GetAsync(url, HttpStatusCode.OK, isSearch ? "secret" : "out of business", "admin");
+            string read = await GetAsync(url, HttpStatusCode.OK, path == "application.json" ? "Label" : "secret", "reader");
+            Assert.DoesNotContain("out of business", read);
+        }
     }
 
     private static async Task<MonitoringEndpoint> StartAsync(int port, string settings) =>

@@ -38,6 +38,7 @@ public sealed class ReservationsPageTests(Browser browser) : IClassFixture<Brows
         Assert.Empty(browser.Problems);
 
         page = await browser.OpenAsync(_url + "actorphysics/", width: 1280);
+        await page.ClickAsync("#tabs >> text=Entities");
         await Expect(page.Locator("#entities tbody tr").First.Locator("td")).ToHaveTextAsync(["seat", "3", "1", "0"]);
     }
 

@@ -17,7 +17,7 @@ const WITHOUT_CERTIFICATE = {
 export function showGroup(cluster, id, details) {
   const group = cluster.groups.find(row => row.id === id);
   render("title",
-    html("a", { href: linkTo({ group: null, entry: null, epoch: null }) }, "Cluster"),
+    html("a", { href: linkTo({ view: "overview", group: null, entry: null, epoch: null }) }, "Cluster"),
     html("bdi", {}, group?.name ?? `g${id}`),
     ...group ? [html("small", {}, `g${id}`), stateBadge(group.state)] : []);
   render("figures", ...!group ? [] : [

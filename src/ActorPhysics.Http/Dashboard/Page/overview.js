@@ -35,7 +35,7 @@ export function summary({ nodes, groups, causalSpaces, findings }) {
 }
 
 /** @param {ClusterView} cluster */
-export function showOverview({ nodes, groups, causalSpaces, findings, checked, entities, consumers }) {
+export function showOverview({ nodes, groups, causalSpaces, findings, checked, consumers }) {
   render("totals",
     tile("Nodes", `${nodes.filter(node => node.trouble === null).length} of ${nodes.length}`, "answer"),
     tile("Groups", number(groups.length), `${number(groups.filter(group => group.state !== "ok").length)} in trouble`),
@@ -51,9 +51,6 @@ export function showOverview({ nodes, groups, causalSpaces, findings, checked, e
       : [detailed(badge("bad", "no answer"), node.trouble), "–", "–"],
   ])));
   showSpaces(groups, causalSpaces);
-  render("entities", entities?.length
-    ? table(["Type"], ["Entities", "Timers", "Overdue timers"], entities.map(row => [row.type, number(row.entities), number(row.timers), number(row.overdueTimers)]))
-    : note(entities ? "There are no entities." : "A shard did not answer, or you may not read it."));
   showCapacity(nodes);
   render("consumers", consumers.length
     ? table(["Consumer", "Stream"], ["Events behind"], consumers.slice(0, MAX_CONSUMERS).map(row => [row.consumer, detailed(row.stream, row.space), number(row.events)]))

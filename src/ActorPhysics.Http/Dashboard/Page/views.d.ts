@@ -1,4 +1,5 @@
 // The JSON of ../Views.cs.
+/// <reference path="application-views.d.ts" />
 interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[]; entities: EntityCounts[] | null; consumers: ConsumerLag[] }
 interface ConsumerLag { space: string; stream: string; consumer: string; events: number }
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }

@@ -14,6 +14,13 @@ export function linkTo(changes) {
   return `#${next}`;
 }
 
+/** A route that keeps nothing of the current one. @param {string} view @param {Record<string, string | null>} [parameters] */
+export function linkToView(view, parameters = {}) {
+  const next = new URLSearchParams({ view });
+  for (const [key, value] of Object.entries(parameters)) if (value) next.set(key, value);
+  return `#${next}`;
+}
+
 /** @param {number | null} value */
 export const number = value => value === null ? "–" : value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
 

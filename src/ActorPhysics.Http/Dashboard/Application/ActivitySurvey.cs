@@ -1,0 +1,94 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Entities.Activities;
+using ActorPhysics.Entities.Events;
+using ActorPhysics.Wire.Protobuf;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Http.Dashboard.Application;
+
+/// <summary>The recent calls of all nodes, added up. It names each node whose calls are missing.</summary>
+internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
+{
+    public int CountedNodes => reports.Count(report => report.IsMeasured);
+
+    public string[] Gaps => gaps;
+
+    private IEnumerable<RequestActivity> Requests => reports.SelectMany(report => report.Requests);
+
+    public static async Task<ActivitySurvey> ReadAsync(ClusterSource source, ClusterPoll poll)
+    {
+        (NodeActivity? Report, string? Gap)[] answers = await Task.WhenAll(poll.Nodes.Select(node => AskAsync(source, node))).ConfigureAwait(false);
+        return new ActivitySurvey(
+            [.. answers.Select(answer => answer.Report).OfType<NodeActivity>()], [.. answers.Select(answer => answer.Gap).OfType<string>()]);
+    }
+
+    /// <param name="type">Null for all types.</param>
+    /// <param name="request">Null for all requests.</param>
+    public (CallSummary Total, CallFigures[] Steps) Select(string? type, string? request)
+    {
+        CallTally[] steps = StepsOf(Requests.Where(each => each.Type == (type ?? each.Type) && each.Request == (request ?? each.Request)));
+        return (SummaryOf(steps), [.. steps.Select(FiguresOf)]);
+    }
+
+    public RequestRow[] ListRequests() =>
+    [
+        .. from each in Requests
+           group each by (each.Type, each.Request) into same
+           let steps = StepsOf(same)
+           orderby same.Key.Type, same.Key.Request
+           select new RequestRow(same.Key.Type, same.Key.Request, SummaryOf(steps), [.. steps.Select(CallTallies.CountCalls)]),
+    ];
+
+    public BusyRow[] ListBusiest() =>
+        [.. RecentCalls.Rank(reports.SelectMany(report => report.Busiest)).Select(busy => new BusyRow(StoredText.NameOf(busy.Key.Span), busy.Calls))];
+
+    public ConsumerRow[] ListConsumers() =>
+    [
+        .. RunningConsumers.Worst(reports.SelectMany(report => report.Consumers))
+            .Select(consumer => new ConsumerRow(consumer.Type, consumer.Name, consumer.LagMs / 1000, consumer.HasFailed))
+            .OrderByDescending(row => row.LagSeconds)
+            .ThenBy(row => row.Name, StringComparer.Ordinal),
+    ];
+
+    private static async Task<(NodeActivity? Report, string? Gap)> AskAsync(ClusterSource source, NodeAnswer node)
+    {
+        string name = node.Node.Name;
+        if (node.Status is null)
+        {
+            return (null, $"{name} does not answer");
+        }
+
+        PeerAnswer answer = await source.AskAsync(node.Node, default, RequestKind.EntityActivity, operation: default).ConfigureAwait(false);
+        if (answer.IsDone && GeneratedMessages.TryParse(NodeActivity.Parser, answer.Result.Span, out NodeActivity? report))
+        {
+            return (report, report.IsMeasured ? null : $"{name} has its metrics turned off");
+        }
+
+        return (null, answer.Outcome == ResponseOutcome.BadRequest ? $"{name} runs an earlier release" : $"{name}: {answer.Detail}");
+    }
+
+    /// <summary>Oldest first.</summary>
+    private static CallTally[] StepsOf(IEnumerable<RequestActivity> requests)
+    {
+        ILookup<uint, CallTally> byAge = requests.SelectMany(request => request.Steps).ToLookup(step => step.Age);
+        return [.. Enumerable.Range(0, RecentCalls.Steps).Reverse().Select(age => CallTallies.Sum(byAge[(uint)age]))];
+    }
+
+    private static CallFigures FiguresOf(CallTally tally) => new(
+        tally.Done,
+        tally.Refused,
+        tally.Failed,
+        tally.Conflicts,
+        tally.QuantileMs(0.5),
+        tally.QuantileMs(0.99),
+        tally.LargestStateBytes > 0 ? tally.LargestStateBytes : null);
+
+    private CallSummary SummaryOf(CallTally[] steps)
+    {
+        double newestMs = reports.Where(report => report.IsMeasured).Select(report => (double)report.NewestStepMs).DefaultIfEmpty().Average();
+        double seconds = ((RecentCalls.MinuteAge * RecentCalls.StepMs) + newestMs) / 1000;
+        long calls = steps.TakeLast(RecentCalls.MinuteAge + 1).Sum(CallTallies.CountCalls);
+        return new CallSummary(calls / seconds, FiguresOf(CallTallies.Sum(steps)));
+    }
+}

@@ -1,0 +1,77 @@
+using System.Text.Json.Serialization;
+
+namespace ActorPhysics.Http.Dashboard.Application;
+
+/// <summary>What the pages about entities are sent. Page/application-views.d.ts declares the same shapes.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(ApplicationView))]
+[JsonSerializable(typeof(SearchView))]
+[JsonSerializable(typeof(EntityView))]
+internal sealed partial class ApplicationViews : JsonSerializerContext;
+
+/// <summary>The rows of a table.</summary>
+/// <param name="Note">Why some or all rows are missing; null if none is.</param>
+internal sealed record Listing<TRow>(TRow[] Rows, string? Note);
+
+/// <param name="Gaps">The nodes whose calls are not counted, each with the reason.</param>
+/// <param name="Steps">Of the chosen type and request, oldest first. The last one is still being counted.</param>
+internal sealed record ApplicationView(
+    int CountedNodes,
+    string[] Gaps,
+    int StepSeconds,
+    CallSummary Total,
+    CallFigures[] Steps,
+    RequestRow[] Requests,
+    Listing<BusyRow> Busiest,
+    Listing<QueueRow> Destinations,
+    Listing<DeadLetterRow> DeadLetters,
+    ConsumerRow[] Consumers);
+
+internal sealed record CallFigures(long Done, long Refused, long Failed, long Conflicts, double? MedianMs, double? P99Ms, int? LargestStateBytes);
+
+/// <param name="Rate">The calls per second in the last minute.</param>
+/// <param name="Figures">Of all steps together.</param>
+internal sealed record CallSummary(double Rate, CallFigures Figures);
+
+/// <param name="Calls">In each step, oldest first.</param>
+internal sealed record RequestRow(string Type, string Request, CallSummary Summary, long[] Calls);
+
+internal sealed record EntityName(string Type, string Id);
+
+/// <param name="Calls">A lower bound, for the last minute.</param>
+internal sealed record BusyRow(EntityName Entity, long Calls);
+
+internal sealed record DeadLetterRow(string Id, EntityName? Owner, string Queue, uint Attempts, ulong GivenUpAtMs, string Reason);
+
+internal sealed record ConsumerRow(string Type, string Name, long LagSeconds, bool HasFailed);
+
+/// <param name="Next">The id after which the next page begins; null on the last.</param>
+internal sealed record SearchView(FoundRow[] Rows, string? Next);
+
+/// <param name="Preview">The beginning of the state.</param>
+internal sealed record FoundRow(EntityName Entity, string Preview, int StateBytes, ulong ChangedAtMs);
+
+/// <param name="State">Null if the entity does not exist. It may still have events and owed work.</param>
+internal sealed record EntityView(
+    string Group,
+    StateView? State,
+    Listing<TimerView> Timers,
+    Listing<PendingRow> Pending,
+    Listing<DeadLetterRow> DeadLetters,
+    EventView[] Events,
+    bool HasOlderEvents);
+
+/// <param name="Json">Indented. It is text, because JavaScript would round large numbers.</param>
+internal sealed record StateView(string Json, string Version, int Bytes, ulong ChangedAtMs, CollectionSize[] Collections);
+
+internal sealed record CollectionSize(string Name, bool IsList, long Count);
+
+/// <param name="Name">Empty for the entity's expiry.</param>
+/// <param name="PeriodMs">0 unless it repeats at a fixed period.</param>
+internal sealed record TimerView(string Name, string Request, ulong DueAtMs, ulong PeriodMs, string? Cron, bool IsFired, bool IsDead);
+
+/// <param name="Receiver">Null for a call to another system.</param>
+internal sealed record PendingRow(string Queue, EntityName? Receiver, string Request, ulong SinceMs, uint Attempts);
+
+/// <param name="Name">Empty for the mark of an erasure.</param>
+internal sealed record EventView(long Number, string Name, ulong AtMs, string Json);

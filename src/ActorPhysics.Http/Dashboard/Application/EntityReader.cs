@@ -1,0 +1,94 @@
+using System.Globalization;
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Calls;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
+using Google.Protobuf;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorPhysics.Http.Dashboard.Application;
+
+/// <summary>Finds and reads stored entities, for a viewer who may see them. No handler or filter runs.</summary>
+internal sealed class EntityReader(EntityShards shards)
+{
+    private const int PageRows = 25;
+    private const int PreviewLength = 120;
+
+    /// <param name="after">An entity's key; empty for the first page.</param>
+    /// <exception cref="ViewRefusedException">A shard does not answer.</exception>
+    public async Task<SearchView> SearchAsync(ByteString prefix, ByteString after)
+    {
+        var scan = new Scan { Prefix = prefix, After = after, Limit = PageRows, PassesLocks = true };
+        PeerAnswer[] answers = await shards.ReadAllAsync(EntityRequests.Encode(new EntityRequest { Scan = scan })).ConfigureAwait(false);
+        (List<EntityRow> rows, ByteString? end) = EntityScan.Join(
+            [.. shards.Map.Shards.Zip(answers, (shard, answer) => (shard.Range, Parse(ScanPage.Parser, answer)))], shards.Map.Kind);
+        ByteString? next = rows.Count > PageRows ? rows[PageRows - 1].Key : end;
+        return new SearchView([.. rows.Take(PageRows).Select(RowOf)], next is null ? null : StoredText.NameOf(next.Span).Id);
+    }
+
+    /// <param name="eventsBefore">An event's number; 0 for the newest events.</param>
+    /// <param name="outboxRefusal">Why the viewer may not see dead letters; null if there is no reason.</param>
+    /// <exception cref="ViewRefusedException">The shard does not answer.</exception>
+    public async Task<EntityView> ReadAsync(ByteString key, long eventsBefore, string? outboxRefusal)
+    {
+        Shard shard = shards.Map.Find(key.Span);
+        byte[] query = ClusterSource.FollowerRead(EntityRequests.Encode(new EntityRequest { Key = key, DetailsBefore = eventsBefore }));
+        EntityDetails details = Parse(EntityDetails.Parser, await shards.AskAsync(shard, RequestKind.Read, query).ConfigureAwait(false));
+        Listing<DeadLetterRow> dead = outboxRefusal is null
+            ? (await OwedSurvey.ReadAsync(shards, [shard]).ConfigureAwait(false)).ListDeadOf(StoredText.NameOf(key.Span))
+            : new([], $"Not shown: {outboxRefusal}.");
+        return new EntityView(
+            shard.Group.Value.ToString(CultureInfo.InvariantCulture),
+            details.Row.Version == 0 ? null : ViewOf(details.Row),
+            new([.. details.Timers.OrderBy(timer => timer.Due).Select(ViewOf)], details.HasMoreTimers ? "The entity has more timers." : null),
+            new([.. details.Pending.OrderBy(item => item.Since).Select(RowOf)], details.HasMorePending ? "The entity owes more." : null),
+            dead,
+            [.. details.Events.Select(ViewOf)],
+            details.HasOlderEvents);
+    }
+
+    private static T Parse<T>(MessageParser<T> parser, PeerAnswer answer)
+        where T : IMessage<T>
+    {
+        if (answer.IsDone)
+        {
+            return parser.ParseFrom(answer.Result.Span);
+        }
+
+        throw answer.Outcome switch
+        {
+            ResponseOutcome.NotAuthorized => new ViewRefusedException(StatusCodes.Status403Forbidden, answer.Detail),
+            ResponseOutcome.BadRequest => new(StatusCodes.Status503ServiceUnavailable, "the shard's node runs an earlier release"),
+            _ => new(StatusCodes.Status503ServiceUnavailable, $"a shard does not answer: {answer.Detail}"),
+        };
+    }
+
+    private static ulong ChangeTimeOf(EntityRow row) => row.ChangedAt >> StreamRequests.ClockCounterBits;
+
+    private static FoundRow RowOf(EntityRow row)
+    {
+        string state = StoredText.Format(row.State, isIndented: false);
+        string preview = state.Length > PreviewLength ? $"{string.Concat(state.EnumerateRunes().Take(PreviewLength))}…" : state;
+        return new FoundRow(StoredText.NameOf(row.Key.Span), preview, row.State.Length, ChangeTimeOf(row));
+    }
+
+    private static PendingRow RowOf(PendingWork item) =>
+        new(item.Queue, item.Receiver.IsEmpty ? null : StoredText.NameOf(item.Receiver.Span), item.Request, item.Since, item.Attempts);
+
+    private static StateView ViewOf(EntityRow row) => new(
+        StoredText.Format(row.State, isIndented: true),
+        row.Version.ToString("x16", CultureInfo.InvariantCulture),
+        row.State.Length,
+        ChangeTimeOf(row),
+        [.. row.Collections.Select(collection => new CollectionSize(collection.Name, collection.IsList, collection.Count))]);
+
+    private static TimerView ViewOf(TimerRow timer)
+    {
+        string? cron = timer.Schedule is { } schedule ? $"{schedule.Cron} ({schedule.TimeZone})" : null;
+        return new TimerView(timer.Name, timer.Message.Name, timer.Due, timer.PeriodMs, cron, timer.IsFired, timer.IsDead);
+    }
+
+    private static EventView ViewOf(EventRow row) => new(row.Number, row.Event.Name, row.Time, StoredText.Format(row.Event.Json, isIndented: false));
+}

@@ -1,0 +1,38 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.ControlPlane;
+using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Requests;
+using ActorPhysics.Wire.Space;
+
+namespace ActorPhysics.Http.Dashboard.Application;
+
+/// <summary>Reads the entities' shards, each from the best informed replica of one poll. That needs no quorum, and wakes no group.</summary>
+internal sealed class EntityShards(ClusterSource source, ClusterPoll poll, ShardMap map)
+{
+    public ShardMap Map => map;
+
+    /// <summary>Null if the config group does not answer, or knows no entities.</summary>
+    public static async Task<EntityShards?> FindAsync(ClusterSource source, ClusterPoll poll)
+    {
+        GroupId config = poll.Nodes.Max(node => node.Status?.ConfigGroup ?? default);
+        byte[] query = ClusterSource.FollowerRead(ConfigCodec.Encode(new AskSpace(EntityRequests.Name, default)));
+        PeerAnswer space = await AskAsync(source, poll, config, RequestKind.Read, query).ConfigureAwait(false);
+        return space.IsDone && ConfigCodec.TryRead(space.Result.Span, out ConfigAnswer? known, out _) && known is SpaceAnswer { Map: { } map }
+            ? new EntityShards(source, poll, map)
+            : null;
+    }
+
+    /// <summary>The answers are in the order of the map's shards.</summary>
+    public Task<PeerAnswer[]> ReadAllAsync(byte[] query) => Task.WhenAll(
+        map.Shards.Select(shard => AskAsync(shard, RequestKind.Read, ClusterSource.FollowerRead(query, KeyScopeCodec.Encode(shard.Range)))));
+
+    public Task<PeerAnswer> AskAsync(Shard shard, RequestKind kind, byte[] operation) => AskAsync(source, poll, shard.Group, kind, operation);
+
+    private static Task<PeerAnswer> AskAsync(ClusterSource source, ClusterPoll poll, GroupId group, RequestKind kind, byte[] operation) =>
+        poll.Replicas[group].FirstOrDefault() is { } best
+            ? source.AskAsync(best.Answer.Node, group, kind, operation)
+            : Task.FromResult(PeerAnswer.Failed(ResponseOutcome.Unavailable, "no replica has answered"));
+}

@@ -1,0 +1,65 @@
+using ActorPhysics.Actors.Ports;
+using ActorPhysics.Core.Space;
+using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Outbox;
+using ActorPhysics.Wire.Requests;
+
+namespace ActorPhysics.Http.Dashboard.Application;
+
+/// <summary>The queues and dead letters of some shards of the entities, as <c>actorphysics outbox</c> reads them.</summary>
+/// <param name="gap">Why a shard is missing; null if none is.</param>
+internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
+{
+    private const int MaxReadPerShard = 50;
+    private const int MaxListed = 10;
+
+    private IEnumerable<DeadEffect> Dead => pages.SelectMany(page => page.Dead).OrderByDescending(dead => dead.GivenUpAt);
+
+    public static async Task<OwedSurvey> ReadAsync(EntityShards shards, IEnumerable<Shard> chosen)
+    {
+        byte[] query = OutboxCodec.EncodeQuery(MaxReadPerShard);
+        PeerAnswer[] answers = await Task.WhenAll(
+            chosen.DistinctBy(shard => shard.Group).Select(shard => shards.AskAsync(shard, RequestKind.ReadOutbox, query))).ConfigureAwait(false);
+        List<OutboxPage> pages = [];
+        string? trouble = null;
+        foreach (PeerAnswer answer in answers)
+        {
+            if (answer.IsDone && OutboxPage.TryDecode(answer.Result.Span, out OutboxPage? page))
+            {
+                pages.Add(page);
+            }
+            else
+            {
+                trouble = answer.Detail;
+            }
+        }
+
+        return new OwedSurvey([.. pages], trouble is null ? null : $"{answers.Length - pages.Count} shard(s) are left out: {trouble}.");
+    }
+
+    public Listing<QueueRow> ListQueues() => new([.. QueueStatus.Sum(pages.SelectMany(page => page.Queues)).Select(GroupReader.RowOf)], gap);
+
+    public Listing<DeadLetterRow> ListDead()
+    {
+        DeadLetterRow[] rows = [.. Dead.Take(MaxListed).Select(RowOf)];
+        long more = pages.Sum(page => page.DeadCount) - rows.Length;
+        return new(rows, gap ?? (more > 0 ? $"There are {more} more. 'actorphysics outbox --dead' lists them." : null));
+    }
+
+    /// <summary>A shard does not index its dead letters by entity, so only those that were read are searched.</summary>
+    public Listing<DeadLetterRow> ListDeadOf(EntityName owner)
+    {
+        string? cut = pages.Any(page => page.DeadCount > page.Dead.Length)
+            ? $"Only the shard's first {MaxReadPerShard} dead letters were searched. 'actorphysics outbox --dead' lists more."
+            : null;
+        return new([.. Dead.Select(RowOf).Where(row => row.Owner == owner)], gap ?? cut);
+    }
+
+    private static DeadLetterRow RowOf(DeadEffect dead) => new(
+        dead.Effect.Id.ToString(),
+        dead.Effect.Owner is { } owner ? StoredText.NameOf(owner.Bytes) : null,
+        Queues.Of(dead.Effect),
+        dead.Attempts,
+        dead.GivenUpAt.UnixMilliseconds,
+        dead.Reason);
+}

@@ -1,0 +1,48 @@
+// The JSON of ../Application/ApplicationViews.cs.
+interface Listing<Row> { rows: Row[]; note: string | null }
+interface EntityName { type: string; id: string }
+
+interface ApplicationView {
+  countedNodes: number;
+  gaps: string[];
+  stepSeconds: number;
+  total: CallSummary;
+  steps: CallFigures[];
+  requests: RequestRow[];
+  busiest: Listing<BusyRow>;
+  destinations: Listing<QueueRow>;
+  deadLetters: Listing<DeadLetterRow>;
+  consumers: ConsumerRow[];
+}
+interface CallFigures {
+  done: number;
+  refused: number;
+  failed: number;
+  conflicts: number;
+  medianMs: number | null;
+  p99Ms: number | null;
+  largestStateBytes: number | null;
+}
+interface CallSummary { rate: number; figures: CallFigures }
+interface RequestRow { type: string; request: string; summary: CallSummary; calls: number[] }
+interface BusyRow { entity: EntityName; calls: number }
+interface DeadLetterRow { id: string; owner: EntityName | null; queue: string; attempts: number; givenUpAtMs: number; reason: string }
+interface ConsumerRow { type: string; name: string; lagSeconds: number; hasFailed: boolean }
+
+interface SearchView { rows: FoundRow[]; next: string | null }
+interface FoundRow { entity: EntityName; preview: string; stateBytes: number; changedAtMs: number }
+
+interface EntityView {
+  group: string;
+  state: StateView | null;
+  timers: Listing<TimerView>;
+  pending: Listing<PendingRow>;
+  deadLetters: Listing<DeadLetterRow>;
+  events: EventView[];
+  hasOlderEvents: boolean;
+}
+interface StateView { json: string; version: string; bytes: number; changedAtMs: number; collections: CollectionSize[] }
+interface CollectionSize { name: string; isList: boolean; count: number }
+interface TimerView { name: string; request: string; dueAtMs: number; periodMs: number; cron: string | null; isFired: boolean; isDead: boolean }
+interface PendingRow { queue: string; receiver: EntityName | null; request: string; sinceMs: number; attempts: number }
+interface EventView { number: number; name: string; atMs: number; json: string }

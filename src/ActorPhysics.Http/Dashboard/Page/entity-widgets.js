@@ -1,0 +1,33 @@
+// What the views about entities share.
+/** @import { Child } from "./dom.js" */
+import { html } from "./dom.js";
+import { moment, plain } from "./text.js";
+import { detailed, linkToView, note, number, table } from "./widgets.js";
+
+const QUEUE_NAMES = new Map([["$timers", "Timers"], ["$entity", "Messages between entities"]]);
+
+/** @param {string} queue */
+export const queueName = queue => QUEUE_NAMES.get(queue) ?? queue;
+
+/** A class's name without its namespace. The tooltip has all of it. @param {string} name */
+export const className = name => html("span", { title: name }, plain(name.split(/[.+]/).at(-1) ?? name));
+
+/** @param {EntityName} entity */
+export const entityLink = ({ type, id }) => html("a", { href: linkToView("entity", { type, id }) }, plain(id));
+
+/** @param {EntityName} entity */
+export const entityWithType = entity => detailed(entityLink(entity), entity.type);
+
+/** @template Row @param {Listing<Row>} listed @param {string} ifEmpty @param {(rows: Row[]) => Element} draw @returns {Child[]} */
+export function listing({ rows, note: remark }, ifEmpty, draw) {
+  return rows.length ? [draw(rows), remark && note(remark)] : [note(remark ?? ifEmpty)];
+}
+
+/** @param {DeadLetterRow[]} rows */
+export const deadLetterTable = rows => table(["Entity", "Destination", "Reason"], ["Attempts", "Given up"], rows.map(row => [
+  row.owner && entityWithType(row.owner),
+  queueName(row.queue),
+  detailed(plain(row.reason), row.id),
+  number(row.attempts),
+  moment(row.givenUpAtMs),
+]));

@@ -1,0 +1,42 @@
+// Lists the entity types, and finds the entities of one by the beginning of their ids.
+import { html, render } from "./dom.js";
+import { entityLink } from "./entity-widgets.js";
+import { moment, plain } from "./text.js";
+import { linkTo, linkToView, note, number, route, size, table } from "./widgets.js";
+
+/** @param {ClusterView} cluster */
+export const searchedType = cluster => route().get("type") ?? cluster.entities?.[0]?.type ?? null;
+
+/** @param {ClusterView} cluster @param {SearchView | string} found A string says why there is no result. */
+export function showSearch(cluster, found) {
+  const type = searchedType(cluster);
+  const withoutTypes = cluster.entities ? "There are no entities." : "A shard did not answer, or you may not read it.";
+  render("entities", cluster.entities?.length ? typeTable(cluster.entities, type) : note(withoutTypes));
+  render("found-title", type ?? "Search");
+  if (type === null || typeof found === "string") {
+    render("found", note(type === null ? withoutTypes : String(found)));
+    return;
+  }
+
+  render("found",
+    found.rows.length ? foundTable(found.rows) : note("No id begins like that."),
+    html("nav", { class: "pages", "aria-label": "Pages of entities" },
+      route().has("after") ? html("a", { href: linkTo({ after: null }) }, "First") : null,
+      found.next && html("a", { href: linkTo({ after: found.next }) }, "Next")));
+}
+
+/** @param {EntityCounts[]} rows @param {string | null} chosen */
+const typeTable = (rows, chosen) => table(["Type"], ["Entities", "Timers", "Overdue"], rows.map(({ type, entities, timers, overdueTimers }) => [
+  type === chosen ? html("strong", {}, type) : html("a", { href: linkToView("search", { type, prefix: route().get("prefix") }) }, type),
+  number(entities),
+  number(timers),
+  number(overdueTimers),
+]));
+
+/** @param {FoundRow[]} rows */
+const foundTable = rows => table(["Id", "State"], ["Size", "Changed"], rows.map(row => [
+  entityLink(row.entity),
+  html("code", {}, plain(row.preview)),
+  size(row.stateBytes),
+  moment(row.changedAtMs),
+]));
