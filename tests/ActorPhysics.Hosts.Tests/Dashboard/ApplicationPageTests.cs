@@ -60,7 +60,12 @@ public sealed class ApplicationPageTests(Browser browser) : IClassFixture<Browse
     {
         await Expect(page.Locator("#requests td[data-label=Request]")).ToHaveTextAsync(["Label", "Ship", "Weigh"]);
         await Expect(page.Locator("#rate-chart rect.ink-main").First).ToBeAttachedAsync();
-        await Expect(page.Locator("#busiest a").First).ToHaveTextAsync(ShownId);
+        await HostCluster.UntilAsync(async () =>
+        {
+            // An entity counts as busy only for a minute.
+            await service.Entities.Get<Parcel>(Id).AskAsync(new Weigh(long.MaxValue));
+            return await page.Locator("#busiest a").AllTextContentsAsync() is [ShownId, ..];
+        });
         await Expect(page.Locator("#destinations td[data-label=Destination]")).ToHaveTextAsync(["closed", "slow"]);
         await Expect(page.Locator("#dead-letters a")).ToHaveTextAsync(ShownId);
         await Expect(page.Locator("#event-consumers")).ToContainTextAsync("failing");
