@@ -52,6 +52,7 @@
     - href: operations/dashboard.md
     - href: operations/diagnosis.md
     - href: operations/clocks.md
+    - href: operations/continuous-backup.md
     - href: operations/backup.md
     - href: operations/verify.md
     - href: operations/archive-stores.md
@@ -86,6 +87,7 @@
     - href: design/akka-cluster.md
     - href: design/akka-fencing.md
     - href: design/akka-io.md
+    - href: design/archive.md
     - href: design/backup.md
     - href: design/bad-commands.md
     - href: design/broken-links.md

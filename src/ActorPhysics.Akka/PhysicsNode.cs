@@ -19,6 +19,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Runtime;
+using ActorPhysics.Hosting.Archive;
 using ActorPhysics.Hosting.Monitoring;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Machines;
@@ -44,6 +45,7 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private readonly ConcurrentDictionary<string, Lazy<IActorRef>> _actors = new(StringComparer.Ordinal);
     private readonly SystemClient _client;
     private readonly EntityHost _entities;
+    private readonly ArchiveHost? _archive;
     private readonly FoundingRules _rules;
     private readonly IActorRef _actor;
     private readonly IActorRef? _joiner;
@@ -91,7 +93,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
         _client = new SystemClient(system, Settings, _actor, clock);
         client.SetResult(Client);
         Transactions = Client.TransactionsBy(new ClientTransactionCarrier(Client, isPatient: true));
-        _ = CloseClientAsync(StartArchive());
+        _archive = StartArchive();
+        _ = CloseClientAsync();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-leadership-over", HandOverAsync);
         CoordinatedShutdown.Get(system).AddTask(FinalSnapshotPhase.Of(system), "take-final-snapshots", TakeFinalSnapshotsAsync);
         if (system.Settings.HasCluster)
@@ -325,16 +328,16 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
     private IActorRef ActorOnce(string name, Func<Props> props) =>
         _actors.GetOrAdd(name, new Lazy<IActorRef>(() => _system.SystemActorOf(props(), Uri.EscapeDataString($"{ActorName}-{name}")))).Value;
 
-    private ArchiveHost? StartArchive() => Settings.Options.Archive is { IsOn: true } archive
-        ? new ArchiveHost(archive, Client, () => AskCoreAsync<bool>((core, answer) => answer(core.Archive!.IsResponsible), Nearby))
+    private ArchiveHost? StartArchive() => ArchiveWatch.IsWanted(Settings.Options)
+        ? new ArchiveHost(Settings.Options.Archive, Client, () => AskCoreAsync<bool>((core, answer) => answer(core.Archive!.IsResponsible), Nearby))
         : null;
 
-    private async Task CloseClientAsync(ArchiveHost? archive)
+    private async Task CloseClientAsync()
     {
         await _ended.Task.ConfigureAwait(false);
-        if (archive is not null)
+        if (_archive is not null)
         {
-            await archive.DisposeAsync().ConfigureAwait(false);
+            await _archive.DisposeAsync().ConfigureAwait(false);
         }
 
         await Client.GetCore().DisposeAsync().ConfigureAwait(false);
@@ -345,6 +348,8 @@ public sealed class PhysicsNode : IExtension, IMonitoredNode
 
     private async Task<Done> HandOverAsync()
     {
+        await (_archive?.FinishAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+
         // The actor may be gone already, when the system did not wait for this.
         await Task.WhenAny(_actor.Ask<Done>(LeaveOffice.Instance, Settings.ShutdownTimeout), _ended.Task).ConfigureAwait(false);
         return Done.Instance;

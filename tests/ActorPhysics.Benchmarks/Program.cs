@@ -56,6 +56,14 @@ if (args is ["entities", var cost and ("queries" or "calls"), var size])
     return 0;
 }
 
+if (args is ["archive", var measure and ("cost" or "restore"), var amount])
+{
+    using var archive = new ArchiveBenchmark();
+    int secondsOrEntities = int.Parse(amount, CultureInfo.InvariantCulture);
+    await (measure == "cost" ? archive.CompareAsync(TimeSpan.FromSeconds(secondsOrEntities)) : archive.RestoreAsync(secondsOrEntities));
+    return 0;
+}
+
 if (args is ["backlog", "calls", var calls, var provider and ("hangs" or "fails")])
 {
     await BacklogBenchmark.OweCallsAsync(int.Parse(calls, CultureInfo.InvariantCulture), provider);

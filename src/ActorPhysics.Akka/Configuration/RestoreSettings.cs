@@ -4,7 +4,9 @@ using Akka.Configuration;
 
 namespace ActorPhysics.Akka.Configuration;
 
-/// <summary>What a service that defines its groups in code needs of an unpacked backup or an archive. The import checks those groups against the backup's.</summary>
+/// <summary>
+/// What a service that defines its groups in code needs of an unpacked backup or an archive. The import checks those groups against the backup's.
+/// </summary>
 /// <param name="Folder">The value of <c>cluster.restore-from</c>.</param>
 internal sealed record RestoreSettings(string ClusterId, string Folder)
 {

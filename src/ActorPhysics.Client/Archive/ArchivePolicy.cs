@@ -9,7 +9,9 @@ internal sealed record ArchivePolicy(TimeSpan Interval, TimeSpan BaseInterval, T
     /// <summary>The size of the objects into which a base or a long log is divided, before compression.</summary>
     public int PartBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>A base is due early when the log since the last one is longer than this and than that base, which bounds a restore's replay.</summary>
+    /// <summary>
+    /// A base is due early when the log since the last one is longer than this and than that base, which bounds a restore's replay.
+    /// </summary>
     public long MinLogBytesPerBase { get; init; } = 256 * 1024 * 1024;
 
     /// <summary>An early base comes no sooner than this after the last one.</summary>

@@ -26,6 +26,8 @@ internal sealed class Archiver
     private readonly ArchivePolicy _policy;
     private readonly CancellationToken _cancellation;
     private readonly BaseWriter _bases;
+    private readonly TaskCompletionSource _hurry = new();
+    private readonly TaskCompletionSource _hurried = new();
 
     // Null whenever the store may hold something else.
     private ArchiveTail? _tail;
@@ -56,6 +58,7 @@ internal sealed class Archiver
         {
             while (true)
             {
+                bool isHurrying = _hurry.Task.IsCompleted;
                 TimeSpan rest = RetryDelay;
                 if (await isResponsible().ConfigureAwait(false))
                 {
@@ -67,13 +70,26 @@ internal sealed class Archiver
                     _status = ArchiveStatus.Unknown;
                 }
 
-                await _client.Options.Runtime.DelayAsync(rest, Clock, _cancellation).ConfigureAwait(false);
+                if (isHurrying)
+                {
+                    _client.Options.Runtime.Post(() => _hurried.TrySetResult());
+                }
+
+                Task pause = _client.Options.Runtime.DelayAsync(rest, Clock, _cancellation);
+                await (isHurrying ? pause : Task.WhenAny(pause, _hurry.Task).Unwrap()).ConfigureAwait(false);
             }
         }
         catch (Exception) when (_cancellation.IsCancellationRequested)
         {
             await _bases.Idle.ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Ends when a round that began after this call has ended, with or without a point. It works once.</summary>
+    public Task HurryAsync()
+    {
+        _hurry.TrySetResult();
+        return _hurried.Task;
     }
 
     /// <summary>The config group lasts as long as the cluster, and its lineage is drawn at random when it is founded.</summary>
@@ -161,7 +177,8 @@ internal sealed class Archiver
         await using ConfiguredAsyncDisposable closing = logs.ConfigureAwait(false);
         string? obstacle = tail.Last is null ? null
             : await new LogCopier(_client, cut, logs, _cancellation).CopyAsync(tail.Last.Manifest, manifest).ConfigureAwait(false);
-        RestorePoint point = tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, _status.Trouble is "" ? null : _status.Trouble);
+        RestorePoint point =
+            tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, _status.Trouble is "" ? null : _status.Trouble);
         await runtime.Yield();
         if (!await _archive.TryCreateAsync(ArchiveNames.Point(point.Number), point.ToMessage().ToByteArray()).ConfigureAwait(false))
         {

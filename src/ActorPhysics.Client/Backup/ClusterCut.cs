@@ -71,7 +71,8 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
         return null;
     }
 
-    public async Task<bool> CaptureAsync(uint pauseMs) => await DescribeAsync().ConfigureAwait(false) && await PauseAsync(pauseMs).ConfigureAwait(false);
+    public async Task<bool> CaptureAsync(uint pauseMs) =>
+        await DescribeAsync().ConfigureAwait(false) && await PauseAsync(pauseMs).ConfigureAwait(false);
 
     /// <summary>Finds the leader of every group. It disturbs no writes.</summary>
     public async Task<bool> DescribeAsync()
@@ -92,7 +93,8 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     public Task<bool> PauseAsync(uint pauseMs)
     {
         HasPaused = true;
-        return CoversAllGroupsAsync(new BackupRequest(BackupStep.Capture, _id, pauseMs) { PositionsOnly = PositionsOnly }, "writes did not finish in");
+        return CoversAllGroupsAsync(
+            new BackupRequest(BackupStep.Capture, _id, pauseMs) { PositionsOnly = PositionsOnly }, "writes did not finish in");
     }
 
     /// <summary>The nodes that answer, with the group's leader first.</summary>

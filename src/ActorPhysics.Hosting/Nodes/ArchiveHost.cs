@@ -9,8 +9,12 @@ namespace ActorPhysics.Hosting.Nodes;
 /// <summary>Runs a node's <see cref="Archiver"/> beside its loops, in both hosts.</summary>
 internal sealed class ArchiveHost : IAsyncDisposable
 {
+    // A store that hangs must not use up the time that a stop has for handing over.
+    private static readonly TimeSpan LastPointTimeout = TimeSpan.FromSeconds(2);
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly IArchiveStore _store;
+    private readonly Archiver _archiver;
     private readonly Task _run;
 
     /// <param name="client">The node's own.</param>
@@ -18,9 +22,12 @@ internal sealed class ArchiveHost : IAsyncDisposable
     public ArchiveHost(ArchiveSettings settings, ActorPhysicsClient client, Func<Task<bool>> isResponsible)
     {
         _store = ArchiveStores.Open(settings.Address!);
-        var archiver = new Archiver(client, _store, new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention), _stopping.Token);
-        _run = Task.Run(() => archiver.RunAsync(() => AskAsync(isResponsible)), CancellationToken.None);
+        _archiver = new Archiver(client, _store, new ArchivePolicy(settings.Interval, settings.BaseInterval, settings.Retention), _stopping.Token);
+        _run = Task.Run(() => _archiver.RunAsync(() => AskAsync(isResponsible)), CancellationToken.None);
     }
+
+    /// <summary>Writes a last restore point before an orderly stop, so that the archive of a single node has all its writes.</summary>
+    public Task FinishAsync() => Task.WhenAny(_archiver.HurryAsync(), _run, Task.Delay(LastPointTimeout, CancellationToken.None));
 
     public async ValueTask DisposeAsync()
     {

@@ -65,7 +65,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _clock = new NodeClock(_time);
         _effects = effects ?? new EffectDeliverers();
         _disk = disk;
-        _client = new(() => new ActorPhysicsClient(new ClientCore(NodeLinkConnection.OptionsFor(_options, _clock, () => Address is null ? null : _core))));
+        _client =
+            new(() => new ActorPhysicsClient(new ClientCore(NodeLinkConnection.OptionsFor(_options, _clock, () => Address is null ? null : _core))));
         _entities = new EntityHost(machines, services, () => _client.Value);
     }
 
@@ -113,6 +114,7 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         bool isInTime = true;
         if (_loop is { } loop)
         {
+            await (_archive?.FinishAsync() ?? Task.CompletedTask).ConfigureAwait(false);
             await InvokeAsync(loop, () => LeadershipHandover.RunAsync(Core)).Unwrap().ConfigureAwait(false);
             isInTime = await FinalSnapshots.TakeAsync(Core, work => _ = InvokeAsync(loop, () =>
             {

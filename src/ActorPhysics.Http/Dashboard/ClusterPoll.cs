@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Hosting.Diagnostics;
 using ActorPhysics.Http.Dashboard.Application;
 using ActorPhysics.Protocol.ControlPlane;
+using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Requests;
 
@@ -51,7 +52,11 @@ internal sealed class ClusterPoll
                 .Select(group => new GroupRow(IdOf(group.Group), group.Charter.Name, "no quorum") { Members = group.Configuration.Members.Length }),
         ];
         FindingRow[] findings = [.. _diagnosis.Findings.Select(found => new FindingRow(found.Title, found.Group == default ? null : IdOf(found.Group), found.Evidence, found.Advice))];
-        View = new ClusterView([.. nodes.Select(node => RowOf(node, groups))], groups, [.. _causal.Select(space => RowOf(space, previous))], findings, [.. _diagnosis.Checked]);
+        View = new ClusterView([.. nodes.Select(
+            node => RowOf(node, groups))], groups, [.. _causal.Select(space => RowOf(space, previous))], findings, [.. _diagnosis.Checked])
+        {
+            Archive = ArchiveOf([.. nodes.Select(node => node.Status).OfType<NodeStatus>()]),
+        };
     }
 
     public NodeAnswer[] Nodes { get; }
@@ -76,6 +81,10 @@ internal sealed class ClusterPoll
         Nodes.SelectMany(node => node.Status?.Evidence?.Consumers ?? []).OrderByDescending(lag => lag.Events).DistinctBy(lag => (lag.Space, lag.Stream, lag.Consumer));
 
     public string NameOf(NodeId node) => Array.Find(Nodes, answer => answer.Node.Node == node)?.Node.Name ?? node.ToString();
+
+    private static ArchiveRow? ArchiveOf(NodeStatus[] statuses) => statuses.Max(status => status.Archive?.Restorable.UnixMilliseconds) is { } ms
+        ? new ArchiveRow(ms == 0 ? null : ArchiveTime.Text(new(ms)), statuses.Any(status => status.Problems.Any(problem => problem.IsOfArchive)))
+        : null;
 
     // As text, since a JavaScript number has 53 bits.
     private static string IdOf(GroupId group) => group.Value.ToString(CultureInfo.InvariantCulture);

@@ -17,7 +17,13 @@ internal sealed record ClusterView(NodeRow[] Nodes, GroupRow[] Groups, CausalRow
 
     /// <summary>The slowest that the viewer may read.</summary>
     public ConsumerLag[] Consumers { get; init; } = [];
+
+    /// <summary>Null without continuous backup.</summary>
+    public ArchiveRow? Archive { get; init; }
 }
+
+/// <param name="RestorePoint">The time of the last one; null if there is none.</param>
+internal sealed record ArchiveRow(string? RestorePoint, bool IsFailing);
 
 internal sealed record NodeRow(string Name, string Address, string? Software, string? Trouble, int Replicas, int Leads, CapacityRow? Capacity);
 

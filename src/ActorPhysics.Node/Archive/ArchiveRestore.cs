@@ -113,7 +113,8 @@ internal sealed class ArchiveRestore(RestoreRequest request, string? scratchFold
         RestorePlan plan = Target.FindAsync(ArchiveNames.RestorePlan).GetAwaiter().GetResult() is { } stored
             ? RestorePlan.Parser.ParseFrom(stored)
             : Target.CreateOrReadAsync(ArchiveNames.RestorePlan, Choose(), RestorePlan.Parser).GetAwaiter().GetResult();
-        bool isAsked = plan.Source == _source.Location && ArchiveTime.Parse(plan.Time) == ArchiveTime.Parse(request.Time) && plan.Held == request.IsHeld;
+        bool isAsked = plan.Source == _source.Location
+            && ArchiveTime.Parse(plan.Time) == ArchiveTime.Parse(request.Time) && plan.Held == request.IsHeld;
         return isAsked ? plan : throw new InvalidDataException(
             $"The archive '{_target.Location}' belongs to a restore of '{plan.Source}' to {plan.Time}, {(plan.Held ? "held" : "not held")}. "
             + $"Give all nodes the same settings. To start over, {HowToStartOver}, and use empty storage.");

@@ -1,6 +1,7 @@
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Configuration;
 using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Wire.Archive;
 using ActorPhysics.Wire.Backup;
@@ -40,6 +41,10 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     private GroupId LeadingGroup =>
         node.Options.Config.IsOn ? node.Options.Config.Group : node.Options.Groups.Select(group => group.Id).DefaultIfEmpty().Min();
 
+    /// <summary>A node without replicas may share the others' settings, but the archiver does not know it.</summary>
+    public static bool IsWanted(NodeOptions options) => options.Archive.IsOn
+        && (options.Node.TakesReplicas || options.Groups.Any(group => options.MembersOf(group).Contains(options.Node.Id)));
+
     public void Start()
     {
         _startedAt ??= node.Loop.Now;
@@ -56,7 +61,8 @@ internal sealed partial class ArchiveWatch(NodeCore node) : ITimerTarget
     {
         foreach (LogMark mark in notice.Archived)
         {
-            if (node.Replicas.ActorOf(mark.Group) is { ArchiveHold: { } hold } replica && replica.Configurations.Newest.Incarnation == mark.Incarnation)
+            if (node.Replicas.ActorOf(mark.Group) is { ArchiveHold: { } hold } replica
+                && replica.Configurations.Newest.Incarnation == mark.Incarnation)
             {
                 hold.ArchivedThrough = mark.Index;
             }

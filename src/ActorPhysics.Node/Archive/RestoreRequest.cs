@@ -19,7 +19,8 @@ internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, s
         if (string.IsNullOrWhiteSpace(source))
         {
             return string.IsNullOrWhiteSpace(time) && !isHeld ? null
-                : throw new ArgumentException("RestoreTo and RestoreHeld need RestoreFrom (cluster.restore-from). After a restore, remove all three.");
+                : throw new ArgumentException(
+                    "RestoreTo and RestoreHeld need RestoreFrom (cluster.restore-from). After a restore, remove all three.");
         }
 
         if (string.IsNullOrWhiteSpace(time))
@@ -45,6 +46,7 @@ internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, s
     {
         static string AsFolder(string location) => location.Replace('\\', '/').TrimEnd('/') + '/';
 
-        return AsFolder(one).StartsWith(AsFolder(other), StringComparison.Ordinal) || AsFolder(other).StartsWith(AsFolder(one), StringComparison.Ordinal);
+        return AsFolder(
+            one).StartsWith(AsFolder(other), StringComparison.Ordinal) || AsFolder(other).StartsWith(AsFolder(one), StringComparison.Ordinal);
     }
 }

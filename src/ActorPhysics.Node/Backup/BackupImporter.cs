@@ -14,7 +14,8 @@ namespace ActorPhysics.Hosting.Backup;
 /// <summary>Gives the founding replicas of a restored cluster their state from <see cref="ClusterSettings.RestoreFrom"/>.</summary>
 internal sealed class BackupImporter(NodeOptions options, NodePorts ports) : IDisposable
 {
-    private readonly ArchiveRestore? _archive = RestoreRequest.Of(options) is { } request ? new ArchiveRestore(request, ports.DataFolder) : null;
+    private readonly ArchiveRestore? _archive =
+        RestoreRequest.Of(options) is { } request ? new ArchiveRestore(request, ports.DataFolder ?? options.Store.Dir) : null;
     private BackupManifest? _manifest;
     private Dictionary<GroupId, BackupGroup>? _groups;
 

@@ -32,7 +32,9 @@ public sealed record ClusterSettings
     /// </summary>
     public string? RestoreFrom { get; init; }
 
-    /// <summary>The time to which an archive is restored, with its zone, or <c>latest</c>. The restored cluster's id overrides <see cref="Id"/>.</summary>
+    /// <summary>
+    /// The time to which an archive is restored, with its zone, or <c>latest</c>. The restored cluster's id overrides <see cref="Id"/>.
+    /// </summary>
     public string? RestoreTo { get; init; }
 
     /// <summary>Whether a cluster that is restored from an archive starts with its timers, calls and effects paused.</summary>

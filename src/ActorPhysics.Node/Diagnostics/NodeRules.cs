@@ -40,6 +40,8 @@ internal static class NodeRules
             ProblemKind.ClusterSplit => As("Two Akka clusters", "Stop all members of the smaller one, then start them again. See docs/akka-cluster.md.").AtOnce(),
             ProblemKind.FoundedTwice => As("Founded twice", "Copy the storage of all nodes, then do what it says. A restart does not help.").AtOnce(),
             ProblemKind.WrongClock => As("Wrong clock", "Correct the clock; no restart is needed. See docs/operations/clocks.md.").AtOnce(),
+            ProblemKind.Archive =>
+                As("Continuous backup", "Do what it says; writes go on meanwhile. See docs/operations/continuous-backup.md.").AtOnce(),
             ProblemKind.NotServing => As("Not serving", "Read the node's log. A new space waits until enough nodes run a build that has it.").IfLasting(problem.Node),
             ProblemKind.OutOfSync => As("Backup out of sync", "Bring it back; it rejoins when it has caught up. Until then, stop no in-sync member.").IfLasting(),
             ProblemKind.BelowMinInSync => As("Below min-in-sync", "Bring the other members back, or replace them with 'actorphysics members'. Commands commit again when they have enough copies.").AtOnce(),

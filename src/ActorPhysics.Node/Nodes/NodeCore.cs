@@ -93,7 +93,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
         Backups = new BackupHandler(this);
         Importer = new BackupImporter(options, ports);
-        Archive = options.Archive.IsOn ? new ArchiveWatch(this) : null;
+        Archive = ArchiveWatch.IsWanted(options) ? new ArchiveWatch(this) : null;
         Capacity.Policies = Policies;
         Admin = new AdminRequests(this, _recovery, _replacer);
         if (options.Node.TakesReplicas && Origins.TryFind(options.Config.Group, out GroupOrigin? config))

@@ -23,7 +23,8 @@ internal static class ArchiveEnvelope
 
     public static ReadOnlyMemory<byte> Seal(string name, ReadOnlySpan<byte> content)
     {
-        byte[] stored = GC.AllocateUninitializedArray<byte>(HeaderBytes + BrotliEncoder.GetMaxCompressedLength(content.Length) + SHA256.HashSizeInBytes);
+        byte[] stored =
+            GC.AllocateUninitializedArray<byte>(HeaderBytes + BrotliEncoder.GetMaxCompressedLength(content.Length) + SHA256.HashSizeInBytes);
         Magic.CopyTo(stored);
         BinaryPrimitives.WriteUInt32LittleEndian(stored.AsSpan(8), Version);
         BinaryPrimitives.WriteInt32LittleEndian(stored.AsSpan(12), content.Length);
@@ -48,7 +49,8 @@ internal static class ArchiveEnvelope
 
         if (BinaryPrimitives.ReadUInt32LittleEndian(stored[8..]) is var version and not Version)
         {
-            throw new InvalidDataException($"The object '{name}' is from a later release: its format is {version}, and this release reads {Version}.");
+            throw new InvalidDataException(
+                $"The object '{name}' is from a later release: its format is {version}, and this release reads {Version}.");
         }
 
         byte[] content = GC.AllocateUninitializedArray<byte>(BinaryPrimitives.ReadInt32LittleEndian(stored[12..]));

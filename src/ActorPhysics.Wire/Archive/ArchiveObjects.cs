@@ -11,12 +11,14 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     public string Location => store.Location;
 
     /// <inheritdoc cref="IArchiveStore.TryCreateAsync"/>
-    public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content) => store.TryCreateAsync(name, ArchiveEnvelope.Seal(name, content), cancellation);
+    public Task<bool> TryCreateAsync(string name, ReadOnlySpan<byte> content) =>
+        store.TryCreateAsync(name, ArchiveEnvelope.Seal(name, content), cancellation);
 
     /// <summary>Stores the message unless the name exists, and returns what has that name now.</summary>
     public async Task<T> CreateOrReadAsync<T>(string name, T message, MessageParser<T> parser)
         where T : IMessage<T> =>
-        await TryCreateAsync(name, message.ToByteArray()).ConfigureAwait(false) ? message : parser.ParseFrom(await ReadAsync(name).ConfigureAwait(false));
+        await TryCreateAsync(
+            name, message.ToByteArray()).ConfigureAwait(false) ? message : parser.ParseFrom(await ReadAsync(name).ConfigureAwait(false));
 
     /// <returns>Null if there is no such object.</returns>
     public async Task<byte[]?> FindAsync(string name) =>
@@ -47,7 +49,8 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
         }
 
         ulong last = Math.Max(newest.After, await HighestInAsync(ArchiveNames.PointFolder(newest.After)).ConfigureAwait(false) ?? 0);
-        while (await HighestInAsync(ArchiveNames.PointFolder(last + ArchiveNames.PointsPerFolder)).ConfigureAwait(false) is { } higher && higher > last)
+        while (await HighestInAsync(ArchiveNames.PointFolder(last + ArchiveNames.PointsPerFolder)).ConfigureAwait(false) is { } higher
+            && higher > last)
         {
             last = higher;
         }

@@ -3,7 +3,9 @@ using ActorPhysics.Core.Coordinates;
 namespace ActorPhysics.Wire.Archive;
 
 /// <summary>A place in a group's log.</summary>
-/// <param name="EntryHash">Tells apart two logs that have gone separate ways, as after a copy of the data folders was put back; 0 if not known.</param>
+/// <param name="EntryHash">
+/// Tells apart two logs that have gone separate ways, as after a copy of the data folders was put back; 0 if not known.
+/// </param>
 internal readonly record struct LogMark(GroupId Group, GroupIncarnation Incarnation, LogIndex Index, ulong EntryHash)
 {
     public static LogMark FromMessage(Protos.LogMark mark) =>

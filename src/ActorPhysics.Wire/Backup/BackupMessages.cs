@@ -77,7 +77,8 @@ internal sealed record BackupRequest(BackupStep Step, ulong Cut, uint PauseMs = 
     }.ToByteArray();
 }
 
-internal sealed record BackupGroup(GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch, bool IsByzantine = false)
+internal sealed record BackupGroup(
+    GroupId Id, string Name, string Machine, GroupIncarnation Incarnation, ConfigEpoch ConfigEpoch, bool IsByzantine = false)
 {
     /// <summary>Zero for a causal or Byzantine group, whose log is not archived.</summary>
     public LogIndex Index { get; init; }
@@ -148,7 +149,8 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
     };
 
     private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) =>
-        new(new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch), group.Byzantine)
+        new(new GroupId(
+            group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch), group.Byzantine)
         {
             Index = new LogIndex(group.Index),
             EntryHash = group.EntryHash,

@@ -17,7 +17,9 @@ internal static class ArchivedCluster
             Machines = (_, machines) => (register ?? AddWallet)(machines),
         };
 
-    /// <summary>A cluster that starts from an archive. Only the typed options of Akka.Hosting and the standalone host set the new id themselves.</summary>
+    /// <summary>
+    /// A cluster that starts from an archive. Only the typed options of Akka.Hosting and the standalone host set the new id themselves.
+    /// </summary>
     public static HostCluster Restored(
         Host host, string source, string time, string archive, int nodes = 3, string settings = "", Action<StateMachineRegistry>? register = null)
     {

@@ -29,6 +29,7 @@ internal sealed class ParcelService : IAsyncDisposable
         builder.AddActorPhysics("parcels", physics =>
         {
             physics.ConnectionString = $"Data Source={Path.Combine(_folder.FullName, "node.db")}";
+            physics.Archive = Path.Combine(_folder.FullName, "archive");
             physics.HttpAddress = $"127.0.0.1:{_port}";
             physics.AddEntity<Parcel>("parcel").ConfigureEffects((effects, _) => Parcel.AddCarriers(effects));
         });

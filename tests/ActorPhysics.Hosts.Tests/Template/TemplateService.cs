@@ -21,7 +21,7 @@ internal sealed partial class TemplateService : IAsyncDisposable
     private const int DownedExitCode = 255;
 
     private static readonly int[] PodPorts = [WebPort, 4053, 7101, 9100];
-    private static readonly Lazy<string> Program = new(Compile);
+    private static readonly Lazy<string> Program = new(() => Compile("TemplateService", source => source));
 
     private readonly CertificateMaker _certificates = new();
     private readonly int[] _ports = LoopbackPorts.Find(MaxNodes * PodPorts.Length);
@@ -72,16 +72,32 @@ internal sealed partial class TemplateService : IAsyncDisposable
 
     public ValueTask KillAsync(int node) => _nodes.Remove(node, out CliProcess? process) ? process.DisposeAsync() : throw new InvalidOperationException($"Node {node} does not run.");
 
+    /// <summary>Stops a node in order, and starts another build on its disk.</summary>
+    public async Task DeployAsync(int node, string program)
+    {
+        await _nodes[node].TerminateAsync();
+        await KillAsync(node);
+        _commandLines[node][Array.IndexOf(_commandLines[node], "--contentRoot") - 1] = program;
+        _nodes.Add(node, CliProcess.StartOther("env", _commandLines[node]));
+    }
+
     /// <summary>Runs <c>actorphysics</c> as in a pod.</summary>
     public Task<CliResult> RunAsync(params string[] command) => Cli.Tests.Cli.RunThroughAsync(["env", .. EnvironmentOf(1)], command);
 
     /// <summary>Null unless the node answers with success.</summary>
-    public async Task<string?> TryAsync(int node, string path, object? body = null)
+    public async Task<string?> TryAsync(int node, string path, object? body = null, string? idempotencyKey = null)
     {
         try
         {
             string url = $"http://{AddressOf(node, WebPort)}{path}";
-            using HttpResponseMessage response = await (body is null ? _http.GetAsync(url) : _http.PostAsJsonAsync(url, body));
+            using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, url);
+            request.Content = body is null ? null : JsonContent.Create(body);
+            if (idempotencyKey is not null)
+            {
+                request.Headers.Add("Idempotency-Key", idempotencyKey);
+            }
+
+            using HttpResponseMessage response = await _http.SendAsync(request);
             return response.IsSuccessStatusCode ? await response.Content.ReadAsStringAsync() : null;
         }
         catch (HttpRequestException)
@@ -120,13 +136,13 @@ internal sealed partial class TemplateService : IAsyncDisposable
         _certificates.Dispose();
     }
 
-    // Beside the tests, whose libraries it uses.
-    private static string Compile()
+    /// <summary>Builds the template with an edit of its sources, beside the tests, whose libraries it uses.</summary>
+    public static string Compile(string name, Func<string, string> edit)
     {
         string[] implicitUsings = ["AspNetCore.Builder", "AspNetCore.Http", "Extensions.Configuration", "Extensions.DependencyInjection", "Extensions.Hosting", "Extensions.Logging"];
-        Compilation sources = MachineSource.Compile([string.Concat(implicitUsings.Select(name => $"global using Microsoft.{name};")), .. Directory.GetFiles(PathOf(""), "*.cs").Select(File.ReadAllText)]);
-        string path = Path.Combine(AppContext.BaseDirectory, "TemplateService.dll");
-        EmitResult result = sources.WithAssemblyName("TemplateService").WithOptions(sources.Options.WithOutputKind(OutputKind.ConsoleApplication)).Emit(path);
+        Compilation sources = MachineSource.Compile([string.Concat(implicitUsings.Select(each => $"global using Microsoft.{each};")), .. Directory.GetFiles(PathOf(""), "*.cs").Select(File.ReadAllText).Select(edit)]);
+        string path = Path.Combine(AppContext.BaseDirectory, $"{name}.dll");
+        EmitResult result = sources.WithAssemblyName(name).WithOptions(sources.Options.WithOutputKind(OutputKind.ConsoleApplication)).Emit(path);
         Assert.True(result.Success, string.Join<Diagnostic>('\n', result.Diagnostics));
         return path;
     }

@@ -59,7 +59,17 @@ function showTotals(cluster, { total: { rate, figures }, destinations }) {
     tile("Median latency", latency(figures.medianMs), `99% within ${latency(figures.p99Ms)}`),
     tile("Failed", number(figures.failed), `of ${count(callsOf(figures), "call")}, ${number(figures.refused)} refused`),
     tile("Entities", number(stored ? sum(stored, row => row.entities) : null), stored ? count(sum(stored, row => row.timers), "timer") : ""),
-    tile("Owed work", number(queues && sum(queues, row => row.pending)), queues ? count(sum(queues, row => row.dead), "dead letter") : ""));
+    tile("Owed work", number(queues && sum(queues, row => row.pending)), queues ? count(sum(queues, row => row.dead), "dead letter") : ""),
+    restorePointTile(cluster.archive));
+}
+
+/** It shows the time itself, because the viewer's clock may be wrong. @param {ArchiveRow | null} archive */
+function restorePointTile(archive) {
+  if (!archive?.restorePoint) {
+    return tile("Restore point", "None", archive ? "continuous backup has stored none yet" : "continuous backup is off");
+  }
+  const [date, time] = archive.restorePoint.split(/[T.]/);
+  return tile("Restore point", time ?? "", `UTC, on ${date}${archive.isFailing ? ", and the backup is failing" : ""}`);
 }
 
 /** @param {ApplicationView} application */

@@ -1,6 +1,16 @@
 // The JSON of ../Views.cs.
 /// <reference path="application-views.d.ts" />
-interface ClusterView { nodes: NodeRow[]; groups: GroupRow[]; causalSpaces: CausalRow[]; findings: FindingRow[]; checked: string[]; entities: EntityCounts[] | null; consumers: ConsumerLag[] }
+interface ClusterView {
+  nodes: NodeRow[];
+  groups: GroupRow[];
+  causalSpaces: CausalRow[];
+  findings: FindingRow[];
+  checked: string[];
+  entities: EntityCounts[] | null;
+  consumers: ConsumerLag[];
+  archive: ArchiveRow | null;
+}
+interface ArchiveRow { restorePoint: string | null; isFailing: boolean }
 interface ConsumerLag { space: string; stream: string; consumer: string; events: number }
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
 interface NodeRow { name: string; address: string; software: string | null; trouble: string | null; replicas: number; leads: number; capacity: CapacityRow | null }

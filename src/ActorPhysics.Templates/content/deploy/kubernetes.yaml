@@ -58,6 +58,7 @@ spec:
             - { name: Physics__Nodes__0, value: "bank-1.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__1, value: "bank-2.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
             - { name: Physics__Nodes__2, value: "bank-3.bank-nodes.$(NAMESPACE).svc.cluster.local:4053" }
+            # For continuous backup, reference ActorPhysics.S3 or ActorPhysics.AzureBlobs, and set Physics__Archive here, as to s3://BUCKET/bank.
             - { name: Physics__ClientAddress, value: "0.0.0.0:7101" }
             - { name: Physics__HttpAddress, value: "0.0.0.0:9100" }
             - { name: Physics__Tls__Certificate, value: /tls/node/tls.crt }

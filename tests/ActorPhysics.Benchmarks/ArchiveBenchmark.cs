@@ -1,0 +1,166 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using ActorPhysics.Akka;
+using ActorPhysics.Akka.Testing;
+using ActorPhysics.Entities;
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorPhysics.Benchmarks;
+
+/// <summary>What continuous backup to a folder costs, and how long a restore takes. The nodes are Akka.NET's, with entities on disk.</summary>
+internal sealed class ArchiveBenchmark : IDisposable
+{
+    private const int Clients = 64;
+    private const int Accounts = 10_000;
+    private const int Rounds = 5;
+
+    // Continuous backup promises to have a write by then.
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("archive-benchmark-");
+
+    /// <summary>Two clusters of three nodes take turns. Each call changes 200 bytes of a state of 2 KB. Round 0 warms up.</summary>
+    public async Task CompareAsync(TimeSpan turn)
+    {
+        await using TestCluster plain = await StartClusterAsync("null");
+        await using TestCluster archived = await StartClusterAsync(JsonSerializer.Serialize(PathOf("archive")));
+        Console.WriteLine("| round | calls/s without | with | ratio | 99.9% within, ms, without | with | archived bytes a call |");
+        for (int round = 0; round <= Rounds; round++)
+        {
+            TimeSpan time = round == 0 ? 2 * turn : turn;
+            (int Calls, double SlowMs) without = await LoadAsync(plain, time);
+            long before = BytesIn("archive");
+            (int Calls, double SlowMs) with = await LoadAsync(archived, time);
+            Console.WriteLine(
+                $"| {round} | {without.Calls / time.TotalSeconds:F0} | {with.Calls / time.TotalSeconds:F0} | {(double)with.Calls / without.Calls:F2} "
+                + $"| {without.SlowMs:F0} | {with.SlowMs:F0} | {(BytesIn("archive") - before) / with.Calls} |");
+        }
+    }
+
+    /// <summary>Restores one node twice: by replaying the calls that made the entities, and then from the base of that restored node.</summary>
+    public async Task RestoreAsync(int count)
+    {
+        using (IHost first = await StartNodeAsync("first", restoreFrom: null))
+        {
+            EntityClient entities = EntitiesOf(first);
+            await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 1024 }, async (number, cancellation) =>
+                await entities.Get<Account>($"{number}").AskAsync(new Annotate(HasProfile: false), cancellation: cancellation));
+            await Task.Delay(Settling);
+            await first.StopAsync();
+        }
+
+        foreach ((string source, string name, string how) in ((string, string, string)[])[("first", "second", "log"), ("second", "third", "base")])
+        {
+            var elapsed = Stopwatch.StartNew();
+            using IHost node = await StartNodeAsync(name, source);
+            EntityClient entities = EntitiesOf(node);
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(number => entities.States<AccountState>().GetAsync($"{number}")));
+            double seconds = elapsed.Elapsed.TotalSeconds;
+            long found = await CountAsync(entities.States<AccountState>());
+            Console.WriteLine($"{found} of {count} entities from {BytesIn(source) >> 20} MiB of {how} serve after {seconds:F0} s");
+            while (!Directory.Exists(Path.Combine(PathOf(name), "bases")))
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1));
+            }
+
+            await node.StopAsync();
+        }
+    }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private static async Task<long> CountAsync(EntityStates<AccountState> states)
+    {
+        long count = 0;
+        for (string? next = ""; next is not null;)
+        {
+            (IReadOnlyDictionary<string, AccountState> page, next) = await states.ListAsync("", next, limit: 1000);
+            count += page.Count;
+        }
+
+        return count;
+    }
+
+    private static EntityClient EntitiesOf(IHost node) =>
+        node.Services.GetRequiredService<ActorSystem>().GetActorPhysics().Entities.WithTimeout(Patience);
+
+    private static Task<TestCluster> StartClusterAsync(string archive) => TestCluster.StartAsync(new TestClusterOptions
+    {
+        Nodes = 3,
+        Machines = (_, machines) => machines.AddEntity<Account>("account"),
+        Config = $$"""
+            actorphysics {
+              groups = [ { id = 1, name = config, machine = config, members = [1, 2, 3] } ]
+              config.group = 1
+              persistence.journal = "actorphysics.wal"
+              spaces = [ { name = entities, machine = entities, storage = disk, shards = 4, replicas = 3 } ]
+              archive.address = {{archive}}
+            }
+            """,
+    });
+
+    /// <summary>It waits afterwards, so that the archive's work does not fall into the other cluster's turn.</summary>
+    private static async Task<(int Calls, double SlowMs)> LoadAsync(TestCluster cluster, TimeSpan duration)
+    {
+        EntityClient[] entities = [.. cluster.Running.Select(node => cluster[node].GetActorPhysics().Entities.WithTimeout(Patience))];
+        ConcurrentBag<double> latencies = [];
+        var elapsed = Stopwatch.StartNew();
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
+        {
+            for (TimeSpan began; (began = elapsed.Elapsed) < duration; latencies.Add((elapsed.Elapsed - began).TotalMilliseconds))
+            {
+                await entities[client % entities.Length].Get<Account>($"{Random.Shared.Next(Accounts)}").AskAsync(new Annotate(HasProfile: true));
+            }
+        }));
+        await Task.Delay(Settling / 2);
+        return (latencies.Count, latencies.OrderDescending().ElementAt(latencies.Count / 1000));
+    }
+
+    private async Task<IHost> StartNodeAsync(string name, string? restoreFrom)
+    {
+        var options = new ActorPhysicsOptions
+        {
+            Journal = PhysicsJournalKind.Wal,
+            WalDirectory = PathOf($"{name}-log"),
+            Archive = PathOf(name),
+            RestoreFrom = restoreFrom is null ? null : PathOf(restoreFrom),
+            RestoreTo = restoreFrom is null ? null : "latest",
+        };
+        options.AddEntity<Account>("account");
+        IHost node = new HostBuilder().ConfigureServices(services => services.AddAkka("bank", akka => akka
+            .ConfigureLoggers(logging => logging.LogLevel = global::Akka.Event.LogLevel.WarningLevel)
+            .WithActorPhysics(options))).Build();
+        await node.StartAsync();
+        return node;
+    }
+
+    private string PathOf(string name) => Path.Combine(_folder.FullName, name);
+
+    private long BytesIn(string archive) =>
+        new DirectoryInfo(PathOf(archive)).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
+
+    private sealed record Annotate(bool HasProfile);
+
+    private sealed class AccountState
+    {
+        public string Profile { get; set; } = "";
+        public string Note { get; set; } = "";
+    }
+
+    private sealed class Account : Entity<AccountState>
+    {
+        public void Handle(Annotate annotate)
+        {
+            State.Note = Random.Shared.GetHexString(200);
+            if (annotate.HasProfile && State.Profile.Length == 0)
+            {
+                State.Profile = Random.Shared.GetHexString(1800);
+            }
+        }
+    }
+}
