@@ -177,8 +177,8 @@ internal sealed class Archiver
         await using ConfiguredAsyncDisposable closing = logs.ConfigureAwait(false);
         string? obstacle = tail.Last is null ? null
             : await new LogCopier(_client, cut, logs, _cancellation).CopyAsync(tail.Last.Manifest, manifest).ConfigureAwait(false);
-        RestorePoint point =
-            tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, _status.Trouble is "" ? null : _status.Trouble);
+        string? trouble = _status.Trouble is "" ? null : _status.Trouble;
+        RestorePoint point = tail.Next(manifest, obstacle is null ? logs.Describe() : new(), obstacle, trouble);
         await runtime.Yield();
         if (!await _archive.TryCreateAsync(ArchiveNames.Point(point.Number), point.ToMessage().ToByteArray()).ConfigureAwait(false))
         {

@@ -55,8 +55,7 @@ internal sealed class BaseWriter(ActorPhysicsClient client, ArchiveObjects archi
         if (_uploadTrouble is not null)
         {
             _failedAt = Clock.GetTimestamp();
-            _retryDelay =
-                TimeSpan.FromTicks(Math.Clamp(2 * _retryDelay.Ticks, policy.Interval.Ticks, Math.Max(policy.Interval.Ticks, MaxRetryDelay.Ticks)));
+            _retryDelay = _retryDelay < MaxRetryDelay / 2 ? (2 * _retryDelay) + policy.Interval : MaxRetryDelay;
             return hasChanged;
         }
 

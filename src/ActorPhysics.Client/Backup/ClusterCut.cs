@@ -93,8 +93,8 @@ internal sealed class ClusterCut(ActorPhysicsClient client, CancellationToken ca
     public Task<bool> PauseAsync(uint pauseMs)
     {
         HasPaused = true;
-        return CoversAllGroupsAsync(
-            new BackupRequest(BackupStep.Capture, _id, pauseMs) { PositionsOnly = PositionsOnly }, "writes did not finish in");
+        var capture = new BackupRequest(BackupStep.Capture, _id, pauseMs) { PositionsOnly = PositionsOnly };
+        return CoversAllGroupsAsync(capture, "writes did not finish in");
     }
 
     /// <summary>The nodes that answer, with the group's leader first.</summary>

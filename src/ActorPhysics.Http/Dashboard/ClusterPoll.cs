@@ -52,8 +52,8 @@ internal sealed class ClusterPoll
                 .Select(group => new GroupRow(IdOf(group.Group), group.Charter.Name, "no quorum") { Members = group.Configuration.Members.Length }),
         ];
         FindingRow[] findings = [.. _diagnosis.Findings.Select(found => new FindingRow(found.Title, found.Group == default ? null : IdOf(found.Group), found.Evidence, found.Advice))];
-        View = new ClusterView([.. nodes.Select(
-            node => RowOf(node, groups))], groups, [.. _causal.Select(space => RowOf(space, previous))], findings, [.. _diagnosis.Checked])
+        CausalRow[] causal = [.. _causal.Select(space => RowOf(space, previous))];
+        View = new ClusterView([.. nodes.Select(node => RowOf(node, groups))], groups, causal, findings, [.. _diagnosis.Checked])
         {
             Archive = ArchiveOf([.. nodes.Select(node => node.Status).OfType<NodeStatus>()]),
         };

@@ -172,7 +172,8 @@ internal sealed class ArchiveReader(ArchiveObjects archive)
                 // A point may have been cut before the base, although it was stored later.
                 if (point.Manifest.Groups.All(group => group.Index >= based.GetValueOrDefault(group.Id)))
                 {
-                    choice = start with { Point = point.Number, Manifest = point.Manifest with { Gaps = [.. point.Manifest.Gaps.Union(start.Manifest.Gaps)] } };
+                    BackupManifest manifest = point.Manifest with { Gaps = [.. point.Manifest.Gaps.Union(start.Manifest.Gaps)] };
+                    choice = start with { Point = point.Number, Manifest = manifest };
                 }
             }
         }

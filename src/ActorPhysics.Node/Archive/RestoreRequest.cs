@@ -46,7 +46,7 @@ internal sealed record RestoreRequest(string Source, string Time, bool IsHeld, s
     {
         static string AsFolder(string location) => location.Replace('\\', '/').TrimEnd('/') + '/';
 
-        return AsFolder(
-            one).StartsWith(AsFolder(other), StringComparison.Ordinal) || AsFolder(other).StartsWith(AsFolder(one), StringComparison.Ordinal);
+        return AsFolder(one).StartsWith(AsFolder(other), StringComparison.Ordinal)
+            || AsFolder(other).StartsWith(AsFolder(one), StringComparison.Ordinal);
     }
 }

@@ -115,8 +115,12 @@ internal sealed class NodeGauges(NodeCore node)
 
     private NodeSample Take() => new(
         QueueGauges.Sample(node),
-        SampleReplicas(), Health.OfNode(node.Status.Read()).Level, ConsumerLags.Read(
-            node), node.Evidence.Certificate?.Left, node.Backups.LastCompleted, [.. node.Ports.Network.DirectLinks],
+        SampleReplicas(),
+        Health.OfNode(node.Status.Read()).Level,
+        ConsumerLags.Read(node),
+        node.Evidence.Certificate?.Left,
+        node.Backups.LastCompleted,
+        [.. node.Ports.Network.DirectLinks],
         node.Archive?.Age);
 
     private Sample[] SampleReplicas() =>
@@ -132,8 +136,12 @@ internal sealed class NodeGauges(NodeCore node)
 
     private sealed record NodeSample(
         QueueGauges Queues,
-        Sample[] Replicas, HealthLevel Health, List<ConsumerLag> Consumers, TimeSpan? CertificateLeft, LogTime? LastBackup, (
-            NodeId Peer, bool IsUp)[] DirectLinks,
+        Sample[] Replicas,
+        HealthLevel Health,
+        List<ConsumerLag> Consumers,
+        TimeSpan? CertificateLeft,
+        LogTime? LastBackup,
+        (NodeId Peer, bool IsUp)[] DirectLinks,
         TimeSpan? ArchiveAge);
 
     private sealed record Sample(GroupStatus Status, bool NeedsLeader, double? OutboxAgeSeconds, double? DivergedSeconds)

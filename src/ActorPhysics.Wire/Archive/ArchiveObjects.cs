@@ -17,8 +17,9 @@ internal sealed class ArchiveObjects(IArchiveStore store, CancellationToken canc
     /// <summary>Stores the message unless the name exists, and returns what has that name now.</summary>
     public async Task<T> CreateOrReadAsync<T>(string name, T message, MessageParser<T> parser)
         where T : IMessage<T> =>
-        await TryCreateAsync(
-            name, message.ToByteArray()).ConfigureAwait(false) ? message : parser.ParseFrom(await ReadAsync(name).ConfigureAwait(false));
+        await TryCreateAsync(name, message.ToByteArray()).ConfigureAwait(false)
+            ? message
+            : parser.ParseFrom(await ReadAsync(name).ConfigureAwait(false));
 
     /// <returns>Null if there is no such object.</returns>
     public async Task<byte[]?> FindAsync(string name) =>

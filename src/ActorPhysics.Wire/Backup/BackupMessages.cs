@@ -148,10 +148,10 @@ internal sealed record BackupManifest(string Cluster, GroupId ConfigGroup, Immut
         ServesArchive = ServesArchive,
     };
 
-    private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) =>
-        new(new GroupId(
-            group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch), group.Byzantine)
+    private static BackupGroup FromMessage(Protos.BackupManifest.Types.Group group) => new(
+        new GroupId(group.Id), group.Name, group.Machine, new GroupIncarnation(group.Incarnation), new ConfigEpoch(group.ConfigEpoch))
         {
+            IsByzantine = group.Byzantine,
             Index = new LogIndex(group.Index),
             EntryHash = group.EntryHash,
             Digest = group.Digest,

@@ -120,8 +120,8 @@ public sealed class ContinuousBackupTests : IDisposable
         await cluster.UntilArchivedAsync();
         ArchiveStatus status = await cluster.UntilArchiveAsync(status => !status.NeedsAttention);
         Assert.Equal(hasGap, status.LastGap?.Reason.Contains("has trimmed entries", StringComparison.Ordinal) == true);
-        Assert.Equal(
-            hasGap, (await CommandLine.RunAsync("archive", Archive)).Output.Contains("gap: no restore point between", StringComparison.Ordinal));
+        CliResult summary = await CommandLine.RunAsync("archive", Archive);
+        Assert.Equal(hasGap, summary.Output.Contains("gap: no restore point between", StringComparison.Ordinal));
         Assert.Equal(3, await CentsAtAsync("latest"));
         Assert.Equal(HealthLevel.Healthy, Health.OfNode(await cluster.StatusAsync(1)).Level);
     }
@@ -161,8 +161,8 @@ public sealed class ContinuousBackupTests : IDisposable
         Assert.Contains("state machine 'sum' gives other results", refusal.Message, StringComparison.Ordinal);
 
         await using HostCluster same =
-            await ArchivedCluster.Restored(
-                Host.Standalone, Archive, "latest", NextArchive + "-again", nodes: 1, SumGroup, new Build().AddTo).StartAsync();
+            ArchivedCluster.Restored(Host.Standalone, Archive, "latest", NextArchive + "-again", nodes: 1, SumGroup, new Build().AddTo);
+        await same.StartAsync();
         Assert.Equal(8, await SumAsync(same, 1));
     }
 

@@ -140,7 +140,8 @@ internal sealed partial class TemplateService : IAsyncDisposable
     public static string Compile(string name, Func<string, string> edit)
     {
         string[] implicitUsings = ["AspNetCore.Builder", "AspNetCore.Http", "Extensions.Configuration", "Extensions.DependencyInjection", "Extensions.Hosting", "Extensions.Logging"];
-        Compilation sources = MachineSource.Compile([string.Concat(implicitUsings.Select(each => $"global using Microsoft.{each};")), .. Directory.GetFiles(PathOf(""), "*.cs").Select(File.ReadAllText).Select(edit)]);
+        string usings = string.Concat(implicitUsings.Select(each => $"global using Microsoft.{each};"));
+        Compilation sources = MachineSource.Compile([usings, .. Directory.GetFiles(PathOf(""), "*.cs").Select(File.ReadAllText).Select(edit)]);
         string path = Path.Combine(AppContext.BaseDirectory, $"{name}.dll");
         EmitResult result = sources.WithAssemblyName(name).WithOptions(sources.Options.WithOutputKind(OutputKind.ConsoleApplication)).Emit(path);
         Assert.True(result.Success, string.Join<Diagnostic>('\n', result.Diagnostics));

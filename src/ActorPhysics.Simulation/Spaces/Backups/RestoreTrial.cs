@@ -24,11 +24,12 @@ internal static class RestoreTrial
         List<Evidence> evidence = [.. cluster.Evidence.Select(found => found with { Detail = $"after the restore of {backup}: {found.Detail}" })];
         IEnumerable<(string Invariant, string Detail)> faults = !reader.HasScanned ? reader.Faults
             : reader.Faults.Concat(new CutJudge(backup, reader.Values).Judge(run.History.Operations, run.Transactions?.Records ?? [], appends));
-        evidence.AddRange(faults.Select(
-            fault => new Evidence(Symptom.RecoveredWrong, fault.Invariant, $"in {backup}, {fault.Detail}", cluster.Now.SinceBeginning)));
+        TimeSpan now = cluster.Now.SinceBeginning;
+        evidence.AddRange(faults.Select(fault => new Evidence(Symptom.RecoveredWrong, fault.Invariant, $"in {backup}, {fault.Detail}", now)));
         if (stall is not null)
         {
-            evidence.Add(new Evidence(Symptom.Unanswered, InvariantNames.Liveness, $"after the restore of {backup}, {stall}. {reader.Trouble}".TrimEnd(), cluster.Now.SinceBeginning));
+            string detail = $"after the restore of {backup}, {stall}. {reader.Trouble}".TrimEnd();
+            evidence.Add(new Evidence(Symptom.Unanswered, InvariantNames.Liveness, detail, now));
         }
 
         return new Judgement(evidence);
