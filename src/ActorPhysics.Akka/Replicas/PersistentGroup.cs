@@ -129,6 +129,7 @@ internal sealed class PersistentGroup(PersistentReplicas host, NodeCore node, Gr
         (Child, Outbox) = (null, null);
         if (ended.MayReturn)
         {
+            Reopener.ForgetEvidence();
             NodeLog.ReplicaRestarts(Node.Logger, Name, ended.Reason);
             Node.Loop.SetTimer(Node.Loop.Now + host.Settings.RestartPause, this, tag: 0);
             host.Context.System.EventStream.Publish(ended);

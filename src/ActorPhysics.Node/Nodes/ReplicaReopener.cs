@@ -2,8 +2,9 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Actors.Stores;
 using ActorPhysics.Core;
-using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Hosting.Monitoring;
+using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Hosting.Nodes;
 
@@ -25,8 +26,10 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     private int _failuresWithRoom;
     private MonotonicTime? _reopenedAt;
     private bool _isWaiting;
-    private bool _hasOtherVoter;
     private bool _hasFoundDamage;
+
+    // Found just before an attempt, and good for that attempt only.
+    private bool _isSoundElsewhere;
 
     // What fails before the replica has caught up would also fail at the next start.
     private bool _hasCaughtUp;
@@ -67,13 +70,16 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
 
     /// <summary>
     /// Called while an attempt loads the replica and finds no whole checkpoint. A read error that passes looks the same, so the log is kept for as
-    /// long as a restart would be put off. The only voter always keeps it, because no peer could replace it.
+    /// long as a restart would be put off, and then until the group is seen to work without this replica.
     /// </summary>
     public bool MayDiscardLog()
     {
         _hasFoundDamage |= IsReopening;
-        return !IsReopening || (_hasOtherVoter && _failuresWithRoom >= FailuresBeforeRestart);
+        return !IsReopening || _isSoundElsewhere;
     }
+
+    /// <summary>The host repeats an attempt by itself, perhaps much later.</summary>
+    public void ForgetEvidence() => _isSoundElsewhere = false;
 
     public void OnAttached()
     {
@@ -88,18 +94,13 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
 
     void ITimerTarget.TimerFired(TimerHandle timer, ulong tag)
     {
-        _isWaiting = false;
-        if (IsReopening && IsCurrent)
+        if (IsReopening && IsCurrent && _hasFoundDamage && _failuresWithRoom >= FailuresBeforeRestart)
         {
-            // Orders for the group wait, so that none deletes the data that is being read.
-            if (Node.Replicas.TryReserve(group.Id))
-            {
-                Node.RunBlocking(group.Load, OnLoaded);
-            }
-            else
-            {
-                Wait();
-            }
+            PeerSurvey.Ask(Node, [.. Node.Directory.Others], group.Id, answers => Attempt(isSoundElsewhere: HasLeaderAmong(answers)));
+        }
+        else
+        {
+            Attempt(isSoundElsewhere: false);
         }
     }
 
@@ -109,11 +110,34 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
     /// <summary>A broken invariant is in the data or the code, and so outlasts the process. A full mailbox does not.</summary>
     private static bool IsOfProcess(Exception fault) => fault is not InvariantViolationException { Invariant: not "MailboxBound" };
 
+    /// <summary>A leader that a quorum of other nodes follows has every committed entry, and a state that works.</summary>
+    private bool HasLeaderAmong(IReadOnlyList<NodeStatus> others) => GroupView.AllOf(others).Any(view =>
+        view.Id == group.Id && view.Leader?.Group.Incarnation == group.Origin.Founding.Incarnation);
+
+    private void Attempt(bool isSoundElsewhere)
+    {
+        _isWaiting = false;
+        if (!IsReopening || !IsCurrent)
+        {
+            return;
+        }
+
+        // Orders for the group wait, so that none deletes the data that is being read.
+        if (Node.Replicas.TryReserve(group.Id))
+        {
+            _isSoundElsewhere = isSoundElsewhere;
+            Node.RunBlocking(group.Load, OnLoaded);
+        }
+        else
+        {
+            Wait();
+        }
+    }
+
     private void ReopenLater(Exception fault)
     {
         if (!IsReopening)
         {
-            _hasOtherVoter = group.Actor?.Configurations.Newest.Members.Any(each => each.Role == MemberRole.Voter && each.Node != Node.Id) == true;
             _hasFoundDamage = false;
             if (_reopenedAt is { } since && Node.Loop.Now.Since(since) >= Probation)
             {
@@ -127,7 +151,13 @@ internal sealed class ReplicaReopener(HostedGroup group) : ITimerTarget
             // A new process would find the same disk.
             (_failuresWithRoom, RestartReason) = (0, null);
         }
-        else if (++_failuresWithRoom >= FailuresBeforeRestart && _hasCaughtUp && !_hasFoundDamage)
+        else if (_hasFoundDamage)
+        {
+            // A new process would give up the log without asking anybody.
+            _failuresWithRoom++;
+            RestartReason = null;
+        }
+        else if (++_failuresWithRoom >= FailuresBeforeRestart && _hasCaughtUp)
         {
             AskForRestart(fault);
         }

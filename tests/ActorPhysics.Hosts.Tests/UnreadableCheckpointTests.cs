@@ -1,0 +1,104 @@
+using ActorPhysics.Actors.Stores;
+using ActorPhysics.Client;
+using ActorPhysics.Core;
+using ActorPhysics.Core.Coordinates;
+using ActorPhysics.Hosting.Nodes;
+using ActorPhysics.Testing;
+using static ActorPhysics.Hosts.Tests.HostCluster;
+
+namespace ActorPhysics.Hosts.Tests;
+
+/// <summary>A replica's store fails while it runs, and its checkpoints cannot be read for a long time.</summary>
+[Trait(TestLevel.Name, TestLevel.Full)]
+public sealed class UnreadableCheckpointTests
+{
+    private const string OnDisk = "group-defaults.storage = disk, snapshots.every-log-bytes = 16 KiB";
+    private const int ValueBytes = 20_000;
+
+    // The failure itself, and one attempt more than a replica needs to give its log up.
+    private const int FailuresToWatch = 7;
+
+    private static readonly GroupId Main = new(1);
+    private static readonly int[] Nodes = [1, 2, 3];
+
+    [Theory]
+    [BothHosts]
+    public async Task Every_replica_keeps_its_log_while_none_can_read_its_checkpoints(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: OnDisk).StartAsync();
+        KvClient kv = await WriteUntilTrimmedAsync(cluster);
+
+        string[] folders = await Task.WhenAll(Nodes.Select(node => HideCheckpointsAsync(cluster, node)));
+        await Task.WhenAll(Nodes.Select(node => RequireRepeatedFailuresAsync(cluster, node)));
+        foreach (string folder in folders)
+        {
+            foreach (DirectoryInfo checkpoint in new DirectoryInfo($"{folder}-hidden").GetDirectories())
+            {
+                checkpoint.MoveTo(Path.Combine(folder, checkpoint.Name));
+            }
+        }
+
+        Assert.Equal(ValueBytes, (await kv.GetAsync("first")).Result.Value?.Length);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task One_replica_takes_the_state_of_a_leader_elsewhere(Host host)
+    {
+        await using HostCluster cluster = await new HostCluster(host, settings: OnDisk).StartAsync();
+        KvClient kv = await WriteUntilTrimmedAsync(cluster);
+        LogIndex last = (await kv.PutAsync("last", new byte[1])).Coordinate.Index;
+
+        await HideCheckpointsAsync(cluster, 3);
+        await UntilAsync(() => OnReplicaAsync(cluster, 3, group => group.Reopener.IsReopening));
+
+        await UntilAsync(() => OnReplicaAsync(cluster, 3, group => group.Actor is { IsStopped: false } actor && actor.Boundaries.Applied >= last));
+    }
+
+    private static async Task<KvClient> WriteUntilTrimmedAsync(HostCluster cluster)
+    {
+        var kv = new KvClient(await cluster.ConnectAsync(), Main);
+        LogIndex first = (await kv.PutAsync("first", new byte[ValueBytes])).Coordinate.Index;
+        foreach (int node in Nodes)
+        {
+            await UntilAsync(async () =>
+            {
+                await kv.PutAsync("later", new byte[ValueBytes]);
+                return (await cluster.StatusAsync(node)).Groups[0].Replicas.Any(own => own.IsLocal && own.TrimmedThrough >= first);
+            });
+        }
+
+        return kv;
+    }
+
+    /// <returns>The folder in which they were.</returns>
+    private static Task<string> HideCheckpointsAsync(HostCluster cluster, int node) => OnReplicaAsync(cluster, node, group =>
+    {
+        string folder = Checkpoint.ReplicaFolder(group.Node.Catalog.Store!.Folder, Main, group.Replica);
+        Directory.Move(folder, $"{folder}-hidden");
+        Directory.CreateDirectory(folder);
+        group.Actor!.Break(new InvariantViolationException(StateDatabase.Usable, "the disk fails"));
+        return folder;
+    });
+
+    private static async Task RequireRepeatedFailuresAsync(HostCluster cluster, int node)
+    {
+        HashSet<Exception> faults = [];
+        await UntilAsync(() => OnReplicaAsync(cluster, node, group => group.Reopener.IsReopening));
+        await UntilAsync(() => OnReplicaAsync(cluster, node, group =>
+        {
+            if (group.Fault is { } fault)
+            {
+                faults.Add(fault);
+            }
+
+            return faults.Count >= FailuresToWatch || !group.Reopener.IsReopening;
+        }));
+
+        Assert.True(await OnReplicaAsync(cluster, node, group => group.Reopener.IsReopening), $"n{node} has given up its log");
+        Assert.Null(await cluster.MonitoredOf(node).GetRestartReasonAsync());
+    }
+
+    private static Task<T> OnReplicaAsync<T>(HostCluster cluster, int node, Func<HostedGroup, T> work) =>
+        cluster.OnCoreAsync(node, core => work(core.Replicas.Find(Main)!));
+}
