@@ -384,6 +384,9 @@ public sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             case SnapshotMail { Input: SnapshotCaptured captured } when ArchiveHold is not null:
                 _engine.Step(ArchiveHold.AddTo(captured));
                 break;
+            case FoundingAllowedMail:
+                _engine.Step(new FoundingAllowed(Loop.Now));
+                break;
             case SnapshotMail snapshot:
                 _engine.Step(snapshot.Input);
                 break;

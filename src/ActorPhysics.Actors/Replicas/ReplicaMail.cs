@@ -56,6 +56,9 @@ internal sealed class ReplacementMail(ReplicaId lost, ReplicaId replacement) : R
     public ReplicaId Replacement { get; } = replacement;
 }
 
+/// <inheritdoc cref="FoundingAllowed"/>
+internal sealed class FoundingAllowedMail : ReplicaMail;
+
 /// <summary>Something waits at the door.</summary>
 internal sealed class DoorMail : ReplicaMail
 {

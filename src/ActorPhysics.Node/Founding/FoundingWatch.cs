@@ -39,9 +39,10 @@ internal sealed partial class FoundingWatch(NodeCore node) : ITimerTarget
 
             if (_incomplete.Select(node.Replicas.Find).FirstOrDefault(WaitsForAllFounders) is { } group)
             {
-                string founders = string.Join(", ", group.Origin.Founding.Members.Select(member => member.Node));
+                IEnumerable<NodeId> others = group.Settings.Options.NeedsFoundingConsent ? node.Directory.Others : [];
+                string awaited = string.Join(", ", group.Origin.Founding.Members.Select(member => member.Node).Union(others));
                 yield return new NodeProblem(
-                    $"{node.Id} has no data of group '{group.Name}', which is founded only when all of {founders} run on empty storage "
+                    $"{node.Id} has no data of group '{group.Name}', which is founded only when all of {awaited} run on empty storage "
                     + "(cluster.needs-all-founders). If one of them has data, start it and run 'actorphysics diagnose'",
                     BlocksReadiness: false);
             }

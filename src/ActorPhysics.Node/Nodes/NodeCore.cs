@@ -263,6 +263,7 @@ internal sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         DeclaredSpaces.Start();
         ExpectedShards.Start();
         FoundingWatch.Start();
+        new FoundingConsent(this).Start();
         ClockWatch.Start();
         Archive?.Start();
 

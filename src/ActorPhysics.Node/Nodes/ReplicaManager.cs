@@ -3,6 +3,7 @@ using ActorPhysics.Actors.Ports;
 using ActorPhysics.Actors.Replicas;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Hosting.Configuration;
+using ActorPhysics.Hosting.Founding;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Requests;
 
@@ -65,7 +66,11 @@ internal sealed class ReplicaManager(NodeCore node) : IHostingOrders, ILocalRepl
         ReplicaSettings settings = GroupPlan.SettingsOf(node.Options, group.Name, group.Machine, group.Charter?.Keys, node.Catalog, replica);
         return node.Ports.Replicas.Create(node, group, settings with
         {
-            Options = settings.Options with { NeedsAllFounders = NeedsAllFounders(group) },
+            Options = settings.Options with
+            {
+                NeedsAllFounders = NeedsAllFounders(group),
+                NeedsFoundingConsent = NeedsAllFounders(group) && FoundingConsent.AppliesTo(group, node.Options.Cluster),
+            },
             Capacity = node.Capacity,
             LogCache = node.LogCache,
         });

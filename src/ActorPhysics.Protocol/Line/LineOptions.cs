@@ -46,6 +46,9 @@ public sealed record LineOptions
     /// <summary>A replica with an empty log stands only with the pre-vote of every voter, and a voter with entries never gives it.</summary>
     internal bool NeedsAllFounders { get; init; }
 
+    /// <summary>A replica with an empty log stands only after <see cref="Inputs.FoundingAllowed"/>.</summary>
+    internal bool NeedsFoundingConsent { get; init; }
+
     /// <summary>A peer with an empty log gets the newest snapshot even if the whole log is kept, since today's code may not be able to replay it.</summary>
     internal bool SeedsFromSnapshot { get; init; }
     public int MaximumBatchEntries { get; init; } = 256;

@@ -168,6 +168,9 @@ public sealed partial class LineReplica : IRoleSwitch
             case LoadChanged load:
                 _state.Allowance = load.Allowance;
                 break;
+            case FoundingAllowed:
+                _state.IsFoundingAllowed = true;
+                break;
             case RecordsDurable durable:
                 OnDurable(durable.Through);
                 break;

@@ -28,4 +28,23 @@ public sealed class AllFoundersTests
 
         Assert.Equal(role, replica.Line.RoleKind);
     }
+
+    [Theory]
+    [InlineData(true, false, LineRole.PreCandidate)]
+    [InlineData(true, true, LineRole.Candidate)]
+    [InlineData(false, false, LineRole.Candidate)]
+    public void Only_a_replica_with_an_empty_log_needs_the_consent_of_its_host(bool isEmpty, bool isAllowed, LineRole role)
+    {
+        ReplicaUnderTest replica = Holding(4, isEmpty ? [] : [At(4, 1)], options: new LineOptions { NeedsFoundingConsent = true });
+        replica.Pass(TimeSpan.FromMinutes(1));
+        if (isAllowed)
+        {
+            replica.Step(new FoundingAllowed(replica.Now));
+        }
+
+        replica.Fire(LineTimer.Election);
+        replica.Hear(new PreVoteAnswer(replica.From(2, 4), new LeaderEpoch(5), granted: true));
+
+        Assert.Equal(role, replica.Line.RoleKind);
+    }
 }

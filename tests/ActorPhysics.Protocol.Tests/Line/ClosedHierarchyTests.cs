@@ -22,7 +22,8 @@ public sealed class ClosedHierarchyTests
     private static readonly Type[] OnlyAfterAnEffect = [typeof(EntriesApplied), typeof(SnapshotCaptured)];
 
     /// <summary>These scenarios have no operator who swaps disks or settings; <see cref="IdentityTests"/> holds what that leads to.</summary>
-    private static readonly Type[] AfterOperatorMistakes = [typeof(RollbackSuspected), typeof(ReplacementHosted), typeof(PeerRejected)];
+    private static readonly Type[] AfterOperatorMistakes =
+        [typeof(RollbackSuspected), typeof(ReplacementHosted), typeof(PeerRejected), typeof(FoundingAllowed)];
 
     /// <summary>Scenarios have no state machine that fails; see <see cref="HaltTests"/>.</summary>
     private static readonly Type[] OfHalts = [typeof(ApplyHalted), typeof(ApplyResumed), typeof(StateWanted), typeof(ReseedRequested)];
@@ -161,6 +162,7 @@ public sealed class ClosedHierarchyTests
         yield return new StateWanted(now);
         yield return new ReseedRequested(now, new ReplicaId(2));
         yield return new EntriesLoaded(now);
+        yield return new FoundingAllowed(now);
         yield return new LoadChanged(now, default);
         yield return new ConfigGroupAnswered(now, new AskConfigGroup(Groups.Id, Groups.Incarnation), assignment: null);
         yield return new SnapshotRequested(now, isUrgent: false);

@@ -146,6 +146,9 @@ public sealed class MembershipRequested(MonotonicTime now, RequestToken request,
     public MembershipTarget Target { get; } = target;
 }
 
+/// <summary>The host has made sure that no node besides the founders holds anything of the group.</summary>
+internal sealed class FoundingAllowed(MonotonicTime now) : LineInput(now);
+
 /// <summary>The node of a member whose storage is lost now hosts an empty replica to take its place. Only a leader acts on it.</summary>
 internal sealed class ReplacementHosted(MonotonicTime now, ReplicaId lost, ReplicaId replacement) : LineInput(now)
 {

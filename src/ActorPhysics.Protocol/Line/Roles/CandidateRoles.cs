@@ -28,6 +28,8 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
     private bool LacksFounder =>
         State.Options.NeedsAllFounders && State.Log.End == LogIndex.Zero && _granted.Count < State.Configuration.Quorums.Members.Length;
 
+    private bool LacksConsent => State.Options.NeedsFoundingConsent && State.Log.End == LogIndex.Zero && !State.IsFoundingAllowed;
+
     public override void Enter()
     {
         _prospective = State.Epoch.Next;
@@ -103,7 +105,7 @@ internal sealed class PreCandidateRole(ReplicaState state, IRoleSwitch roles, bo
         }
 
         // A refusal is never final: promises expire and logs catch up.
-        if (State.Configuration.Quorums.IsElectionQuorum(_granted) && !LacksFounder)
+        if (State.Configuration.Quorums.IsElectionQuorum(_granted) && !LacksFounder && !LacksConsent)
         {
             Roles.StandForElection(leadershipTransfer: false, "the pre-vote was won");
         }
